@@ -92,7 +92,39 @@ export const SOFTWARE = {
     packages: ['patroni', 'postgresql', 'python3-kazoo'],
     isPresent: () => fs.existsSync(PATRONI) && postgresBinDir() !== undefined,
   },
+  boards: {
+    what: 'the tools for virtual boards that boot systemd',
+    packages: [
+      ...['systemd-container', 'mmdebstrap', 'dpkg-dev', 'openssh-client', 'ansible-core'],
+      ...['iproute2', 'nftables', 'e2fsprogs', 'perl'],
+    ],
+    isPresent: () =>
+      programsPresent('systemd-nspawn', 'mmdebstrap', 'dpkg-scanpackages', 'ssh') &&
+      programsPresent('ansible-playbook', 'ip', 'nft', 'mkfs.ext4', 'perl'),
+  },
+  packaging: {
+    what: 'the tools that check Debian packages and run the one for arm64',
+    packages: [
+      ...['lintian', 'man-db', 'binutils', 'binutils-aarch64-linux-gnu', 'qemu-user-static'],
+      ...['libc6', 'libstdc++6', 'libgcc-s1', 'libatomic1'].map((name) => `${name}-arm64-cross`),
+    ],
+    isPresent: () =>
+      programsPresent(
+        'lintian',
+        'man',
+        'strip',
+        'aarch64-linux-gnu-strip',
+        'qemu-aarch64-static',
+      ) &&
+      ['libstdc++.so.6', 'libatomic.so.1'].every((name) =>
+        fs.existsSync(`/usr/aarch64-linux-gnu/lib/${name}`),
+      ),
+  },
 } as const satisfies Record<string, Software>;
+
+function programsPresent(...names: string[]): boolean {
+  return names.every((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status === 0);
+}
 
 function sharedLibrariesPresent(...names: string[]): boolean {
   const { stdout } = spawnSync('/sbin/ldconfig', ['-p'], { encoding: 'utf8' });

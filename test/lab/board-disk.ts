@@ -78,7 +78,7 @@ export class BoardDisk {
 
   /** Nothing is written any more, by anybody. */
   cutPower(): void {
-    command('perl', '-e', SHUTDOWN, this.mountPoint);
+    command(...powerCutCommand(this.mountPoint));
   }
 
   /** Nobody uses it. */
@@ -103,6 +103,11 @@ export class BoardDisk {
   private mount(): void {
     command('mount', '-o', 'loop,errors=remount-ro', this.image, this.mountPoint);
   }
+}
+
+/** The command that stops an ext4 file system and drops what has not been flushed. */
+export function powerCutCommand(mountPoint: string): [program: string, ...args: string[]] {
+  return ['perl', '-e', SHUTDOWN, mountPoint];
 }
 
 /** Unmounts whatever is mounted below a directory, and removes it. */

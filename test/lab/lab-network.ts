@@ -32,7 +32,12 @@ export class LabNetwork {
 
   /** Arguments of nsenter: into the namespace of a board, or of the clients. */
   inside(sid: number | 'clients'): string {
-    return `--net=/run/netns/${this.namespaceOf(sid)}`;
+    return `--net=${this.fileOf(sid)}`;
+  }
+
+  /** The file that stands for the namespace of a board, or of the clients. */
+  fileOf(sid: number | 'clients'): string {
+    return `/run/netns/${this.namespaceOf(sid)}`;
   }
 
   make(boards: number, rulesFile: string): void {

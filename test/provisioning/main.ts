@@ -1,0 +1,70 @@
+/**
+ * `npm run test:provisioning`: runs the files in `trials/` on virtual boards that boot systemd.
+ * `-- NAME…` chooses trials, and `--only PATTERN` tests in them.
+ * `-- --boards N [--zookeeper] --hold` boots boards and keeps them for trying things by hand.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import { runInLab } from '../lab/lab.ts';
+import { cardImage } from './rig/card-image.ts';
+import { BOARDS_MAX } from './rig/rig.ts';
+import { rigMissing } from './rig/run-trial.ts';
+
+const TRIALS_DIR = path.join(import.meta.dirname, 'trials');
+const HOLD = path.join(import.meta.dirname, 'rig/hold.js');
+
+function print(text: string): void {
+  process.stdout.write(text);
+}
+
+async function succeedsInLab(program: readonly string[], ...args: string[]): Promise<boolean> {
+  const missing = rigMissing();
+  if (missing !== undefined) throw new Error(`no virtual boards on this machine: ${missing}`);
+  // The lab has no route to Debian's mirror, so the image is built before it is entered.
+  await cardImage(false);
+  return (await runInLab(BOARDS_MAX, args, print, program)).code === 0;
+}
+
+async function runTrials(names: readonly string[], only: string | undefined): Promise<void> {
+  const files = fs.readdirSync(TRIALS_DIR).filter((file) => file.endsWith('.js'));
+  const known = files.map((file) => path.basename(file, '.js'));
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    throw new Error(`there is no trial "${unknown}": choose from ${known.join(', ')}`);
+  }
+  // Under `node --test`, this variable would make a trial report in the runner's binary format.
+  Reflect.deleteProperty(process.env, 'NODE_TEST_CONTEXT');
+  const options = ['--test-reporter=spec'];
+  if (only !== undefined) options.push(`--test-name-pattern=${only}`);
+  const failed: string[] = [];
+  for (const name of names.length > 0 ? names : known) {
+    print(`trial ${name}\n`);
+    if (!(await succeedsInLab([...options, path.join(TRIALS_DIR, `${name}.js`)])))
+      failed.push(name);
+  }
+  if (failed.length > 0) throw new Error(`failed trials: ${failed.join(', ')}`);
+}
+
+try {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      only: { type: 'string' },
+      hold: { type: 'boolean' },
+      boards: { type: 'string' },
+      zookeeper: { type: 'boolean' },
+    },
+  });
+  if (values.hold) {
+    const layer = values.zookeeper ? 'zookeeper' : 'base';
+    if (!(await succeedsInLab([HOLD], values.boards ?? '3', layer))) process.exitCode = 1;
+  } else if (values.boards !== undefined || values.zookeeper) {
+    throw new Error('--boards and --zookeeper need --hold: a trial chooses its own boards');
+  } else {
+    await runTrials(positionals, values.only);
+  }
+} catch (error) {
+  print(`${error instanceof Error ? error.message : error}\n`);
+  process.exitCode = 1;
+}

@@ -1,0 +1,139 @@
+/**
+ * One virtual board: systemd in a container, with a network namespace and an ext4 image as its
+ * card. Commands reach it by ssh, so they can do no more to this machine than the board can.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { REPO_DIR } from '../../helpers/picket.ts';
+import { Program, run, until } from '../../helpers/processes.ts';
+import { powerCutCommand } from '../../lab/board-disk.ts';
+import { CGROUP_ROOT, cgroupOfLab, removeCgroupCommand } from '../../lab/cgroups.ts';
+import { LabNetwork } from '../../lab/lab-network.ts';
+import type { CardImage } from './card-image.ts';
+import { quoted, type SshAccess } from './ssh.ts';
+
+const BOOT = path.join(REPO_DIR, 'test/provisioning/rig/boot-board.sh');
+const TIMEOUT_MS = 180_000;
+
+export interface BoardOptions {
+  readonly labPid: number;
+  readonly dir: string;
+  readonly image: CardImage;
+  readonly ssh: SshAccess;
+  readonly binds: readonly string[];
+}
+
+export class Board {
+  readonly number: number;
+  readonly name: string;
+  readonly address: string;
+  private readonly options: BoardOptions;
+  private readonly network: LabNetwork;
+  private readonly card: string;
+  private readonly mountPoint: string;
+  private readonly cgroup: string;
+  /** Undefined while the board is off, by a power cut or by its own shutdown. */
+  private system: Program | undefined;
+
+  constructor(number: number, options: BoardOptions) {
+    this.number = number;
+    this.name = `board${number}`;
+    this.address = LabNetwork.addressOf(number);
+    this.options = options;
+    this.network = new LabNetwork(options.labPid);
+    this.card = path.join(options.dir, `${this.name}.img`);
+    this.mountPoint = path.join(options.dir, `${this.name}.mount`);
+    this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
+  }
+
+  /** Runs a script with `bash -e` as root. Resolves to all it printed; rejects when it fails. */
+  sh(script: string): Promise<string> {
+    return this.shWithInput(script, '/dev/null');
+  }
+
+  /** Copies one file with its mode, and makes the folders above it. Nothing is flushed. */
+  async put(localPath: string, boardPath: string): Promise<void> {
+    const mode = (fs.statSync(localPath).mode & 0o777).toString(8);
+    const [dir, file] = [path.dirname(boardPath), boardPath].map(quoted);
+    await this.shWithInput(`mkdir -p ${dir}; cat >${file}; chmod ${mode} ${file}`, localPath);
+  }
+
+  /** The others hear nothing more from the board, and what it has not flushed is lost. */
+  async cutPower(): Promise<void> {
+    const { system } = this;
+    // With the link still up, the kernel would close the connections of the killed processes.
+    this.network.unplug(this.number);
+    if (system !== undefined) {
+      await this.stopCard(system);
+      await system.stop();
+    }
+    if (fs.existsSync(this.cgroup)) {
+      const [program, ...args] = removeCgroupCommand(this.cgroup);
+      await run(program, args);
+    }
+    await until(`the kernel to release the card of ${this.name}`, TIMEOUT_MS, async () => {
+      return (await run('losetup', ['--associated', this.card])) === '';
+    });
+  }
+
+  /** Resolves when ssh answers. A board that runs already is only waited for. */
+  async powerOn(): Promise<void> {
+    const system = this.system ?? this.boot();
+    await until(`ssh on ${this.name}`, TIMEOUT_MS, () => {
+      if (this.system !== system) throw new Error(`${this.name} did not boot:\n${system.output}`);
+      return this.sh('true').catch(() => undefined);
+    });
+  }
+
+  /** Cuts the power, and boots from a freshly flashed card. */
+  async newCard(): Promise<void> {
+    await this.cutPower();
+    await run('cp', [
+      '--sparse=always',
+      '--remove-destination',
+      this.options.image.file,
+      this.card,
+    ]);
+    await this.powerOn();
+  }
+
+  private async stopCard(system: Program): Promise<void> {
+    const mounted = path.join('/proc', `${system.pid}`, 'root', this.mountPoint);
+    // Only the card has this folder. Before the card is mounted, the mount point itself belongs to
+    // this machine's file system, which must never be the one that is stopped.
+    const onCard = path.join(mounted, 'lost+found');
+    if (!fs.existsSync(onCard)) return;
+    const [program, ...args] = powerCutCommand(onCard);
+    await run(program, args);
+  }
+
+  private boot(): Program {
+    const { image, ssh, binds } = this.options;
+    const options = [
+      `--network-namespace-path=${this.network.fileOf(this.number)}`,
+      ...[`${image.repositoryDir}:/srv/apt`, ...binds].map((bind) => `--bind-ro=${bind}`),
+    ];
+    const env = {
+      NAME: this.name,
+      CARD: this.card,
+      TREE: this.mountPoint,
+      CGROUP: this.cgroup,
+      CGROUP_ROOT,
+      PUBLIC_KEY: ssh.publicKeyFile,
+    };
+    this.network.plug(this.number);
+    const system = new Program('unshare', ['--mount', 'sh', BOOT, ...options], { env });
+    this.system = system;
+    void system.ended.then(() => {
+      this.system = undefined;
+    });
+    return system;
+  }
+
+  private shWithInput(script: string, inputFile: string): Promise<string> {
+    const ssh = [this.name, `sudo bash -ec ${quoted(script)}`];
+    const env = { CONFIG: this.options.ssh.configFile, INPUT: inputFile };
+    const call = 'exec ssh -F "$CONFIG" "$0" "$1" <"$INPUT"';
+    return run('sh', ['-c', call, ...ssh], { env, timeoutMs: TIMEOUT_MS });
+  }
+}

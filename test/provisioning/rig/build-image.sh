@@ -1,0 +1,74 @@
+#!/bin/sh
+# Builds what the boards start from; card-image.ts calls it and keeps the results.
+#   build-image.sh OUT base SUITE MMDEBSTRAP-ARGUMENTS…   OUT/card.img and the repository OUT/apt
+#   build-image.sh OUT zookeeper BASE                     OUT/card.img: BASE with Apache ZooKeeper
+# It mounts file systems, so it has to run in a mount namespace of its own.
+set -eu
+
+INSTALLED=systemd,systemd-sysv,systemd-timesyncd,udev,dbus,libpam-systemd,openssh-server,sudo
+INSTALLED=$INSTALLED,python3,python3-apt,libstdc++6,iproute2,procps,e2fsprogs,netbase,xz-utils
+ZOOKEEPER='zookeeper zookeeperd default-jre-headless'
+OFFERED="chrony mosquitto mosquitto-clients polkitd gpiod dphys-swapfile acl libatomic1 $ZOOKEEPER"
+
+base() {
+  suite=$1
+  shift
+  mkdir -p "$next/apt/partial"
+  download="apt-get install -qy --download-only -o Dir::Cache::Archives=$next/apt $OFFERED"
+  mmdebstrap --mode=root --variant=minbase --include="$INSTALLED" \
+    --dpkgopt='path-exclude=/usr/share/locale/*' \
+    --customize-hook="APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG $download" "$suite" "$tree" "$@"
+  (cd "$next/apt" && dpkg-scanpackages . >Packages)
+
+  mkdir "$tree/srv/apt"
+  mount --bind "$next/apt" "$tree/srv/apt"
+  chroot "$tree" sh -eu <<'SCRIPT'
+rm -f /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/99mmdebstrap /etc/update-motd.d/*
+echo 'deb [trusted=yes] file:/srv/apt ./' >/etc/apt/sources.list
+apt-get update -q
+: >/etc/resolv.conf
+useradd --create-home --shell /bin/bash --groups sudo,adm pi
+echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi
+python3 -m compileall -q /usr/lib/python3*
+# These would take the lock of apt, or processor time, in the middle of a trial.
+systemctl mask apt-daily.timer apt-daily-upgrade.timer console-getty.service user@.service
+# A board may not set the clock. With -x, chronyd measures and serves the time all the same.
+mkdir /etc/systemd/system/chrony.service.d
+printf '%s\n' '[Unit]' ConditionCapability= ConditionVirtualization= \
+  '[Service]' ExecStart= 'ExecStart=!/usr/sbin/chronyd -x' Type=forking PIDFile=/run/chrony/chronyd.pid \
+  >/etc/systemd/system/chrony.service.d/rig.conf
+SCRIPT
+  umount "$tree/srv/apt"
+  mkfs.ext4 -q -m 0 -E lazy_itable_init=0 -d "$tree" "$next/card.img" 4G
+}
+
+zookeeper() {
+  cp --sparse=always "$1/card.img" "$next/card.img"
+  mount -o loop "$next/card.img" "$tree"
+  mount --bind "$1/apt" "$tree/srv/apt"
+  mount -t proc -o ro proc "$tree/proc"
+  chroot "$tree" sh -eu <<SCRIPT
+printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
+chmod +x /usr/sbin/policy-rc.d
+DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
+  -o Dpkg::Options::=--force-unsafe-io $ZOOKEEPER </dev/null
+systemctl disable zookeeper
+rm /usr/sbin/policy-rc.d
+SCRIPT
+  umount --recursive "$tree"
+}
+
+out=$1
+shift
+# Another run may have built it while this one waited for the lock.
+[ ! -d "$out" ] || exit 0
+next=$out.partial
+tree=$next/tree
+rm -rf "$next"
+mkdir -p "$tree"
+# dpkg flushes every file, which costs nothing in memory.
+mount -t tmpfs -o mode=755 tmpfs "$tree"
+"$@"
+umount "$tree"
+rmdir "$tree"
+mv "$next" "$out"

@@ -1,0 +1,62 @@
+/**
+ * The image that is flashed onto each board's card, and the apt repository that the boards install
+ * from. Building takes a minute or two, so the results stay in the temporary directory under a hash
+ * of their recipe. PICKET_BOARDS_DEBIAN=13 chooses Debian 13 in place of 12.
+ */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { REPO_DIR } from '../../helpers/picket.ts';
+import { run } from '../../helpers/processes.ts';
+
+const RECIPE = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
+const CACHE_DIR = path.join(os.tmpdir(), 'picket-board-images');
+const BUILD_TIMEOUT_MS = 20 * 60_000;
+const SUITES: Readonly<Record<string, string>> = { 12: 'bookworm', 13: 'trixie' };
+
+export interface CardImage {
+  readonly file: string;
+  readonly repositoryDir: string;
+}
+
+export async function cardImage(hasZooKeeper: boolean): Promise<CardImage> {
+  const suite = chosenSuite();
+  const base = await built('base', suite, ...(await aptArguments(suite)));
+  const top = hasZooKeeper ? await built('zookeeper', base) : base;
+  return { file: path.join(top, 'card.img'), repositoryDir: path.join(base, 'apt') };
+}
+
+function chosenSuite(): string {
+  const { PICKET_BOARDS_DEBIAN = '12' } = process.env;
+  const suite = SUITES[PICKET_BOARDS_DEBIAN];
+  if (suite !== undefined) return suite;
+  throw new Error(`PICKET_BOARDS_DEBIAN is "${PICKET_BOARDS_DEBIAN}": set it to 12 or 13`);
+}
+
+/** Tells mmdebstrap to reach Debian the way this machine's apt does. */
+async function aptArguments(suite: string): Promise<string[]> {
+  const targets = await run('apt-get', [
+    'indextargets',
+    '--format',
+    '$(REPO_URI)',
+    'Label: Debian',
+  ]);
+  const [mirror] = targets.split('\n');
+  if (!mirror) throw new Error('apt knows no mirror of Debian: add one, and run apt-get update');
+  const settings = (await run('apt-config', ['dump'])).match(/^Acquire::(?:Check-|https?::).*/gm);
+  return [`deb ${mirror} ${suite} main`, ...(settings ?? []).map((it) => `--aptopt=${it}`)];
+}
+
+async function built(layer: string, ...args: readonly string[]): Promise<string> {
+  const hash = createHash('sha256').update(fs.readFileSync(RECIPE)).update(args.join('\n'));
+  const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
+  fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
+  // Root boots what it finds there, and anybody can make a folder in the temporary directory.
+  if (fs.lstatSync(CACHE_DIR).uid !== 0) throw new Error(`${CACHE_DIR} is not root's: remove it`);
+  if (fs.existsSync(dir)) return dir;
+  process.stderr.write(`building the boards' image ${dir}, which takes a minute or two\n`);
+  const build = ['unshare', '--mount', 'sh', RECIPE, dir, layer, ...args];
+  await run('flock', [`${dir}.lock`, ...build], { timeoutMs: BUILD_TIMEOUT_MS });
+  return dir;
+}

@@ -1,0 +1,59 @@
+/**
+ * Boots boards and keeps them for trying things by hand: `hold.js PID DIR BOARDS [zookeeper]`, in
+ * the clients' namespace. Their power is switched through a Unix socket in the rig's folder.
+ */
+import fs from 'node:fs';
+import http from 'node:http';
+import path from 'node:path';
+import { LabNetwork } from '../../lab/lab-network.ts';
+import { ansibleEnvironment } from './play.ts';
+import { Rig } from './rig.ts';
+import { quoted } from './ssh.ts';
+
+const [pid, , boards, layer] = process.argv.slice(2);
+const rig = await Rig.start({ boards: Number(boards), zookeeper: layer === 'zookeeper' });
+
+function script(name: string, line: string): string {
+  const file = path.join(rig.dir, name);
+  fs.writeFileSync(file, `#!/bin/sh\nexec ${line}\n`, { mode: 0o755 });
+  return file;
+}
+
+async function switchPower(url: string): Promise<void> {
+  const [, action, number] = url.split('/');
+  const board = rig.board(Number(number));
+  if (action === 'off') await board.cutPower();
+  else if (action === 'on') await board.powerOn();
+  else if (action === 'new-card') await board.newCard();
+  else throw new Error(`the action is "${action}": choose off, on or new-card`);
+}
+
+const socket = path.join(rig.dir, 'power.socket');
+http
+  .createServer((request, response) => {
+    switchPower(request.url ?? '').then(
+      () => response.end(),
+      (error: unknown) => response.writeHead(400).end(`${error}\n`),
+    );
+  })
+  .listen(socket);
+
+const nsenter = `nsenter ${new LabNetwork(Number(pid)).inside('clients')}`;
+const variables = Object.entries(ansibleEnvironment(rig.dir, rig.ssh)).map(([name, value]) =>
+  quoted(`${name}=${value}`),
+);
+const inside = script('inside', `${nsenter} env ${variables.join(' ')} "$@"`);
+const ssh = script('ssh', `${nsenter} ssh -F ${rig.ssh.configFile} "$@"`);
+const power = script(
+  'power',
+  `curl -sS --fail-with-body --unix-socket ${socket} "localhost/$1/$2"`,
+);
+process.stdout.write(`${rig.boards.map(({ name, address }) => `${name} ${address}`).join('\n')}
+Run a command in the clients' namespace, with Ansible set up for the boards:
+  ${inside} ansible -i board1, all -m ping
+Log in to a board:
+  ${ssh} board1
+Cut a board's power, restore it, or boot the board from a new card:
+  ${power} off|on|new-card 1
+Remove the boards with Ctrl-C, or: kill ${pid}
+`);

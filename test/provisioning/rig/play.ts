@@ -1,0 +1,71 @@
+/** One run of ansible-playbook against the boards, with the collection of this checkout. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { collectionIn } from '../../helpers/ansible.ts';
+import { Program } from '../../helpers/processes.ts';
+import type { SshAccess } from './ssh.ts';
+
+const SILENCE_MAX_MS = 60 * 60_000;
+
+export interface PlayOptions {
+  readonly inventory: string;
+  readonly args?: readonly string[];
+  readonly onLine?: (line: string) => void;
+  /** Standard input. It is a pipe, not a terminal. */
+  readonly input?: string;
+}
+
+export interface PlayResult {
+  /** Null when the run was killed. */
+  readonly code: number | null;
+  readonly output: string;
+  /** Changed tasks, summed over the hosts of the recap. */
+  readonly changed: number;
+}
+
+export interface Play {
+  readonly done: Promise<PlayResult>;
+  /** SIGKILL to ansible-playbook's process group. */
+  kill(): void;
+}
+
+/** Each call has its own ssh connections, so that none is left over from before a power cut. */
+export function ansibleEnvironment(dir: string, ssh: SshAccess): Readonly<Record<string, string>> {
+  return {
+    ...collectionIn(path.join(dir, 'ansible-home')),
+    ANSIBLE_REMOTE_TEMP: '~/.ansible/tmp',
+    ANSIBLE_REMOTE_USER: 'pi',
+    ANSIBLE_PYTHON_INTERPRETER: '/usr/bin/python3',
+    ANSIBLE_PIPELINING: 'true',
+    ANSIBLE_TIMEOUT: '8',
+    ANSIBLE_SSH_ARGS: `-F ${ssh.configFile} -o ControlMaster=auto -o ControlPersist=60s`,
+    ANSIBLE_SSH_CONTROL_PATH_DIR: fs.mkdtempSync(path.join(dir, 'ssh-')),
+    PYTHONUNBUFFERED: '1',
+  };
+}
+
+export function startPlay(
+  playbook: string,
+  { inventory, args = [], onLine, input = '' }: PlayOptions,
+  env: Readonly<Record<string, string>>,
+): Play {
+  const program = new Program('ansible-playbook', ['-i', inventory, ...args, playbook], { env });
+  program.write(input);
+  program.closeInput();
+  const lines = onLine === undefined ? undefined : tellLines(program, onLine);
+  const done = Promise.all([program.ended, lines]).then(([{ code }]) => {
+    const { output } = program;
+    const recap = [...output.matchAll(/ : ok=\d+ +changed=(\d+)/g)];
+    return { code, output, changed: recap.reduce((sum, [, count]) => sum + Number(count), 0) };
+  });
+  return { done, kill: () => void program.stop() };
+}
+
+async function tellLines(program: Program, onLine: (line: string) => void): Promise<void> {
+  for (;;) {
+    // waitFor rejects once the program has ended and no line is left.
+    const match = await program.waitFor(/^([^\n]*)\n/, SILENCE_MAX_MS).catch(() => undefined);
+    if (match === undefined) return;
+    onLine(match[1] ?? '');
+  }
+}

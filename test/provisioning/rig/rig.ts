@@ -1,0 +1,86 @@
+/**
+ * Virtual boards for a trial of the Ansible collection or the Debian package. A trial runs in the
+ * clients' namespace of a lab (`../main.ts` puts it there), and has one rig at a time. Trials in
+ * different processes have different labs and do not meet.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { Board } from './board.ts';
+import { cardImage } from './card-image.ts';
+import { ansibleEnvironment, type Play, type PlayOptions, startPlay } from './play.ts';
+import { makeSshAccess, type SshAccess } from './ssh.ts';
+
+export const BOARDS_MAX = 7;
+
+export interface RigOptions {
+  readonly boards: number;
+  /** Debian's ZooKeeper is installed, and its service is not enabled. */
+  readonly zookeeper?: boolean;
+  /** Files or folders that every board sees read-only: `PATH` or `LOCAL_PATH:BOARD_PATH`. */
+  readonly binds?: readonly string[];
+}
+
+let running: Rig | undefined;
+
+export class Rig {
+  /** For the trial's own files, too. It is removed with the rig. */
+  readonly dir: string;
+  readonly boards: readonly Board[];
+  readonly ssh: SshAccess;
+  private readonly plays: Play[] = [];
+
+  private constructor(dir: string, boards: readonly Board[], ssh: SshAccess) {
+    this.dir = dir;
+    this.boards = boards;
+    this.ssh = ssh;
+  }
+
+  /** Resolves when ssh answers on every board. */
+  static async start({ boards, zookeeper = false, binds = [] }: RigOptions): Promise<Rig> {
+    if (!Number.isInteger(boards) || boards < 1 || boards > BOARDS_MAX) {
+      throw new Error(`boards is ${boards}: choose a number from 1 to ${BOARDS_MAX}`);
+    }
+    const [, , pid, labDir] = process.argv;
+    if (labDir === undefined) {
+      throw new Error('a rig needs a lab around it: use npm run test:provisioning -- NAME');
+    }
+    if (running !== undefined) throw new Error('this trial has a rig already: stop that one first');
+    const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));
+    const numbers = Array.from({ length: boards }, (_, index) => index + 1);
+    const ssh = await makeSshAccess(dir, numbers);
+    const options = { labPid: Number(pid), dir, image: await cardImage(zookeeper), ssh, binds };
+    const rig = new Rig(
+      dir,
+      numbers.map((number) => new Board(number, options)),
+      ssh,
+    );
+    running = rig;
+    const boots = await Promise.allSettled(rig.boards.map((board) => board.newCard()));
+    const failed = boots.find((boot) => boot.status === 'rejected');
+    if (failed === undefined) return rig;
+    await rig.stop();
+    throw failed.reason;
+  }
+
+  /** Boards count from 1. */
+  board(number: number): Board {
+    const board = this.boards[number - 1];
+    if (board !== undefined) return board;
+    throw new Error(`there is no board ${number}: this rig has 1 to ${this.boards.length}`);
+  }
+
+  /** `playbook` is a path, or a name such as `picket.cluster.site`. */
+  play(playbook: string, options: PlayOptions): Play {
+    const play = startPlay(playbook, options, ansibleEnvironment(this.dir, this.ssh));
+    this.plays.push(play);
+    return play;
+  }
+
+  async stop(): Promise<void> {
+    if (running !== this) return;
+    for (const play of this.plays) play.kill();
+    await Promise.all(this.boards.map((board) => board.cutPower()));
+    await fs.promises.rm(this.dir, { recursive: true, force: true, maxRetries: 3 });
+    running = undefined;
+  }
+}

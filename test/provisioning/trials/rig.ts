@@ -1,0 +1,60 @@
+/** What the other trials take for granted about the virtual boards. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { Rig } from '../rig/rig.ts';
+
+const rig = await Rig.start({ boards: 2, zookeeper: true });
+const board = rig.board(1);
+const inventory = 'board1,board2';
+after(() => rig.stop());
+
+function playbookOf(task: object): string {
+  const file = path.join(rig.dir, 'play.yml');
+  const play = `{hosts: all, become: true, gather_facts: false, tasks: [${JSON.stringify(task)}]}`;
+  fs.writeFileSync(file, `- ${play}\n`);
+  return file;
+}
+
+test("a board has no means to change this machine's clock, sysctls or watchdog", async () => {
+  assert.doesNotMatch(await board.sh('setpriv --dump'), /sys_time|mknod/);
+  await board.sh('test ! -w /proc/sys/vm/swappiness; test ! -e /dev/watchdog');
+});
+
+test('ZooKeeper is installed and does not run', async () => {
+  await board.sh('java -version; test -x /usr/share/zookeeper/bin/zkServer.sh');
+  await assert.rejects(board.sh('systemctl is-active zookeeper'), /inactive/);
+});
+
+test('a board without power is unreachable, and keeps only what it flushed', async () => {
+  await board.put(import.meta.filename, '/srv/new/kept');
+  await board.sh('sync -f /srv; echo lost >/srv/new/lost');
+  await board.cutPower();
+  const { output } = await rig.play(playbookOf({ ping: {} }), { inventory }).done;
+  assert.match(output, /\[board1\]: UNREACHABLE/);
+  assert.match(output, /ok: \[board2\]/);
+  await board.powerOn();
+  assert.equal(await board.sh('cat /srv/new/*'), fs.readFileSync(import.meta.filename, 'utf8'));
+});
+
+test('Ansible reboots the boards', async () => {
+  await board.sh('touch /run/before');
+  const { output, changed } = await rig.play(playbookOf({ reboot: {} }), { inventory }).done;
+  assert.equal(changed, 2, output);
+  await board.sh('test ! -e /run/before');
+});
+
+test('a run is killed at a line of its output', async () => {
+  const play = rig.play(playbookOf({ command: 'tail -f /dev/null' }), {
+    inventory,
+    onLine: (line) => line.startsWith('TASK') && play.kill(),
+  });
+  assert.equal((await play.done).code, null);
+});
+
+test('a new card has nothing of the old one, and installs packages', async () => {
+  await board.sh('touch /srv/old; sync -f /srv');
+  await board.newCard();
+  await board.sh('test ! -e /srv/old; apt-get install -y chrony; chronyc tracking');
+});
