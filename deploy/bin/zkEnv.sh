@@ -8,7 +8,10 @@
 # shellcheck disable=SC2034
 find_picket() { # BINDIR
   local main=$1/../../dist/node/cli/main.js node=${PICKET_NODE:-node}
-  if [ -f "$main" ]; then
+  if [ -x "$1/picket" ] && [ -d "$1/../dist" ]; then
+    # The Debian package, whose launcher chooses the Node.js to run on.
+    PICKET=("$1/picket")
+  elif [ -f "$main" ]; then
     if ! command -v "$node" > /dev/null; then
       echo "there is no $node in the PATH; install Node.js 20.19 or newer, or set PICKET_NODE" >&2
       exit 1

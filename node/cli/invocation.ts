@@ -28,6 +28,7 @@ export function ownCommand(here: Surroundings = surroundings()): string {
   if (first !== undefined && realPath(first) === program) return 'picket';
   const local = path.join(npmFolder(here.directory), 'node_modules/.bin/picket');
   if (realPath(local) === program) return 'npx picket';
+  if (!program.endsWith('.js')) return quoted(program);
   return `node ${quoted(shown(program, here.directory))}`;
 }
 
@@ -52,7 +53,10 @@ export function quoted(text: string): string {
 function surroundings(): Surroundings {
   const { PATH: searchPath = '' } = process.env;
   // The same relative path leads there from each folder that the build puts this code into.
-  const program = fileURLToPath(new URL('../../../deploy/bin/picket.js', import.meta.url));
+  const home = fileURLToPath(new URL('../../..', import.meta.url));
+  // Only the Debian package has this script, which chooses the Node.js to run on.
+  const launcher = path.join(home, 'bin/picket');
+  const program = fs.existsSync(launcher) ? launcher : path.join(home, 'deploy/bin/picket.js');
   return { directory: process.cwd(), searchPath, program };
 }
 

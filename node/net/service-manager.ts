@@ -10,7 +10,7 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 
 /** It outlives the signal that ends the service, in order to say so. */
-const SHELL = `trap '' TERM INT HUP
+const SHELL = `trap '' TERM INT HUP PWR USR2
 command -v systemd-notify >/dev/null || exit 127
 while read -r line; do systemd-notify "$line"; done`;
 /** systemd waits for so many of them before it takes the service for hung. */

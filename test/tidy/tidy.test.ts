@@ -20,7 +20,7 @@ const LINE_MAX = 100;
 
 const program = [...filesIn('node', '.ts'), ...filesIn('firmware-host', '.ts')];
 const tests = filesIn('test', '.ts');
-const sources = [...program, ...tests];
+const sources = [...program, ...filesIn('deploy', '.ts'), ...tests];
 const hardware = filesIn('hw', '.c', '.h', '.js');
 const python = filesIn('ansible', '.py');
 const texts = [

@@ -1,0 +1,31 @@
+/** What packaging reads from the checkout in which it runs. */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { PackagingError } from './tools.ts';
+
+/** This module runs from dist/deploy/debian. */
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+
+export function inCheckout(name: string): string {
+  return path.join(ROOT, name);
+}
+
+export function checkoutText(name: string): string {
+  return fs.readFileSync(inCheckout(name), 'utf8');
+}
+
+/** The date for everything in a package: the last commit's, so that two builds are equal. */
+export function sourceDate(): Date {
+  const { SOURCE_DATE_EPOCH } = process.env;
+  if (SOURCE_DATE_EPOCH !== undefined) {
+    if (/^\d{1,11}$/.test(SOURCE_DATE_EPOCH)) return new Date(Number(SOURCE_DATE_EPOCH) * 1000);
+    throw new PackagingError(
+      `SOURCE_DATE_EPOCH is "${SOURCE_DATE_EPOCH}": give seconds since 1970, or unset it`,
+    );
+  }
+  const git = spawnSync('git', ['log', '-1', '--format=%ct'], { cwd: ROOT, encoding: 'utf8' });
+  return git.status === 0 ? new Date(Number(git.stdout) * 1000) : new Date();
+}

@@ -1,0 +1,64 @@
+/** What dpkg reads of a package: description, dependencies, checksums and maintainer scripts. */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { NODE_VERSION } from './architectures.ts';
+import { inCheckout } from './checkout.ts';
+import { type Edition, MAINTAINER } from './edition.ts';
+import { EXECUTABLE, type Staging } from './staging.ts';
+
+/** Every Debian with apt and systemd has these, so `dpkg -i` needs no network. */
+const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
+const DEBIANS_NODE = 'nodejs (>= 20.19)';
+
+/** Call it when all other files are staged. Returns a sentence on the installed size. */
+export function addControl(staging: Staging, edition: Edition): string {
+  const files = staging.files.toSorted();
+  const bytes = files.reduce((sum, name) => sum + fs.statSync(staging.pathOf(name)).size, 0);
+  const isConffile = (name: string): boolean => name.startsWith('etc/');
+  const sums = files
+    .filter((name) => !isConffile(name))
+    .map((name) => `${md5Of(staging.pathOf(name))}  ${name}\n`);
+  const conffiles = files.filter(isConffile).map((name) => `/${name}\n`);
+  staging.write('DEBIAN/md5sums', sums.join(''));
+  staging.write('DEBIAN/conffiles', conffiles.join(''));
+  staging.write('DEBIAN/control', control(edition, bytes));
+  for (const script of ['postinst', 'prerm', 'postrm']) {
+    staging.copy(`DEBIAN/${script}`, inCheckout(`deploy/debian/scripts/${script}`), EXECUTABLE);
+  }
+  return sizeSentence(edition, bytes);
+}
+
+export function megabytes(bytes: number): string {
+  return `${(bytes / 1e6).toFixed(1)} MB`;
+}
+
+function control(edition: Edition, bytes: number): string {
+  const { version, arch, node } = edition;
+  return `Package: picket
+Version: ${version}
+Architecture: ${arch}
+Maintainer: ${MAINTAINER}
+Installed-Size: ${Math.ceil(bytes / 1024)}
+Depends: ${(node === null ? [...DEPENDS, DEBIANS_NODE] : DEPENDS).join(', ')}
+Suggests: bash-completion, gpiod, polkitd
+Section: net
+Priority: optional
+Description: ZooKeeper-compatible coordination service for small boards
+ Picket keeps locks, leader elections and configuration for the clients of
+ Apache ZooKeeper on a cluster of Raspberry Pi-class boards. Installing it
+ starts nothing, and upgrading it restarts nothing.
+ .
+ ${sizeSentence(edition, bytes)}
+`;
+}
+
+function sizeSentence({ node }: Edition, bytes: number): string {
+  const whole = `Installed it takes ${megabytes(bytes)}`;
+  if (node === null) return `${whole}, and runs on Debian's Node.js.`;
+  const ofNode = megabytes(fs.statSync(node.binary).size);
+  return `${whole}, of which Node.js ${NODE_VERSION} is ${ofNode}.`;
+}
+
+function md5Of(file: string): string {
+  return createHash('md5').update(fs.readFileSync(file)).digest('hex');
+}

@@ -1,0 +1,53 @@
+/** The files of a package that are for people: manual, man page, completion and licences. */
+import fs from 'node:fs';
+import { commandLine } from '../../node/cli/command-line.ts';
+import { NODE_VERSION } from './architectures.ts';
+import { bashCompletion } from './bash-completion.ts';
+import { checkoutText, inCheckout } from './checkout.ts';
+import { type Edition, MAINTAINER } from './edition.ts';
+import { manPage } from './man-page.ts';
+import type { Staging } from './staging.ts';
+
+const DOC = 'usr/share/doc/picket';
+
+export function addDocumentation(staging: Staging, edition: Edition): void {
+  const picket = commandLine('picket', () => undefined);
+  staging.writeCompressed('usr/share/man/man1/picket.1', manPage(picket, edition));
+  staging.write('usr/share/bash-completion/completions/picket', bashCompletion(picket));
+  const pages = fs.readdirSync(inCheckout('docs')).map((name) => `docs/${name}`);
+  for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, inCheckout(name));
+  staging.copy(`${DOC}/examples/zoo.cfg.sample`, inCheckout('deploy/zoo.cfg.sample'));
+  staging.writeCompressed(`${DOC}/NEWS`, checkoutText('CHANGELOG.md'));
+  staging.writeCompressed(`${DOC}/changelog`, changelog(edition));
+  staging.write(`${DOC}/copyright`, copyright(edition));
+  staging.writeCompressed(`${DOC}/copyright.npm`, checkoutText('dist/node/LICENSES.txt'));
+  if (edition.node === null) return;
+  staging.writeCompressed(
+    `${DOC}/copyright.node`,
+    fs.readFileSync(edition.node.licenceFile, 'utf8'),
+  );
+  staging.copy(
+    'usr/share/lintian/overrides/picket',
+    inCheckout('deploy/debian/files/lintian-overrides'),
+  );
+}
+
+function changelog({ version, date }: Edition): string {
+  return `picket (${version}) unstable; urgency=medium
+
+  * NEWS.gz in this directory lists the changes.
+
+ -- ${MAINTAINER}  ${date.toUTCString().replace('GMT', '+0000')}
+`;
+}
+
+function copyright({ date, node }: Edition): string {
+  const ofNode = `The licences of Node.js ${NODE_VERSION} are in copyright.node.gz.\n`;
+  return `Copyright ${date.getUTCFullYear()} the authors of Picket
+
+Picket is licensed under the Apache License, Version 2.0:
+/usr/share/common-licenses/Apache-2.0
+
+The program holds code from npm, whose licences are in copyright.npm.gz.
+${node === null ? '' : ofNode}`;
+}

@@ -1,0 +1,13 @@
+/** What one package is made for, and by whom. */
+import type { ArchName } from './architectures.ts';
+import type { NodeRuntime } from './node-runtime.ts';
+
+export const MAINTAINER = 'Picket maintainers <maintainers@picket.invalid>';
+
+export interface Edition {
+  readonly version: string;
+  readonly arch: ArchName;
+  readonly date: Date;
+  /** Null where the package depends on Debian's Node.js. */
+  readonly node: NodeRuntime | null;
+}

@@ -1,0 +1,36 @@
+/** `npm run package`: reads the options, makes the Debian packages and says how large they are. */
+import path from 'node:path';
+import process from 'node:process';
+import { Command, Option } from 'commander';
+import { shown } from '../../node/cli/invocation.ts';
+import { packageVersion } from '../../node/cli/package-version.ts';
+import { ARCH_NAMES, type ArchName } from './architectures.ts';
+import { inCheckout } from './checkout.ts';
+import { makePackage } from './make-package.ts';
+import { PackagingError } from './tools.ts';
+
+const command = new Command('npm run package --')
+  .description('make Debian packages of Picket')
+  .addOption(new Option('--arch <name>', 'only for this architecture').choices(ARCH_NAMES))
+  .option('--out <directory>', 'where the packages go', inCheckout('packages'))
+  .option('--version <version>', 'the version of package and program', packageVersion())
+  .option('--quick', 'compress lightly: larger, but fast to pack and unpack', false)
+  .parse();
+const options = command.opts<{ arch?: ArchName; out: string; version: string; quick: boolean }>();
+// npm runs its scripts at the top of the checkout, and notes here where the command was typed.
+const { INIT_CWD: typedIn = process.cwd() } = process.env;
+const order = {
+  out: path.resolve(typedIn, options.out),
+  version: options.version,
+  isQuick: options.quick,
+};
+
+try {
+  for (const arch of options.arch === undefined ? ARCH_NAMES : [options.arch]) {
+    const { file, sizes } = await makePackage({ ...order, arch });
+    process.stdout.write(`${shown(file, typedIn)}: ${sizes}\n`);
+  }
+} catch (error) {
+  if (!(error instanceof PackagingError)) throw error;
+  command.error(`error: ${error.message}`);
+}

@@ -1,0 +1,71 @@
+/** Makes one Debian package from the program that is built in `dist`. Needs no root. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { ARCHITECTURES, type ArchName } from './architectures.ts';
+import { sourceDate } from './checkout.ts';
+import { addControl, megabytes } from './control.ts';
+import { addDocumentation } from './documentation.ts';
+import { nodeRuntime } from './node-runtime.ts';
+import { addProgram } from './program-files.ts';
+import { Staging } from './staging.ts';
+import { PackagingError, runTool } from './tools.ts';
+
+export interface PackageOrder {
+  /** The directory for the package. */
+  readonly out: string;
+  readonly version: string;
+  readonly arch: ArchName;
+  /** Fast to pack and unpack, rather than small. */
+  readonly isQuick: boolean;
+}
+
+export interface MadePackage {
+  readonly file: string;
+  /** How large it is, in words. */
+  readonly sizes: string;
+}
+
+export async function makePackage({
+  out,
+  version,
+  arch,
+  isQuick,
+}: PackageOrder): Promise<MadePackage> {
+  if (!/^\d[\dA-Za-z.+~]*$/.test(version)) {
+    throw new PackagingError(
+      `--version is "${version}": begin with a digit and use only letters, digits and . + ~, ` +
+        'as in 1.2.3 or 1.2.3~rc1',
+    );
+  }
+  const date = sourceDate();
+  const scratch = scratchIn(out);
+  try {
+    const edition = { version, arch, date, node: await nodeRuntime(ARCHITECTURES[arch]) };
+    const staging = new Staging(path.join(scratch, 'root'));
+    await addProgram(staging, edition);
+    addDocumentation(staging, edition);
+    const installed = addControl(staging, edition);
+    const packed = path.join(scratch, 'packed');
+    const compression = isQuick ? ['-Zzstd', '-z1'] : ['-Zxz'];
+    const args = ['--root-owner-group', ...compression, '--build', staging.root, packed];
+    const SOURCE_DATE_EPOCH = String(Math.floor(date.getTime() / 1000));
+    await runTool('dpkg-deb', 'dpkg', args, { SOURCE_DATE_EPOCH });
+    const file = path.resolve(out, `picket_${version}_${arch}.deb`);
+    fs.renameSync(packed, file);
+    return { file, sizes: `${megabytes(fs.statSync(file).size)}. ${installed}` };
+  } finally {
+    fs.rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Beside the result, so that a rename makes the package appear complete or not at all. */
+function scratchIn(out: string): string {
+  try {
+    fs.mkdirSync(out, { recursive: true });
+    return fs.mkdtempSync(path.resolve(out, '.picket-'));
+  } catch (error) {
+    throw new PackagingError(
+      `--out is "${out}": name a directory that you can write to (${error})`,
+    );
+  }
+}

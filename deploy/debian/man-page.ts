@@ -1,0 +1,59 @@
+/** picket(1), made from the program's own description of its commands and exit codes. */
+import type { Command } from 'commander';
+import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
+import { allCommands, type NamedCommand } from './command-tree.ts';
+import type { Edition } from './edition.ts';
+
+const SERVICES = {
+  'picket.service': 'the peer; "systemctl status picket" says what it is doing',
+  'picket-host.service': 'the host, which kills a peer that hangs and looks after the power',
+};
+
+const FILES = {
+  '/etc/picket/zoo.cfg': 'the configuration of both services',
+  '/var/lib/picket': 'journal, snapshots and myid; purging the package deletes them',
+  '/usr/lib/picket/bin': 'zkServer.sh and zkCli.sh, for scripts that were written for ZooKeeper',
+  '/usr/share/doc/picket/docs': 'the manual; begin with package.md',
+};
+
+export function manPage(picket: Command, { version, date }: Edition): string {
+  const runnable = allCommands(picket).filter(({ command }) => command.commands.length === 0);
+  return [
+    `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
+    // Neither hyphenation nor justification: both garble paths and options.
+    '.nh\n.ad l',
+    '.SH NAME\npicket \\- ZooKeeper-compatible coordination service',
+    '.SH SYNOPSIS\n.B picket\n.I command\n[options] [arguments]',
+    '.SH DESCRIPTION',
+    roff(`${picket.description()}. Every command takes --help.`),
+    roff('"picket --version" prints the version.'),
+    '.SH COMMANDS',
+    ...runnable.flatMap(commandSection),
+    '.SH SERVICES',
+    ...Object.entries(SERVICES).map(([name, text]) => item(name, text)),
+    '.SH EXIT STATUS',
+    ...exitCodeTable.map(({ code, meaning }) => item(String(code), meaning)),
+    '.SH FILES',
+    ...Object.entries(FILES).map(([name, text]) => item(name, text)),
+    '.SH SEE ALSO\n.BR systemctl (1),\n.BR journalctl (1)\n',
+  ].join('\n');
+}
+
+function commandSection({ words, command }: NamedCommand): string[] {
+  const help = command.createHelp();
+  return [
+    `.SS ${roff(`${words} ${command.usage()}`)}`,
+    roff(command.description()),
+    ...help.visibleArguments(command).map((it) => item(it.name(), help.argumentDescription(it))),
+    ...command.options.map((it) => item(it.flags, help.optionDescription(it))),
+  ];
+}
+
+function item(term: string, text: string): string {
+  return `.TP\n\\fB${roff(term)}\\fR\n${roff(text)}`;
+}
+
+/** Escapes what roff would take for markup. */
+function roff(text: string): string {
+  return text.replaceAll('\\', '\\e').replaceAll('-', '\\-').replace(/^[.']/gm, '\\&$&');
+}
