@@ -10,6 +10,7 @@ import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { createLogger } from '../runtime/logger.ts';
+import { reportFailedStart } from '../server/failed-start.ts';
 import { readClusterKey } from '../server/optional-parts.ts';
 import { hostParts } from './host-parts.ts';
 import { asTyped } from './invocation.ts';
@@ -41,12 +42,12 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ExitCode.invalidInvocation;
   }
+  const manager = ServiceManager.open(log);
   try {
     const asked = new Promise<void>((resolve) => {
       for (const signal of STOP_SIGNALS) process.once(signal, () => resolve());
     });
     const { config } = loadConfigFile(file);
-    const manager = ServiceManager.open(log);
     const host = new Host({
       config,
       clusterKey: await readClusterKey(config),
@@ -68,7 +69,9 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     for (const line of asTyped(message).split('\n')) log.error(line);
-    return error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
+    const exitCode = error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
+    await reportFailedStart(manager, exitCode, error);
+    return exitCode;
   }
 }
 

@@ -3,9 +3,12 @@ import process from 'node:process';
 import { unknownWordsWarning } from '../admin/four-letter.ts';
 import { loadConfigFile } from '../config/load-config.ts';
 import type { Log } from '../core/log-sink.ts';
+import { ServiceManager } from '../net/service-manager.ts';
+import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { createLogger } from '../runtime/logger.ts';
+import { reportFailedStart } from '../server/failed-start.ts';
 import { serve } from '../server/serve.ts';
 import { asTyped } from './invocation.ts';
 import { packageVersion } from './package-version.ts';
@@ -22,16 +25,18 @@ export async function runServer(file: string): Promise<number> {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ExitCode.invalidInvocation;
   }
+  const manager = ServiceManager.open(log);
   try {
     const { config, warnings } = loadConfigFile(file);
     const words = unknownWordsWarning(config.fourLetterWhitelist);
     for (const warning of words === undefined ? warnings : [...warnings, words]) log.warn(warning);
-    return await serve(config, log, packageVersion());
+    return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     for (const line of asTyped(message).split('\n')) log.error(line);
     const exitCode = exitCodeOf(error);
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));
+    await reportFailedStart(manager, exitCode, error);
     return exitCode;
   }
 }

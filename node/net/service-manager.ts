@@ -1,25 +1,34 @@
 /**
- * What this process says to systemd: that it works, that it stops, and again and again that it does
- * not hang. Node.js cannot send datagrams to such a socket. So a small shell is started with the
- * process, before that has grown, and ends with it; it runs `systemd-notify` for each line.
+ * What this process says to systemd: that it works, what it is doing, that it stops, and again and
+ * again that it does not hang. Node.js cannot send datagrams to such a socket. So a small shell is
+ * started with the process, before that has grown, and ends with it; it runs `systemd-notify` for
+ * each line.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import process from 'node:process';
 import type { Writable } from 'node:stream';
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 
-/** It outlives the signal that ends the service, in order to say so. */
+/** systemd signals all processes of a service. The shell survives that, to send the last lines. */
 const SHELL = `trap '' TERM INT HUP PWR USR2
 command -v systemd-notify >/dev/null || exit 127
-while read -r line; do systemd-notify "$line"; done`;
+while read -r line; do systemd-notify "$line"; done
+exit 0`;
 /** systemd waits for so many of them before it takes the service for hung. */
 const BEATS_AN_INTERVAL = 3;
+/** systemd drops a message of more than 4096 bytes. */
+const STATUS_LENGTH_MAX = 900;
+
+type Shell = ChildProcessByStdio<Writable, null, null>;
 
 export class ServiceManager {
-  private readonly shell: Writable;
+  private readonly shell: Shell;
+  private readonly shellEnded: Promise<unknown>;
   private readonly watchdogMs: number;
   private cancel: Cancel = () => undefined;
+  private lastStatus = '';
+  private hasEnded = false;
 
   /** Null where nobody wants to hear anything. */
   static open(log: Log, env: NodeJS.ProcessEnv = process.env): ServiceManager | null {
@@ -32,20 +41,45 @@ export class ServiceManager {
       log.error('systemd hears nothing of this process: install systemd-notify, or use Type=exec');
     };
     shell.once('error', failed);
-    shell.once('exit', failed);
+    shell.once('exit', (code) => {
+      if (code !== 0) failed();
+    });
     // `error` and `exit` say it.
     shell.stdin.on('error', () => undefined);
     shell.unref();
-    return new ServiceManager(shell.stdin, watchdogMs);
+    return new ServiceManager(shell, watchdogMs);
   }
 
-  private constructor(shell: Writable, watchdogMs: number) {
+  private constructor(shell: Shell, watchdogMs: number) {
     this.shell = shell;
+    this.shellEnded = new Promise((resolve) => shell.once('close', resolve));
     this.watchdogMs = watchdogMs;
   }
 
   ready(): void {
     this.say('READY=1');
+  }
+
+  /** Sets the line that `systemctl status` shows. */
+  status(text: string): void {
+    if (this.hasEnded || text === this.lastStatus) return;
+    this.lastStatus = text;
+    // What follows a line break would be a message of its own.
+    this.say(`STATUS=${text.replace(/\p{Cc}+/gu, ' ').slice(0, STATUS_LENGTH_MAX)}`);
+  }
+
+  /** Sets the last status. The first reason stays, since later ones only follow from it. */
+  ended(exitCode: number, reason: string): void {
+    this.status(`Ended with exit code ${exitCode}: ${reason}`);
+    this.hasEnded = true;
+  }
+
+  /** Resolves when systemd has been sent all that was said. Nothing is sent afterwards. */
+  async close(): Promise<void> {
+    this.cancel();
+    this.shell.ref();
+    this.shell.stdin.end();
+    await this.shellEnded;
   }
 
   /** Ends the watch, too. */
@@ -65,6 +99,6 @@ export class ServiceManager {
   }
 
   private say(line: string): void {
-    this.shell.write(`${line}\n`);
+    if (this.shell.stdin.writable) this.shell.stdin.write(`${line}\n`);
   }
 }

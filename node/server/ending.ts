@@ -5,6 +5,7 @@
 import process from 'node:process';
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
+import type { ServiceManager } from '../net/service-manager.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 
@@ -14,21 +15,26 @@ export class Ending {
   /** Whether the process ends because of a fault. */
   isFault = false;
   private resolve: (exitCode: number) => void = () => {};
+  private readonly manager: ServiceManager | null;
 
-  constructor() {
+  constructor(manager: ServiceManager | null) {
+    this.manager = manager;
     this.done = new Promise((resolve) => {
       this.resolve = resolve;
     });
   }
 
-  end(exitCode: number): void {
+  end(exitCode: number, reason: string): void {
+    this.manager?.ended(exitCode, reason);
     this.isFault ||= exitCode !== ExitCode.ok;
     this.resolve(exitCode);
   }
 }
 
 export function endBySignal(ending: Ending): void {
-  for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => ending.end(ExitCode.ok));
+  for (const signal of ['SIGTERM', 'SIGINT']) {
+    process.once(signal, () => ending.end(ExitCode.ok, `asked to stop by ${signal}`));
+  }
 }
 
 /** An error that nobody has caught ends the process: half a peer is worse than none. */
@@ -37,7 +43,7 @@ export function catchWhatNobodyCaught(log: Log, ending: Ending): void {
     const facts = error instanceof InvariantError ? error.facts : {};
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     log.error(`this peer stops: ${text}`, { ...facts });
-    ending.end(exitCodeOf(error));
+    ending.end(exitCodeOf(error), String(error));
     // At once: nothing that this process would still send could be trusted.
     process.exit(exitCodeOf(error));
   };

@@ -27,7 +27,7 @@ import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
 import { ChangeNumbering } from '../mqtt/peer-bridge.ts';
 import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
-import { ServiceManager } from '../net/service-manager.ts';
+import type { ServiceManager } from '../net/service-manager.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { type Fault, type FaultMemory, RunDirectory } from '../runtime/board/fault-memory.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -35,8 +35,10 @@ import { exitCodeOf, HaltError } from '../runtime/halt.ts';
 import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { catchWhatNobodyCaught, Ending, endBySignal } from './ending.ts';
+import { reportFailedStart } from './failed-start.ts';
 import { HostPort } from './host-port.ts';
 import { newBridge, newMetricsPort, readClusterKey, startMetrics } from './optional-parts.ts';
+import { peerStatus } from './peer-status.ts';
 
 /** How long stopping may take before the process ends without waiting for the rest. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -54,12 +56,13 @@ export async function serve(
   log: Log,
   version: string,
   boardClock: Clock = systemClock,
+  manager: ServiceManager | null = null,
 ): Promise<number> {
   const faults = config.faults.isTrial ? undefined : new RunDirectory(config.dataDir);
   // Before anything is written there.
   refuseFailedCard(faults?.read() ?? null);
   const { lock } = openDataDirs(config, { warn: (message) => log.warn(message) });
-  const ending = new Ending();
+  const ending = new Ending(manager);
   process.once('exit', () => {
     // Not earlier, since something might still be written. After a fault nothing is written at all.
     if (ending.isFault) return;
@@ -70,7 +73,11 @@ export async function serve(
     }
   });
   try {
-    return await servePeer(config, log, version, ending, faults, boardClock);
+    return await servePeer(config, log, version, ending, faults, boardClock, manager);
+  } catch (error) {
+    // Here already, because the timer below would not wait for systemd.
+    await reportFailedStart(manager, exitCodeOf(error), error);
+    throw error;
   } finally {
     // A handle that was left open must not keep the data directory from the next peer.
     setTimeout(() => process.exit(), LEFTOVER_TIMEOUT_MS).unref();
@@ -85,6 +92,7 @@ async function servePeer(
   ending: Ending,
   faults: FaultMemory | undefined,
   boardClock: Clock,
+  manager: ServiceManager | null,
 ): Promise<number> {
   const startedAtMs = performance.now();
   const disk = new OsDisk();
@@ -93,7 +101,9 @@ async function servePeer(
   // process of a container would not get such a signal at all, so there the handlers come first.
   const isFirstProcess = process.pid === 1;
   if (isFirstProcess) endBySignal(ending);
-  const manager = ServiceManager.open(log);
+  // Without a handler, a request to hand over would kill a peer that is still loading.
+  process.on('SIGUSR2', () => undefined);
+  manager?.status(`Loads its data from ${config.dataDir}`);
   const clusterKey = await readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
   const hostReadings = new HostReadings(systemClock);
@@ -140,9 +150,10 @@ async function servePeer(
       onBoards: (view) => {
         bridge?.boards(view);
         host.refresh();
+        manager?.status(peerStatus(view, runtime.peer.members));
       },
       onTreeReplaced: () => bridge?.restart(runtime.replica.tree.lastZxid),
-      onHalt: (exitCode) => ending.end(exitCode),
+      onHalt: (exitCode, reason) => ending.end(exitCode, reason),
     },
   });
   const host = new HostPort({

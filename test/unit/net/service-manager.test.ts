@@ -35,3 +35,24 @@ test('a missing systemd-notify is named', { skip }, async () => {
   ServiceManager.open(log, { PATH: '/bin/none', NOTIFY_SOCKET: '/none' });
   await eventually('the message', () => log.count(/install systemd-notify/) === 1);
 });
+
+test('a status is one short line, sent once, and the first reason to end stays', {
+  skip,
+}, async (t) => {
+  const socket = await NotifySocket.listen();
+  t.after(() => socket.close());
+  const log = new RecordingLog();
+  const manager = ServiceManager.open(log, { ...process.env, ...socket.environment(0) });
+  for (const text of ['Leads', 'Leads', 'x'.repeat(5000)]) manager?.status(text);
+  manager?.ended(2, 'one mistake\nand another');
+  manager?.status('Looks for a leader');
+  manager?.stopping();
+  await manager?.close();
+  await socket.heard.waitFor(/STOPPING=1/);
+  assert.deepEqual(socket.heard.output.match(/(?<=^STATUS=).*/gm), [
+    'Leads',
+    'x'.repeat(900),
+    'Ended with exit code 2: one mistake and another',
+  ]);
+  assert.equal(log.count(/install systemd-notify/), 0);
+});
