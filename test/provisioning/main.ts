@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { fetchNodeForPackage } from '../helpers/debian-package.ts';
 import { runInLab } from '../lab/lab.ts';
 import { cardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
@@ -23,6 +24,8 @@ async function succeedsInLab(program: readonly string[], ...args: string[]): Pro
   if (missing !== undefined) throw new Error(`no virtual boards on this machine: ${missing}`);
   // The lab has no route to Debian's mirror, so the image is built before it is entered.
   await cardImage(false);
+  // Nor has it a route to npm.
+  await fetchNodeForPackage();
   return (await runInLab(BOARDS_MAX, args, print, program)).code === 0;
 }
 
