@@ -1,0 +1,18 @@
+"""Where the package and the playbooks keep their files on a board."""
+PROGRAM = '/usr/lib/picket/bin/picket'
+USER = 'picket'
+UNIT = 'picket.service'
+HOST_UNIT = 'picket-host.service'
+UNITS = '/etc/systemd/system'
+
+SETTINGS = '/etc/picket'
+CONFIG = f'{SETTINGS}/zoo.cfg'
+CLUSTER_KEY = f'{SETTINGS}/cluster-key'
+MQTT_PASSWORD = f'{SETTINGS}/mqtt-password'
+# These two let a run go on where another one was cut off.
+FORMER = f'{SETTINGS}/former-server.json'
+RESTORING = f'{SETTINGS}/restoring.json'
+
+DATA = '/var/lib/picket'
+# Packages and backups on their way to and from the controller.
+TRANSIT = '/var/cache/picket'

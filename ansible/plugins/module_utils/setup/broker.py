@@ -1,0 +1,54 @@
+"""Installs and runs Mosquitto as the MQTT broker that the peers publish to."""
+import glob
+import re
+
+from .. import durable
+from ..peer.system import Failure
+from ..wanted_file import WantedFile
+from . import broker_users, packages, services
+from .changes import HEADER, Changes, settings_file
+
+UNIT = 'mosquitto.service'
+SETTINGS = '/etc/mosquitto/conf.d/picket.conf'
+PASSWORDS = '/etc/mosquitto/picket.passwords'
+RIGHTS = '/etc/mosquitto/picket.acl'
+ACCESS_KEY = re.compile(
+    r'(?m)^\s*(allow_anonymous|password_file|acl_file|per_listener_settings|(?:auth_)?plugin)\s')
+
+
+def set_up(changes: Changes, port: int, username: str, password: object, readers: object,
+           anonymous: bool, persistence: bool) -> None:
+    users = broker_users.checked_users(username, password, readers)
+    if not 1024 <= port <= 65535:
+        raise Failure(f'picket_mqtt_port is {port}: choose a port from 1024 to 65535')
+    _refuse_foreign_broker()
+    packages.install(changes, 'mosquitto')
+    private = {'owner': 'mosquitto', 'group': 'mosquitto', 'mode': '0600'}
+    passwords = broker_users.password_file(users, durable.read_text(PASSWORDS) or '')
+    files = [
+        WantedFile(PASSWORDS, passwords, secret=True, **private),
+        WantedFile(RIGHTS, HEADER + broker_users.rights_file(username, users), **private),
+        # Last, so that the files which it names are there whenever the broker starts.
+        settings_file(
+            SETTINGS,
+            f'listener {port}',
+            f'allow_anonymous {str(anonymous).lower()}',
+            f'password_file {PASSWORDS}',
+            f'acl_file {RIGHTS}',
+            f'persistence {str(persistence).lower()}',
+            '# "none" cancels the log file that mosquitto.conf names.',
+            'log_dest none',
+            'log_dest stderr'),
+    ]
+    changes.configure('mosquitto', files, lambda: services.restart_if_running(UNIT))
+    services.keep_running(changes, UNIT)
+
+
+def _refuse_foreign_broker() -> None:
+    """The role's settings would lock out the clients of a broker that somebody else has set up."""
+    for path in ['/etc/mosquitto/mosquitto.conf', *glob.glob('/etc/mosquitto/conf.d/*.conf')]:
+        found = ACCESS_KEY.search(durable.read_text(path) or '')
+        if found and path != SETTINGS:
+            raise Failure(f'{path} sets {found[1]}, so this Mosquitto is set up already. Remove '
+                          'its lines on listeners and access, or take the host out of the group '
+                          'picket_broker and give the peers picket.mqtt.url in picket_settings.')

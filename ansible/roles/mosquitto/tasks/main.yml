@@ -1,0 +1,9 @@
+---
+- name: Set up the MQTT broker Mosquitto
+  picket.cluster.picket_mosquitto:
+    port: "{{ picket_mqtt_port }}"
+    username: "{{ picket_mqtt_username }}"
+    password: "{{ picket_mqtt_password | default('') }}"
+    readers: "{{ picket_mqtt_users }}"
+    anonymous: "{{ picket_mqtt_anonymous }}"
+    persistence: "{{ picket_mqtt_persistence }}"

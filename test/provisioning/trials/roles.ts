@@ -1,0 +1,198 @@
+/**
+ * The roles base, host and mosquitto on two boards. Board 1 has the files of a Pi 4 and a stick;
+ * board 2 is plain Debian and the broker. Each test goes on from where the one before it ended.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { connectAsync } from 'mqtt';
+import { buildPackage } from '../../helpers/debian-package.ts';
+import { until } from '../../helpers/processes.ts';
+import type { Play, PlayResult } from '../rig/play.ts';
+import { Rig } from '../rig/rig.ts';
+import { makeStick, STICK, STICK_LINKS_SCRIPT } from '../rig/stick.ts';
+
+const TIMEOUT_MS = 120_000;
+const PASSWORD = "secret-of the 'peers' $ä\"";
+const STATE = 'find /etc /boot /var/lib/dpkg -printf "%p %T@\\n" | sort | md5sum';
+
+const rig = await Rig.start({ boards: 2, binds: [await makeStick()] });
+after(() => rig.stop());
+const [pi, plain] = [rig.board(1), rig.board(2)];
+const inventory = path.join(rig.dir, 'inventory.yml');
+const playbook = path.join(rig.dir, 'roles.yml');
+fs.writeFileSync(
+  inventory,
+  `all:
+  hosts:
+    board1:
+      picket_base_partition: ${STICK}
+      picket_power: supervisor,board=1
+      picket_supervisor_port: /dev/serial0
+      picket_settings: {picket.mainsLost: gpio6}
+    board2:
+  vars:
+    picket_addresses: {board1: ${pi.address}, board2: ${plain.address}}
+    picket_mqtt_password: ${JSON.stringify(PASSWORD)}
+    picket_mqtt_users: {panel: secret-of-the-panel}
+`,
+);
+fs.writeFileSync(
+  playbook,
+  `- hosts: all
+  become: true
+  gather_facts: false
+  roles:
+    - {role: picket.cluster.base, tags: base}
+    - {role: picket.cluster.mosquitto, tags: mosquitto, when: inventory_hostname == 'board2'}
+    - {role: picket.cluster.host, tags: host, when: inventory_hostname == 'board1'}
+`,
+);
+await pi.sh(`${STICK_LINKS_SCRIPT}
+  mount -t tmpfs tmpfs /sys/firmware
+  mkdir -p /boot/firmware /sys/firmware/devicetree/base
+  printf 'Raspberry Pi 4 Model B Rev 1.4\\0' >/sys/firmware/devicetree/base/model
+  echo 'console=serial0,115200 console=tty1 root=/dev/mmcblk0p2' >/boot/firmware/cmdline.txt
+  echo '[cm4]' >/boot/firmware/config.txt
+  echo '/dev/mmcblk0p2 / ext4 defaults 0 1' >/etc/fstab
+  apt-get download dphys-swapfile
+  dpkg-deb --extract dphys-swapfile*.deb swap
+  systemctl enable "$(find "$PWD/swap" -name dphys-swapfile.service)"
+  systemctl disable fstrim.timer`);
+
+function start(options: string): Play {
+  const args = options.split(' ');
+  return rig.play(playbook, { inventory, args });
+}
+
+async function succeeds(options: string): Promise<PlayResult> {
+  const result = await start(options).done;
+  assert.equal(result.code, 0, result.output);
+  assert.doesNotMatch(result.output, /secret-of|WARNING/);
+  return result;
+}
+
+async function refuses(options: string, why: RegExp): Promise<void> {
+  const { code, output } = await start(options).done;
+  assert.equal(code, 2, output);
+  assert.match(output, why);
+}
+
+async function publish(login: object, port = 1883): Promise<void> {
+  const options = { ...login, protocolVersion: 5, reconnectPeriod: 0 } as const;
+  const client = await connectAsync(`mqtt://${plain.address}:${port}`, options);
+  await client.publishAsync('picket/a', 'b', { qos: 1 }).finally(() => client.end(true));
+}
+
+test('--check on fresh boards lists the changes and makes none', async () => {
+  const states = (): Promise<string[]> => Promise.all(rig.boards.map((it) => it.sh(STATE)));
+  const before = await states();
+  const { changed, output } = await succeeds('--check --diff');
+  assert.equal(changed, 4);
+  assert.match(output, /mkfs\.ext4.*install mosquitto.*start picket-host/s);
+  assert.deepEqual(await states(), before);
+  await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${STICK})"`);
+});
+
+test('base neither formats nor hides data', async () => {
+  await pi.sh(`mkfs.ext2 -q ${STICK}`);
+  await refuses('-l board1', /picket_base_partition .* holds ext2/);
+  await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${STICK}`);
+  await refuses('-l board1', /files that are not those of a peer/);
+  await pi.sh(`wipefs --all ${STICK}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
+  await refuses('-l board1', /would hide the files/);
+  await pi.sh('rm -r /var/lib/picket');
+});
+
+test('the next run completes an installation that lost its power', async () => {
+  // Until the next boot adduser hangs, which holds the package's script in the middle.
+  await plain.sh(`mkfifo /run/reached
+    printf '#!/bin/sh\\necho >/run/reached; tail -f /dev/null' >/srv/adduser
+    chmod +x /srv/adduser; mount --bind /srv/adduser /usr/sbin/adduser`);
+  const play = start('-l board2');
+  await plain.sh('cat /run/reached');
+  await plain.cutPower();
+  play.kill();
+  await plain.powerOn();
+  assert.match(await plain.sh('dpkg --audit || true'), /half configured/);
+  await succeeds('-t base,mosquitto --diff -vvv');
+  assert.equal(await plain.sh('dpkg --audit'), '');
+});
+
+test('base sets up both boards, and only the Pi asks for a reboot', async () => {
+  assert.match(await pi.sh('cat /boot/firmware/cmdline.txt'), /p2 cgroup_enable=memory .*psi=1\n$/);
+  assert.match(await pi.sh('cat /etc/fstab'), /defaults,noatime/);
+  assert.match(await pi.sh('findmnt /var/lib/picket'), /ext4 .*noatime/);
+  await pi.sh('test -e /run/reboot-required; systemctl is-enabled fstrim.timer');
+  await assert.rejects(pi.sh('systemctl is-enabled dphys-swapfile'));
+  await plain.sh('test ! -e /run/reboot-required; ls /run/log/journal/*/system.journal');
+  assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=14s/);
+});
+
+test('the broker lets the peers publish, other users connect, and nobody else in', async () => {
+  await publish({ username: 'picket', password: PASSWORD });
+  await assert.rejects(publish({ username: 'panel', password: 'secret-of-the-panel' }), /Publish/);
+  await assert.rejects(publish({ username: 'picket', password: 'wrong' }), /Connection refused/);
+  await assert.rejects(publish({}), /Connection refused/);
+  const log = await plain.sh('journalctl');
+  assert.match(log, /New client connected/);
+  assert.doesNotMatch(log, /secret-of/);
+  assert.doesNotMatch(await plain.sh('cat /var/log/mosquitto/*'), /New client connected/);
+});
+
+test('host starts the service with polkit, GPIO and a free serial line', async () => {
+  await pi.put(await buildPackage({ out: rig.dir }), '/srv/picket.deb');
+  await pi.sh('apt-get install -y /srv/picket.deb; systemctl enable --now picket');
+  await succeeds('-t host');
+  const host = '$(systemctl show --value -p MainPID picket-host)';
+  assert.match(await pi.sh(`command -v gpiomon; ps -o supgrp= ${host}`), /,gpio/);
+  await pi.sh(`pkcheck --action-id org.freedesktop.login1.power-off --process ${host}`);
+  assert.match(await pi.sh('cat /boot/firmware/cmdline.txt'), /^console=tty1 root/);
+  assert.match(await pi.sh('cat /boot/firmware/config.txt'), /\[all\]\n.*\ndtoverlay=disable-bt/);
+});
+
+test('without a time server, one board follows the clock of the other', async () => {
+  await until('board2 to follow board1', TIMEOUT_MS, async () => {
+    return (await plain.sh('chronyc -n tracking')).includes(pi.address);
+  });
+});
+
+test('a second run changes nothing, also after a power cut', async () => {
+  assert.equal((await succeeds('--check')).changed, 0);
+  for (const board of rig.boards) {
+    await board.cutPower();
+    await board.powerOn();
+    await board.sh('systemctl is-system-running --wait || true');
+  }
+  const { changed, output } = await succeeds('--diff');
+  assert.equal(changed, 0, output);
+});
+
+test('changed variables take effect, and the peer runs on', async () => {
+  const peer = 'systemctl is-active picket; systemctl show -p MainPID picket';
+  const before = await pi.sh(peer);
+  await succeeds(
+    '-e picket_host=false -e picket_base_clock=false -e picket_base_watchdog=false ' +
+      '-e picket_base_journald=false -e picket_mqtt_anonymous=true -e picket_mqtt_port=1884',
+  );
+  assert.equal(await pi.sh(peer), before);
+  assert.match(await pi.sh('systemctl show picket-host'), /ActiveState=inactive.*State=disabled/s);
+  assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=0/);
+  assert.equal(await plain.sh('chronyc -c sources; ls /run/log/journal'), '');
+  await assert.rejects(publish({}, 1884), /Publish/);
+});
+
+test('mosquitto refuses to work without a password, or on a broker of somebody else', async () => {
+  await refuses('-t mosquitto -e picket_mqtt_password=', /picket_mqtt_password is not set/);
+  await plain.sh('echo allow_anonymous true >/etc/mosquitto/conf.d/own.conf');
+  await refuses('-t mosquitto', /own\.conf sets allow_anonymous/);
+});
+
+test('without its partition the board boots and the peer does not start', async () => {
+  await pi.cutPower();
+  await plain.sh(`wipefs --all ${STICK}`);
+  await pi.powerOn();
+  await assert.rejects(pi.sh('systemctl start picket'), /dependency/);
+  assert.equal(await pi.sh('ls -A /var/lib/picket'), '');
+});
