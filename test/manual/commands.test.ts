@@ -9,7 +9,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { Program, SOURCE_MAPS } from '../helpers/processes.ts';
 import { SOFTWARE } from '../interop/software.ts';
-import { blocksOf, pages, SETTING_UP } from './pages.ts';
+import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from './pages.ts';
 
 const INSIDE = path.join(import.meta.dirname, 'inside.js');
 const TIMEOUT_MS = 300_000;
@@ -34,6 +34,7 @@ function missing(): string | undefined {
 }
 
 const withCommands = pages()
+  .filter(({ name }) => !ON_SYSTEMD.includes(name))
   .filter((page) => {
     return blocksOf(page).some(({ language, note }) => language === 'sh' && !/^not run/.test(note));
   })

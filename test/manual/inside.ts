@@ -10,7 +10,7 @@ import { REPO_DIR } from '../helpers/picket.ts';
 import { type Program, until } from '../helpers/processes.ts';
 import { readFile } from '../tidy/source-files.ts';
 import { Boards } from './boards.ts';
-import { type Block, blocksOf, SETTING_UP } from './pages.ts';
+import { type Block, blocksOf, boardsOf, patternOf, SETTING_UP } from './pages.ts';
 
 const TIMEOUT_MS = 60_000;
 /** Programs that a reader leaves running, and what they print when they are ready. */
@@ -36,8 +36,7 @@ class Reading {
       await this.finish(this.boards.run(1, `/usr/bin/python3 -c ${quoted(block.text)}`));
     }
     if (block.language !== 'sh' || block.note.startsWith('not run')) return;
-    const sids = Array.from(block.note.matchAll(/board(\d)/g), ([, sid]) => Number(sid));
-    const programs = (sids.length === 0 ? [1] : sids).map((sid) => {
+    const programs = boardsOf(block).map((sid) => {
       return this.boards.run(sid, this.asTyped(block.text, sid));
     });
     const [, isReady] = STAYING.find(([command]) => command.test(block.text)) ?? [];
@@ -75,17 +74,6 @@ class Reading {
       throw new Error(`${error.message}:\n${this.output}`);
     });
   }
-}
-
-/** … stands for anything in its line, and alone in a line for any lines. */
-function patternOf(text: string): RegExp {
-  const lines = text.trimEnd().split('\n');
-  const patterns = lines.map((line) => {
-    if (line === '…') return '(?:.*\\n)*?';
-    const parts = line.split('…').map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
-    return `${parts.join('.*')}\\n`;
-  });
-  return new RegExp(`^${patterns.join('')}`, 'm');
 }
 
 function quoted(text: string): string {

@@ -16,6 +16,9 @@ export interface Block {
 /** Pages that set up an ensemble; all others are about one that works. */
 export const SETTING_UP = ['README.md', 'docs/ensemble.md', 'docs/zookeeper.md'];
 
+/** Pages whose commands need systemd and dpkg: the trials in test/provisioning run them. */
+export const ON_SYSTEMD = ['docs/package.md'];
+
 /** Everything that people read, but for the changelog. */
 export function pages(): SourceFile[] {
   const top = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md'].map(readFile);
@@ -32,6 +35,23 @@ export function blocksOf({ name, text }: SourceFile): Block[] {
       return { place: `${name}:${line}`, language, note, text: lines.join('\n') };
     },
   );
+}
+
+/** The numbers of the boards on which the commands of a block are typed. */
+export function boardsOf({ note }: Block): number[] {
+  const named = Array.from(note.matchAll(/board(\d)/g), ([, sid]) => Number(sid));
+  return named.length === 0 ? [1] : named;
+}
+
+/** … stands for anything in its line, and alone in a line for any lines. */
+export function patternOf(text: string): RegExp {
+  const lines = text.trimEnd().split('\n');
+  const patterns = lines.map((line) => {
+    if (line === '…') return '(?:.*\\n)*?';
+    const parts = line.split('…').map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+    return `${parts.join('.*')}\\n`;
+  });
+  return new RegExp(`^${patterns.join('')}`, 'm');
 }
 
 /** The text without its blocks: a # in one of them is no heading, and [a](b) no link. */
