@@ -1,0 +1,43 @@
+/** What is asked of a Debian package without installing it: lintian, and a run under emulation. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { claimPorts, Program, run } from '../helpers/processes.ts';
+import { MAIN, ServerHome } from '../helpers/server-home.ts';
+
+const SLOW_MS = 300_000;
+
+export async function assertLintianIsClean(file: string, ...options: string[]): Promise<void> {
+  await run('lintian', ['--fail-on=error,warning', ...options, file], { timeoutMs: SLOW_MS });
+}
+
+/** Unpacks a package beside its file, and resolves to that directory. */
+export async function unpacked(file: string): Promise<string> {
+  const root = file.replace(/\.deb$/, '');
+  await run('dpkg-deb', ['-x', file, root]);
+  return root;
+}
+
+/** `node` is what `qemu` needs to run the Node.js for the package that is unpacked in `root`. */
+export async function assertServesEmulated(
+  root: string,
+  qemu: string,
+  node: readonly string[],
+): Promise<void> {
+  const program = path.join(root, 'usr/lib/picket/dist/node');
+  const home = new ServerHome();
+  const [port = 0] = await claimPorts(1);
+  home.configure(port);
+  // Loading serialport shows that the package has its machine code for the right processor.
+  const args = ['--require', `${program}/shared/serialport.cjs`, `${program}/cli/main.js`];
+  const peer = new Program(qemu, [...node, ...args, 'server', home.configFile]);
+  try {
+    await peer.waitFor(/picket is up/, SLOW_MS);
+    const cli = [MAIN, 'cli', '-server', `127.0.0.1:${port}`];
+    await run(process.execPath, [...cli, 'create', '/arm', 'emulated']);
+    assert.match(await run(process.execPath, [...cli, 'get', '/arm']), /^emulated$/m);
+    assert.equal((await peer.stop('SIGTERM')).code, 0);
+  } finally {
+    await peer.stop();
+    home.remove();
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * `npm run test:packages`: lintian on all three packages as they are released, and the one for
+ * armhf on the Node.js of Debian 13 under emulation. Takes minutes, and needs a mirror of Debian.
+ */
+import path from 'node:path';
+import { ARCH_NAMES } from '../../deploy/debian/architectures.ts';
+import { makePackage } from '../../deploy/debian/make-package.ts';
+import { packageVersion } from '../../node/cli/package-version.ts';
+import { buildPackage } from '../helpers/debian-package.ts';
+import { run } from '../helpers/processes.ts';
+import { assertLintianIsClean, assertServesEmulated, unpacked } from './debian-checks.ts';
+import { interopTest, withTempDir } from './harness.ts';
+
+const TIMEOUT_MS = 20 * 60_000;
+
+for (const arch of ARCH_NAMES) {
+  const check = async (out: string): Promise<void> => {
+    const { file, sizes } = await makePackage({
+      out,
+      arch,
+      version: packageVersion(),
+      isQuick: false,
+    });
+    process.stdout.write(`${arch}: ${sizes}\n`);
+    await assertLintianIsClean(file);
+  };
+  interopTest(`${arch} is clean to lintian`, ['packaging'], () => withTempDir(check), TIMEOUT_MS);
+}
+
+interopTest(
+  'armhf serves on Debian 13',
+  ['packaging', 'boards'],
+  () => withTempDir(serveOnArmhf),
+  TIMEOUT_MS,
+);
+
+async function serveOnArmhf(out: string): Promise<void> {
+  const system = path.join(out, 'debian');
+  const wanted = ['--variant=extract', '--architectures=armhf', '--include=nodejs,base-files'];
+  const args = [...wanted, 'trixie', system, ...(await ownMirror('trixie'))];
+  await run('mmdebstrap', args, { timeoutMs: TIMEOUT_MS });
+  const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
+  await assertServesEmulated(root, 'qemu-arm-static', ['-L', system, `${system}/usr/bin/node`]);
+}
+
+/** Arguments with which mmdebstrap uses the same mirror and settings as apt. */
+async function ownMirror(suite: string): Promise<string[]> {
+  const mirrors = await run('apt-get', ['indextargets', '--format=$(REPO_URI)', 'Label: Debian']);
+  const settings = (await run('apt-config', ['dump'])).match(/^Acquire::(?:Check-|https?::).*/gm);
+  const options = (settings ?? []).map((setting) => `--aptopt=${setting}`);
+  return [`deb ${mirrors.split('\n')[0]} ${suite} main`, ...options];
+}

@@ -1,0 +1,78 @@
+/**
+ * The Debian package, as far as every run of the checks can afford. `debian-release.ts` and the
+ * trial `package-power` have what takes longer.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { describe, test } from 'node:test';
+import { ARCHITECTURES } from '../../deploy/debian/architectures.ts';
+import { nodeRuntime } from '../../deploy/debian/node-runtime.ts';
+import { buildPackage } from '../helpers/debian-package.ts';
+import { REPO_DIR } from '../helpers/picket.ts';
+import { run } from '../helpers/processes.ts';
+import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
+import { assertLintianIsClean, assertServesEmulated, unpacked } from './debian-checks.ts';
+import { withTempDir } from './harness.ts';
+import { softwareMissing } from './software.ts';
+
+const BUILDER = path.join(REPO_DIR, 'dist/deploy/debian/main.js');
+
+const { PICKET_REQUIRE_INTEROP } = process.env;
+const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?? false);
+
+// The other tests run while the boards wait. That rules out `interopTest`, which ends all programs
+// of this file when one test is over.
+describe('the Debian package', { skip, concurrency: 2 }, () => {
+  test('works on boards with systemd', { skip: rigMissing() ?? false }, async () => {
+    await runTrial('package');
+  });
+
+  test('for arm64 is clean to lintian and serves under emulation', () =>
+    withTempDir(async (out) => {
+      const file = await buildPackage({ out, arch: 'arm64' });
+      // The tag is about zstd, which only quick builds use.
+      await assertLintianIsClean(file, '--suppress-tags=malformed-deb-archive');
+      const root = await unpacked(file);
+      const node = ['-L', '/usr/aarch64-linux-gnu', `${root}/usr/lib/picket/bin/node`];
+      await assertServesEmulated(root, 'qemu-aarch64-static', node);
+    }));
+
+  test('has a man page and completion with the commands of picket', () =>
+    withTempDir(async (out) => {
+      const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
+      const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
+      assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
+      assert.deepEqual(await completions(root, 's'), ['server', 'status', 'spare']);
+      assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
+      assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
+      assert.deepEqual(await completions(root, 'power off o'), []);
+      assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
+    }));
+
+  test('is the same file from any build, whatever the umask', () =>
+    withTempDir(async (out) => {
+      const file = await buildPackage({ out, arch: 'armhf' });
+      const first = fs.readFileSync(file);
+      fs.rmSync(file);
+      const build = [process.execPath, BUILDER, '--quick', '--arch=armhf', `--out=${out}`];
+      await run('sh', ['-c', 'umask 077; exec "$@"', 'sh', ...build]);
+      assert.ok(first.equals(fs.readFileSync(file)));
+    }));
+
+  test('is not built from bad options, or from another Node.js', async () => {
+    const build = (option: string) => run(process.execPath, [BUILDER, option]);
+    await assert.rejects(build('--arch=mips'), /--arch.*arm64, amd64, armhf/);
+    await assert.rejects(build('--version=v1'), /--version is "v1": begin with a digit/);
+    await assert.rejects(build(`--out=${BUILDER}`), /--out is .*name a directory/);
+    const other = { ...ARCHITECTURES.arm64, nodeIntegrity: 'sha512-other' };
+    await assert.rejects(nodeRuntime(other), /not the nodeIntegrity in/);
+  });
+});
+
+/** What bash offers at a TAB behind `picket TYPED`. */
+async function completions(root: string, typed: string): Promise<string[]> {
+  const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
+  const file = `${root}/usr/share/bash-completion/completions/picket`;
+  return (await run('bash', ['-c', script, file, ...typed.split(' ')])).match(/\S+/g) ?? [];
+}

@@ -1,0 +1,29 @@
+/** What systemd on a virtual board says about Picket's services. */
+import { until } from '../helpers/processes.ts';
+import type { Board } from './rig/board.ts';
+
+const TIMEOUT_MS = 40_000;
+
+export async function propertyOf(board: Board, name: string, unit = 'picket'): Promise<string> {
+  return (await board.sh(`systemctl show --value -p ${name} ${unit}`)).trim();
+}
+
+export function statusBecomes(board: Board, pattern: RegExp): Promise<void> {
+  return comesToPrint(board, 'systemctl show --value -p StatusText picket', pattern);
+}
+
+export function logComesToSay(board: Board, unit: string, pattern: RegExp): Promise<void> {
+  return comesToPrint(board, `journalctl -o cat -u ${unit}`, pattern);
+}
+
+/** Repeats `script` until its output matches. Rejects with the last output and the services' log. */
+export async function comesToPrint(board: Board, script: string, pattern: RegExp): Promise<void> {
+  let output = '';
+  await until(`${pattern} from "${script}" on ${board.name}`, TIMEOUT_MS, async () => {
+    output = (await board.sh(`${script} || true`)).trim();
+    return pattern.test(output);
+  }).catch(async (error: Error) => {
+    const log = await board.sh('journalctl -o cat -n 20 -u picket -u picket-host');
+    throw new Error(`${error.message}; it printed:\n${output.slice(-1000)}\nThe log:\n${log}`);
+  });
+}

@@ -1,0 +1,73 @@
+/** The Debian package and the power of its board: cuts while dpkg works, and the rule for polkit. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { buildPackage } from '../../helpers/debian-package.ts';
+import { Rig } from '../rig/rig.ts';
+
+const INSTALL = 'dpkg -i /srv/current.deb';
+const UNPACKS = 'test -e /usr/lib/picket/bin/node.dpkg-new';
+const SERVE = 'dpkg -i /srv/older.deb; systemctl enable --now picket; picket cli create /kept';
+
+/** When the power is cut, as a condition for the shell. */
+const MOMENTS_OF_INSTALLATION = {
+  'while it unpacks': UNPACKS,
+  'before it configures': 'test -e /usr/bin/picket',
+  'while it makes the user': '[[ $(</etc/group) == *picket* ]]',
+  'when it has made the data directory': 'test -e /var/lib/picket',
+};
+
+const rig = await Rig.start({ boards: 1 });
+const board = rig.board(1);
+const current = await buildPackage({ out: rig.dir });
+const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
+after(() => rig.stop());
+
+for (const [moment, condition] of Object.entries(MOMENTS_OF_INSTALLATION)) {
+  test(`an installation that loses power ${moment} can be repeated`, async () => {
+    await freshBoard('true');
+    await cutPowerDuring(INSTALL, condition);
+    await board.sh(INSTALL);
+    await board.cutPower();
+    await board.powerOn();
+    assert.equal(await board.sh('dpkg --audit; dpkg --verify picket'), '');
+    await board.sh('systemctl start picket picket-host; picket cli create /new');
+  });
+}
+
+test('an upgrade that loses power can be repeated', async () => {
+  await freshBoard(SERVE);
+  await cutPowerDuring(INSTALL, UNPACKS);
+  await board.sh(`${INSTALL}; systemctl restart picket; picket cli stat /kept`);
+  assert.equal(await board.sh('dpkg --audit; dpkg --verify picket'), '');
+});
+
+test('a purge that loses power can be repeated', async () => {
+  await freshBoard(SERVE);
+  await cutPowerDuring('dpkg -P picket', 'test ! -e /usr/lib/systemd/system/picket.service');
+  await board.sh('dpkg -P picket; test ! -e /var/lib/picket; test ! -e /usr/lib/picket');
+});
+
+test('polkit lets the host power its board off, and not reboot it', async () => {
+  await freshBoard(`apt-get install -qy polkitd; ${INSTALL}; systemctl start picket-host`);
+  const host = '$(systemctl show --value -p MainPID picket-host)';
+  const ask = `pkcheck --process ${host} --action-id org.freedesktop.login1`;
+  await board.sh(`${ask}.power-off; ${ask}.power-off-multiple-sessions`);
+  await assert.rejects(board.sh(`${ask}.reboot`), /requires authentication/);
+});
+
+async function freshBoard(script: string): Promise<void> {
+  await board.newCard();
+  await board.put(current, '/srv/current.deb');
+  await board.put(older, '/srv/older.deb');
+  await board.sh(`${script}; sync -f /`);
+}
+
+async function cutPowerDuring(command: string, condition: string): Promise<void> {
+  // Flushing one file commits the names of all others without their contents: the worst case.
+  await board.sh(`systemd-run -u work --no-block ${command}
+    until ${condition}; do :; done
+    echo 1 >/sys/fs/cgroup/system.slice/work.service/cgroup.freeze || true
+    touch /srv/mark; sync /srv/mark`);
+  await board.cutPower();
+  await board.powerOn();
+}

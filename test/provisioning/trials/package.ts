@@ -1,0 +1,226 @@
+/**
+ * The Debian package and its units, without Ansible. Boards 1 to 3 become an ensemble by the
+ * manual, while board 4 goes from installation to purge alone. Within each of the two stories, a
+ * test begins where the one before it has ended.
+ */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { after, describe, it } from 'node:test';
+import { packageVersion } from '../../../node/cli/package-version.ts';
+import { buildPackage } from '../../helpers/debian-package.ts';
+import { until } from '../../helpers/processes.ts';
+import { blocksOf, boardsOf, patternOf } from '../../manual/pages.ts';
+import { readFile } from '../../tidy/source-files.ts';
+import type { Board } from '../rig/board.ts';
+import { Rig } from '../rig/rig.ts';
+import { quoted } from '../rig/ssh.ts';
+import { comesToPrint, logComesToSay, propertyOf, statusBecomes } from '../service.ts';
+
+const CONFIG = '/etc/picket/zoo.cfg';
+const DATA = '/var/lib/picket';
+const SRVR = 'exec 3<>/dev/tcp/127.0.0.1/2181; printf srvr >&3; cat <&3';
+/** A terminal with the owner and mode that udev gives a serial line. */
+const SERIAL_LINE = `import os, shutil, signal
+name = os.ttyname(os.openpty()[1])
+shutil.chown(name, "root", "dialout")
+os.chmod(name, 0o660)
+os.symlink(name, "/dev/serial0")
+signal.pause()`;
+
+const rig = await Rig.start({ boards: 4, zookeeper: true });
+const current = await buildPackage({ out: rig.dir });
+const older = await buildPackage({ out: rig.dir, version: '0.0.1' });
+
+describe('the package', { concurrency: 2 }, () => {
+  after(() => rig.stop());
+  describe('in an ensemble', { concurrency: 1 }, () => inAnEnsemble(rig.boards.slice(0, 3)));
+  describe('on one board', { concurrency: 1 }, () => onOneBoard(rig.board(4)));
+});
+
+function inAnEnsemble(boards: readonly Board[]): void {
+  const first = rig.board(1);
+
+  it('is set up by the commands of its page', async () => {
+    const hosts = boards.map(({ address, name }) => `${address} ${name}.local`).join('\n');
+    for (const board of boards) {
+      await board.put(current, `/home/pi/${path.basename(current)}`);
+      await board.sh(`echo '${hosts}' >>/etc/hosts`);
+    }
+    await followPage('docs/package.md');
+  });
+
+  it('writes to another directory with the drop-in of that page', async () => {
+    await first.sh(`systemctl stop picket picket-host; mv ${DATA}/* /srv/picket
+      sed -i 's|^dataDir=.*|dataDir=/srv/picket|' ${CONFIG}; systemctl start picket picket-host`);
+    assert.match(await first.sh('picket cli get /hello'), /^world$/m);
+  });
+
+  it('hands over on SIGUSR2, and says whom it follows', async () => {
+    const leader = await settledLeader();
+    const pid = await propertyOf(leader, 'MainPID');
+    await leader.sh('systemctl kill --kill-whom=main -s USR2 picket');
+    await statusBecomes(leader, /^Follows server (\d) \(board\1\.local\)$/);
+    assert.equal(await propertyOf(leader, 'MainPID'), pid);
+  });
+
+  it('waits for its board after SIGPWR, and is no failed service', async () => {
+    await settledLeader();
+    await first.sh('systemctl kill --signal=SIGPWR picket');
+    await statusBecomes(first, /^Has no vote; it waits until its board is well again: SIGPWR/);
+    assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|hears nothing/);
+    await first.sh('picket board --clear');
+  });
+
+  it('hands over at shutdown before the network goes, and returns with the board', async () => {
+    const leader = await settledLeader();
+    // The boards have no network manager, so this unit takes its place in the order.
+    await leader.sh(
+      'systemd-run -u cable -r -p Before=network.target -p Wants=network.target true',
+    );
+    // ssh may lose its connection before the command returns.
+    await leader.sh('systemctl reboot').catch(() => undefined);
+    const other = rig.board((leader.number % boards.length) + 1);
+    await statusBecomes(other, new RegExp(`^(Leads|Follows server [^${leader.number}])`));
+    await settledLeader();
+    const log = await leader.sh('journalctl -b -1 -o cat -n 20 -u picket -u cable');
+    assert.match(log, /this peer stops[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
+  });
+
+  it('starts without its address or a quorum, and says what it waits for', async () => {
+    await Promise.all(boards.map((board) => board.sh('systemctl stop picket')));
+    await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
+    await statusBecomes(first, /^Waits for its address: .*getaddrinfo/);
+    await first.sh(`echo ${rig.board(4).address} board1.local >>/etc/hosts`);
+    // More starts than systemd allows by default.
+    await first.sh('for start in 1 2 3 4 5; do systemctl restart picket; done');
+    await statusBecomes(first, /^Waits for its address: .*not one of this board/);
+    await first.sh(`sed -i '$c ${first.address} board1.local' /etc/hosts`);
+    await statusBecomes(first, /^Looks for a leader; missing: server 2 \(.*\), server 3 \(.*\)$/);
+  });
+}
+
+function onOneBoard(board: Board): void {
+  async function assertStaysDown(exitCode: number, reason: string): Promise<void> {
+    await board.sh('systemctl restart picket || true');
+    await comesToPrint(board, 'systemctl is-failed picket', /^failed$/);
+    await statusBecomes(board, new RegExp(`^Ended with exit code ${exitCode}: .*${reason}`));
+  }
+
+  it('installs beside ZooKeeper and despite stale locks, and starts nothing', async () => {
+    await board.put(older, '/srv/older.deb');
+    await board.put(current, '/srv/current.deb');
+    const output = await board.sh(`groupadd gpio; touch /etc/{passwd,group,shadow,gshadow}.lock
+      mkdir ${DATA}; mount -t tmpfs -o size=64M card ${DATA}; dpkg -i /srv/older.deb`);
+    assert.match(output, /Picket was not started/);
+    assert.match(await board.sh('id -Gn picket'), /^picket gpio$/m);
+    for (const unit of ['picket', 'picket-host']) {
+      assert.equal(await propertyOf(board, 'UnitFileState', unit), 'disabled');
+      assert.equal(await propertyOf(board, 'ActiveState', unit), 'inactive');
+      assert.equal(await board.sh(`systemd-analyze verify --man=no ${unit}.service`), '');
+    }
+    assert.equal(await board.sh('dpkg --verify zookeeper picket'), '');
+    assert.match(await board.sh('picket --help'), /^Usage: picket /);
+  });
+
+  it('serves, also for zkCli.sh, and sees the rest of the card read-only', async () => {
+    await board.sh('systemctl enable --now picket; /usr/lib/picket/bin/zkCli.sh create /kept yes');
+    await statusBecomes(board, /^Serves alone$/);
+    assert.match(await board.sh('/usr/lib/picket/bin/zkServer.sh status'), /Mode: standalone/);
+    const pid = await propertyOf(board, 'MainPID');
+    await assert.rejects(board.sh(`touch /proc/${pid}/root/srv/file`), /Read-only file system/);
+  });
+
+  it('keeps the running peer and its configuration through an upgrade', async () => {
+    const output = await board.sh(`echo maxCnxns=7 >>${CONFIG}; dpkg -i /srv/current.deb`);
+    assert.match(output, /Picket was not restarted/);
+    assert.match(await board.sh(SRVR), /picket-0\.0\.1/);
+    await board.sh(`grep maxCnxns=7 ${CONFIG}; systemctl try-restart picket picket-host`);
+    await comesToPrint(board, SRVR, new RegExp(`picket-${packageVersion()}`));
+  });
+
+  it('has a hung peer restarted by the watchdog', async () => {
+    assert.equal(await propertyOf(board, 'WatchdogUSec'), '30s');
+    const dropIns = '/run/systemd/system/picket.service.d';
+    await board.sh(`mkdir ${dropIns}; printf '[Service]\\nWatchdogSec=2\\n' >${dropIns}/short.conf
+      systemctl daemon-reload; systemctl restart picket
+      systemctl kill --kill-whom=main -s STOP picket`);
+    await logComesToSay(board, 'picket', /Watchdog timeout[\s\S]*picket is up/);
+    await board.sh(`rm -r ${dropIns}; systemctl daemon-reload; systemctl restart picket`);
+  });
+
+  it('lets the host open a serial line and kill a hung peer', async () => {
+    await board.sh(`systemd-run python3 -c ${quoted(SERIAL_LINE)}
+      echo picket.supervisor.port=/dev/serial0 >>${CONFIG}; systemctl enable --now picket-host`);
+    await logComesToSay(board, 'picket-host', /serial port open/);
+    await board.sh('systemctl kill --kill-whom=main -s STOP picket');
+    await logComesToSay(board, 'picket', /result 'signal'[\s\S]*picket is up/);
+  });
+
+  it('stops at removal and keeps the data for the next installation', async () => {
+    await board.sh('dpkg -r picket; test ! -e /usr/lib/picket; ! pgrep -u picket');
+    await board.sh('dpkg -i /srv/current.deb; systemctl start picket');
+    assert.match(await board.sh('picket cli get /kept'), /^yes$/m);
+  });
+
+  it('names a data directory that no drop-in allows', async () => {
+    await board.sh(`install -d -o picket /srv/other; echo dataDir=/srv/other >>${CONFIG}
+      systemctl restart picket || true`);
+    await statusBecomes(board, /^Ended with exit code 3: .*\/srv\/other/);
+    await board.sh(`sed -i '$d' ${CONFIG}`);
+  });
+
+  it('is not restarted with a wrong configuration', async () => {
+    await board.sh(`echo syncLimit=soon >>${CONFIG}`);
+    await assertStaysDown(2, 'syncLimit=soon');
+    await board.sh(`sed -i '$d' ${CONFIG}`);
+  });
+
+  it('is not restarted with a failed card', async () => {
+    const fault = { cause: 'card', reason: 'EIO', atSeconds: 0, times: 1, returnedAtSeconds: null };
+    const record = `/run/picket/fault-$(printf ${DATA} | sha256sum | cut -c-16).json`;
+    await board.sh(`echo '${JSON.stringify(fault)}' >${record}`);
+    await assertStaysDown(28, 'the medium has failed');
+    await board.sh('picket board --clear');
+  });
+
+  it('is not restarted with a damaged journal', async () => {
+    await board.sh(`shred -n 1 -s 8192 ${DATA}/journal/*`);
+    await assertStaysDown(20, 'journal');
+  });
+
+  it('is not restarted with a full card', async () => {
+    await board.sh(`rm -r ${DATA}/*; cat /dev/zero >${DATA}/ballast || true`);
+    await assertStaysDown(21, 'no room');
+  });
+
+  it('empties a mounted data directory at purge, and leaves no unit enabled', async () => {
+    await board.sh('dpkg -P picket');
+    assert.equal(await board.sh(`ls -A ${DATA}; find /etc /usr/lib -name 'picket*'`), '');
+  });
+}
+
+/** Types the commands of a page as the user pi, and compares their output with the page's. */
+async function followPage(name: string): Promise<void> {
+  let output = '';
+  for (const block of blocksOf(readFile(name))) {
+    if (block.language === 'text') assert.match(output, patternOf(block.text), block.place);
+    if (block.language !== 'sh' || block.note.startsWith('not run')) continue;
+    const outputs = boardsOf(block).map((number) => {
+      const script = block.text.replace(/echo 1\b/, `echo ${number}`);
+      return rig.board(number).sh(`cd /home/pi; sudo -u pi bash -ec ${quoted(script)} 2>&1`);
+    });
+    output = (await Promise.all(outputs)).join('');
+  }
+}
+
+/** Resolves to the leader as soon as all three boards serve. */
+async function settledLeader(): Promise<Board> {
+  return await until('a leader that misses nobody', 60_000, async () => {
+    const boards = rig.boards.slice(0, 3);
+    // A board that reboots does not answer.
+    const asked = boards.map((board) => propertyOf(board, 'StatusText').catch(() => ''));
+    const statuses = await Promise.all(asked);
+    const followers = statuses.filter((status) => status.startsWith('Follows'));
+    return followers.length === 2 && boards[statuses.indexOf('Leads')];
+  });
+}
