@@ -18,6 +18,8 @@ export interface BoardsView extends EnsembleView {
   readonly hasGroups: boolean;
   readonly domains: DomainFindings;
   readonly voters: VotersView;
+  /** False while the peer that is asked does not count in a quorum, as with a new card. */
+  readonly hasVote: boolean;
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */
@@ -44,6 +46,7 @@ export function boardsView(
   config: PeerConfig,
   view: EnsembleView,
   members: Pick<MembershipMemory, 'own' | 'differing' | 'remembered'>,
+  hasVote: boolean,
   timeMs: number,
 ): BoardsView {
   const others = [...members.differing].map(([sid, voters]) => ({ sid, voters }));
@@ -53,6 +56,7 @@ export function boardsView(
     hasGroups: config.groups.size > 0,
     domains: domainsOf(config),
     voters: { own: members.own, others, remembered: members.remembered },
+    hasVote,
   };
 }
 

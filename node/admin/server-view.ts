@@ -101,7 +101,8 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
       return runtime.board.gauges();
     },
     get boards() {
-      return boardsView(runtime.config, runtime.board.view, runtime.peer.members, Date.now());
+      const { members, history } = runtime.peer;
+      return boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now());
     },
   };
 }

@@ -37,7 +37,15 @@ export function ensemble(more: Partial<EnsembleView> = {}): EnsembleView {
 export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): BoardsView {
   const domains = { lethal: [], shared: [] };
   const voters = { own: '1:2:3', others: [], remembered: ['1:2:3'] };
-  return { ...view, timeMs: 1_000_000_000, hasGroups: false, domains, voters, ...more };
+  return {
+    ...view,
+    timeMs: 1_000_000_000,
+    hasGroups: false,
+    hasVote: true,
+    domains,
+    voters,
+    ...more,
+  };
 }
 
 /** A client port on loopback that answers four-letter words only. */

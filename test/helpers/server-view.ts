@@ -167,6 +167,7 @@ export const LEADER: ServerView = {
     mayFail: null,
     timeMs: 0,
     hasGroups: false,
+    hasVote: true,
     domains: { lethal: [], shared: [] },
     voters: { own: '', others: [], remembered: [] },
   },

@@ -33,6 +33,8 @@ class Server:
     mode: Optional[str] = None
     version: Optional[str] = None
     zxid: int = 0
+    # False for a Picket with a new card, which follows before it counts in a quorum.
+    has_vote: bool = True
     # Why it does not serve; continues a sentence that began with the server.
     problem: str = ''
 
@@ -47,7 +49,9 @@ class Server:
     @property
     def works(self):
         """It does what it is there for: a voter votes, an observer at least observes."""
-        return self.mode in VOTING or (self.is_observer and self.mode == 'observer')
+        if self.is_observer:
+            return self.mode in VOTING or self.mode == 'observer'
+        return self.mode in VOTING and self.has_vote
 
 
 @dataclass(frozen=True)
@@ -157,12 +161,24 @@ def _ask_server(server, seconds):
         text = ask(server.host, server.port, 'srvr', Deadline(seconds))
     except Unreachable as error:
         return with_answer(server, None, str(error))
-    return with_answer(server, text)
+    server = with_answer(server, text)
+    if server.is_picket and server.mode == 'follower' and _lacks_vote(server, seconds):
+        return replace(server, has_vote=False, problem='follows, but has no vote yet')
+    return server
+
+
+def _lacks_vote(server, seconds):
+    """Versions up to 0.2.0 do not say."""
+    try:
+        text = ask(server.host, server.port, 'brds', Deadline(seconds))
+        return json.loads(text)['hasVote'] is False
+    except (Unreachable, ValueError, KeyError, TypeError):
+        return False
 
 
 def with_answer(server, text, problem=''):
     """The server with what it has answered to `srvr`; None: nothing, because of `problem`."""
-    said = {'answers': text is not None, 'mode': None, 'version': None, 'zxid': 0}
+    said = {'answers': text is not None, 'mode': None, 'version': None, 'zxid': 0, 'has_vote': True}
     fields = fields_of(text or '')
     if text is None:
         said['problem'] = problem

@@ -14,7 +14,7 @@ const PORT_MAX = 65_535;
 
 /** Null when it is no such answer. */
 export function decodeBoards(text: string): BoardsAnswer | null {
-  const { version, timeMs, hasGroups, domains, voters, ...view } = parseObject(text);
+  const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail } = view;
   const { lethal, shared } = objectOf(domains);
   const sid = countOf(askedSid, 1, SID_MAX);
@@ -30,6 +30,7 @@ export function decodeBoards(text: string): BoardsAnswer | null {
     timeMs: atMs,
     // Without a word on groups, nobody may count by majority.
     hasGroups: hasGroups !== false,
+    hasVote: hasVote !== false,
     domains: {
       lethal: listOf(lethal, lethalOf),
       shared: listOf(shared, (domain) => textOf(domain) || null),

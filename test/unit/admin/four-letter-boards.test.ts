@@ -41,14 +41,14 @@ describe('brds', () => {
       return loadConfig(text, { file: 'zoo.cfg', readText, hostNames: [] }).config;
     };
     const domains = 'picket.domain.1=power=a\npicket.domain.2=power=a\npicket.domain.3=power=b\n';
-    const plain = viewFor(load(domains), ensemble(), MEMBERS, 5);
-    assert.deepEqual([plain.timeMs, plain.hasGroups], [5, false]);
+    const plain = viewFor(load(domains), ensemble(), MEMBERS, false, 5);
+    assert.deepEqual([plain.timeMs, plain.hasGroups, plain.hasVote], [5, false, false]);
     assert.deepEqual(plain.voters.others, [{ sid: 2, voters: '1:2' }]);
     assert.deepEqual(
       plain.domains.lethal.map(({ domain }) => domain),
       ['power=a'],
     );
-    const grouped = viewFor(load('group.1=1:2:3\n'), ensemble(), MEMBERS, 5);
+    const grouped = viewFor(load('group.1=1:2:3\n'), ensemble(), MEMBERS, true, 5);
     assert.deepEqual([grouped.hasGroups, grouped.domains.lethal], [true, []]);
   });
 });

@@ -51,6 +51,14 @@ class Ensembles(unittest.TestCase):
         self.assertFalse(seen.can_spare(None))
         self.assertIn('2 voters in sync would be left of 5, and 3 are needed', spare_text(seen, 3))
 
+    def test_a_follower_without_its_vote_does_not_count(self):
+        new_card = PICKET.replace('leader', 'follower')
+        seen = self.look(new_card, LEADER, FOLLOWER, leader={'brds': '{"hasVote": false}'})
+        self.assertEqual((seen.in_sync, seen.can_spare(3)), (False, False))
+        self.assertIn('follows, but has no vote yet', why(seen))
+        seen = self.look(new_card, LEADER, FOLLOWER, leader={'brds': '{"hasVote": true}'})
+        self.assertEqual((seen.in_sync, seen.can_spare(3)), (True, True))
+
     def test_nobody_leads(self):
         seen = self.look(NOT_SERVING, NOT_SERVING, None)
         self.assertEqual((seen.leader, seen.serving, seen.missing), (None, False, [1, 2, 3]))
