@@ -13,8 +13,8 @@ import { replaceFile } from '../log/replace-file.ts';
 
 export const VOTERS_NAME = 'voters';
 
-const EXPLANATION = `# The servers with a vote when this peer last served. It needs a majority of them
-# even if it is started with an old zoo.cfg: see picket members.
+const EXPLANATION = `# The servers with a vote when this peer last served.
+# It needs a majority of them even with an old zoo.cfg: see picket members.
 `;
 
 /** Blocks. Throws VotersFileError for a file that is not as it was written. */
