@@ -68,7 +68,7 @@ def format_address(host, port):
 def connect(host, port, deadline):
     """A connected socket, by whichever address of the host answers first in their order."""
     problem = None
-    places = _resolve(host, port, deadline)
+    places = resolve(host, port, deadline)
     for index, (family, kind, protocol, _name, place) in enumerate(places):
         # A silent address must leave time for the next one.
         seconds = deadline.left() / (len(places) - index)
@@ -85,7 +85,7 @@ def connect(host, port, deadline):
     raise Unreachable(_reason(problem, port, deadline))
 
 
-def _resolve(host, port, deadline):
+def resolve(host, port, deadline):
     """getaddrinfo knows no time limit, so it runs in a thread that may be left behind."""
     answers = queue.Queue()
 

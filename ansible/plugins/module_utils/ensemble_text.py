@@ -50,7 +50,7 @@ def _state(ensemble):
 
 
 def _split(ensemble):
-    names = _and([str(sid) for sid in ensemble.leaders])
+    names = listed(ensemble.leaders)
     return (
         f'Servers {names} lead at the same time. If they still do after half a minute, the '
         'ensemble is split, and each side acknowledges writes that the other one lacks: stop the '
@@ -90,5 +90,7 @@ def _voters(count):
     return f'{count} voter' if count == 1 else f'{count} voters'
 
 
-def _and(names):
+def listed(items):
+    """`a, b and c`."""
+    names = [str(item) for item in items]
     return ' and '.join([', '.join(names[:-1]), names[-1]] if len(names) > 1 else names)

@@ -1,4 +1,5 @@
 """Programs and services of the board, and the frame in which the peer's modules work."""
+import fcntl
 import json
 import os
 import signal
@@ -9,6 +10,8 @@ from typing import Any, Callable, Optional
 from .. import durable
 from ..addresses import Deadline
 
+LOCK = '/run/picket-playbooks.lock'
+
 
 class Failure(Exception):
     """The text is for the user: what went wrong, and what to do."""
@@ -16,12 +19,17 @@ class Failure(Exception):
 
 def conclude(module: Any, work: Callable[[], dict]) -> None:
     """Ends the module with the result of `work`, once all changes are on the medium."""
+    if os.geteuid() != 0:
+        module.fail_json(msg='This needs root on the board: switch become on')
     # A controller that goes away must not leave the peer stopped.
     signal.signal(signal.SIGHUP, lambda *_: None)
     os.umask(0o022)
     os.chdir('/')
     try:
-        result = work()
+        # The module of a run that was cut off may still be at work.
+        with open(LOCK, 'wb') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            result = work()
     except (Failure, OSError) as error:
         module.fail_json(msg=str(error))
     if result.get('changed') and not module.check_mode:

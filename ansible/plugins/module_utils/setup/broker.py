@@ -51,4 +51,4 @@ def _refuse_foreign_broker() -> None:
         if found and path != SETTINGS:
             raise Failure(f'{path} sets {found[1]}, so this Mosquitto is set up already. Remove '
                           'its lines on listeners and access, or take the host out of the group '
-                          'picket_broker and give the peers picket.mqtt.url in picket_settings.')
+                          'picket_broker and set picket_mqtt_url.')

@@ -1,5 +1,4 @@
 """The changes that one role makes to a board: made and listed, or in check mode only listed."""
-import fcntl
 from pathlib import Path
 from typing import Any, Callable
 
@@ -16,10 +15,7 @@ def carry_out(module: Any, work: Callable[['Changes'], None]) -> None:
     """Runs `work`, and ends the module with the list of its changes."""
     def result() -> dict:
         changes = Changes(module.check_mode)
-        # The module of a run that was cut off may still be at work.
-        with open('/run/picket-setup.lock', 'wb') as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            work(changes)
+        work(changes)
         return {'changed': bool(changes.listed), 'changes': changes.listed, 'diff': changes.diffs}
 
     system.conclude(module, result)

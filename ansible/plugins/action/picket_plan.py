@@ -1,0 +1,93 @@
+"""The task that makes the plan of the role `peer`, on the controller. See plugin_utils/plan.py."""
+import os
+import re
+from typing import Mapping, Optional
+
+from ansible.module_utils.parsing.convert_bool import boolean
+from ansible.plugins.action import ActionBase
+
+from ..module_utils.addresses import format_address
+from ..module_utils.ensemble_text import listed
+from ..module_utils.peer import places
+from ..plugin_utils.cluster import Cluster
+from ..plugin_utils.inventory import HOST_NAME, boards_of, one_line
+from ..plugin_utils.plan import Wish, plan_of
+from ..plugin_utils.refusal import Refusal
+
+
+class ActionModule(ActionBase):
+    _requires_connection = False
+
+    def run(self, tmp: None = None, task_vars: Optional[dict] = None) -> dict:
+        super().run(tmp, task_vars)
+        try:
+            cluster = cluster_of(task_vars, self._task.args['goal'])
+            plan = plan_of(cluster, wish_of(self._task.args, task_vars, cluster))
+        except Refusal as refusal:
+            return {'failed': True, 'msg': str(refusal)}
+        facts = {'picket_addresses': plan.get('addresses', {})}
+        return {'changed': False, 'ansible_facts': facts, **plan}
+
+
+def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
+    hosts = {name: task_vars['hostvars'][name] for name in task_vars['groups'].get('picket', [])}
+    looks = {name: hosts[name].get('peer_found', {})
+             for name in task_vars['ansible_play_hosts_all'] if name in hosts}
+    if not looks:
+        raise Refusal('The inventory has none of these boards in the group picket: put them there.')
+    silent = [name for name, look in looks.items() if 'board' not in look]
+    if silent:
+        remedy = 'Switch it on, and see that ssh and sudo work without a question.'
+        if goal == 'reconfigure':
+            remedy += ' If it is lost for good, take its line out of the inventory.'
+        elif goal in ('site', 'upgrade', 'reboot', 'backup', 'reset'):
+            limit = ','.join(f'!{name}' for name in silent)
+            remedy += f" An ensemble that serves can be looked after without it: --limit '{limit}'"
+        raise Refusal(f'{listed(silent)} cannot be reached. {remedy}')
+    return Cluster(boards_of(hosts, {name: look['board'] for name, look in looks.items()}))
+
+
+def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
+    def text(option: str) -> str:
+        return one_line(args.get(option), f'picket_{option}')
+
+    def path(option: str) -> Optional[str]:
+        # A path that is typed on the command line is meant from where it is typed.
+        typed = os.path.join(os.environ.get('PWD', ''), os.path.expanduser(text(option)))
+        return os.path.abspath(typed) if text(option) else None
+
+    if not re.fullmatch(r'\w[\w.-]*', text('name')):
+        raise Refusal(
+            f'picket_name is {text("name") or "missing"}: give the ensemble a name of letters, '
+            'digits and hyphens in the inventory, like picket_name=kitchen.'
+        )
+    if not HOST_NAME.fullmatch(text('domain')):
+        raise Refusal(f'picket_domain is {text("domain")!r}: write it like home.arpa.')
+    if not re.fullmatch('[1-9][0-9]*', text('timeout')):
+        raise Refusal(f'picket_timeout is {text("timeout")!r}: give a number of seconds.')
+    mqtt = {'url': text('mqtt_url') or broker_of(task_vars, cluster)}
+    if boolean(args['has_mqtt_password']):
+        mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
+    return Wish(
+        goal=args['goal'],
+        name=text('name'),
+        domain=text('domain'),
+        packages=path('packages') or '.',
+        version=text('version') or None,
+        may_pause=boolean(args['accept_pause'], strict=False),
+        backup=path('backup'),
+        mqtt={f'picket.mqtt.{key}': value for key, value in mqtt.items() if mqtt['url']},
+    )
+
+
+def broker_of(task_vars: Mapping, cluster: Cluster) -> Optional[str]:
+    names = task_vars['groups'].get('picket_broker', [])
+    if len(names) > 1:
+        raise Refusal('Peers publish to one broker: leave one board in the group picket_broker.')
+    for name in names:
+        variables = task_vars['hostvars'][name]
+        is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)
+        host = variables.get('picket_address') or variables.get('ansible_host') or name
+        port = one_line(variables.get('picket_mqtt_port', 1883), 'picket_mqtt_port')
+        return f'mqtt://{format_address(name if is_peer else host, port)}'
+    return None

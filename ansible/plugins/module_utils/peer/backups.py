@@ -1,0 +1,48 @@
+"""A backup is the peer's export, a data directory of ZooKeeper, in a compressed tar file."""
+import os
+from pathlib import Path
+
+from .. import durable
+from . import places, system
+from .board import Board
+
+ARCHIVE = f'{places.TRANSIT}/backup.tar.gz'
+UNPACKED = f'{places.TRANSIT}/backup'
+
+
+def make(reader: int) -> str:
+    """The peer steps aside while its data are read. Returns what the backup holds."""
+    _empty_directory()
+    system.run('systemctl', 'stop', places.UNIT)
+    try:
+        said = system.run(places.PROGRAM, 'export', places.CONFIG, '--to', UNPACKED)
+    finally:
+        system.start(places.UNIT)
+    durable.write_text(ARCHIVE, '', 0o600, reader)
+    system.run('tar', '--create', '--gzip', '--file', ARCHIVE, '--directory', UNPACKED, 'version-2')
+    durable.remove(UNPACKED)
+    lines = [line for line in said.splitlines() if line.startswith(('tree', 'state', 'digest'))]
+    return '; '.join(' '.join(line.split()) for line in lines)
+
+
+def note_restore(checksum: str, is_imported: bool) -> None:
+    durable.make_directory(places.TRANSIT)
+    system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': is_imported})
+
+
+def restore(board: Board, sid: int, checksum: str) -> None:
+    """Into a stopped peer that the controller has found empty."""
+    _empty_directory()
+    system.run('tar', '--extract', '--no-same-owner', '--file', ARCHIVE, '--directory', UNPACKED)
+    board.data.set_aside()
+    system.run(places.PROGRAM, 'import', UNPACKED, '--to', places.CONFIG, '--sid', str(sid),
+               '--log-is-complete')
+    board.data.give_to_peer()
+    note_restore(checksum, True)
+    durable.remove(places.TRANSIT)
+
+
+def _empty_directory() -> None:
+    durable.remove(UNPACKED)
+    durable.make_directory(Path(UNPACKED).parent)
+    os.mkdir(UNPACKED, 0o700)

@@ -1,0 +1,128 @@
+"""What is on this board now: package, configuration, data, and the server that runs."""
+import hashlib
+import json
+import os
+import re
+from typing import Optional
+
+from .. import durable, zoo_cfg
+from ..addresses import Deadline, Unreachable, resolve
+from ..four_letter import ask, fields_of
+from . import former, package, places, processes, system
+from .data import Data
+
+NEW_CONFIG = '# Begun by the playbooks of picket.cluster. Lines outside their block stay.\n'
+ANSWER_SECONDS = 3
+SERVING = ('leader', 'follower', 'observer', 'standalone')
+
+
+class Board:
+    def __init__(self, checkout_config: Optional[str] = None) -> None:
+        self.version = package.installed_version()
+        self.running = [each for each in processes.servers() if each.kind != 'host']
+        text = _own_config()
+        is_managed = zoo_cfg.ensemble_of(text) is not None
+        if self.version is None and text and Data.of(zoo_cfg.settings_of(text)).has_journal:
+            checkout_config = checkout_config or places.CONFIG
+        self.former = former.find(self.running, None if is_managed else checkout_config)
+        self.is_foreign = self.former is not None and self.former.stage in ('noted', 'exported')
+        # The configuration that the peer has, or would have after a takeover.
+        self.text = self.former.text_for_peer() if self.is_foreign else text
+        self.settings = zoo_cfg.settings_of(self.text)
+        self.peer_data = Data.of(zoo_cfg.settings_of(text))
+        self.data = self.former.data if self.is_foreign else self.peer_data
+
+    def ask(self) -> Optional[dict]:
+        """The fields of the server's answer to `srvr`; None where it gives none."""
+        address, port = zoo_cfg.client_place(self.settings, self.data.sid)
+        if not self.running or port is None:
+            return None
+        try:
+            return fields_of(ask(address or '127.0.0.1', port, 'srvr', Deadline(ANSWER_SECONDS)))
+        except Unreachable:
+            return None
+
+    def mode(self) -> Optional[str]:
+        """None unless the server works in its ensemble."""
+        mode = (self.ask() or {}).get('Mode')
+        return mode if mode in SERVING else None
+
+    def is_idle(self) -> bool:
+        """Whether the ensemble surely does without this board. A silent server may still vote."""
+        answer = self.ask()
+        return not self.running or (answer is not None and answer.get('Mode') not in SERVING)
+
+    def report(self) -> dict:
+        """What the controller plans with. It holds no key and no password."""
+        answer = self.ask() or {}
+        key_file = self.settings.get('picket.cluster.keyFile', places.CLUSTER_KEY)
+        key_file = self.former.absolute(key_file) if self.is_foreign else key_file
+        key = (durable.read_text(key_file) or '').partition('\n')[0].rstrip('\r')
+        # Versions before the package wrote no file `voters`.
+        has_earlier_life = self.data.has_journal and not self.text.startswith(NEW_CONFIG)
+        return {
+            'architecture': system.run('dpkg', '--print-architecture').strip(),
+            'version': self.version,
+            'addresses': _own_addresses(),
+            'ensemble': zoo_cfg.ensemble_of(self.text),
+            'settings': _public(self.text),
+            'own_settings': _public(zoo_cfg.outside_block(self.text)),
+            'resolved': self._resolved(),
+            'sid': self.data.sid,
+            'has_served': self.is_foreign or self.data.remembers_voters or has_earlier_life,
+            'remembers_voters': self.data.remembers_voters,
+            'key_file': key_file,
+            'key_mark': hashlib.sha256(os.fsencode(key)).hexdigest()[:6] if key else None,
+            'is_running': bool(self.running),
+            'is_idle': self.is_idle(),
+            'mode': self.mode(),
+            'server_version': answer.get('Zookeeper version'),
+            'znodes': int(answer.get('Node count', 0)),
+            'former': self.former and self.former.kind,
+            'stage': self.former and self.former.stage,
+            'former_settings': _public(self.former.text_for_peer()) if self.former else {},
+            'restoring': system.read_record(places.RESTORING),
+            'needs_reboot': os.path.exists('/run/reboot-required'),
+        }
+
+    def _resolved(self) -> dict:
+        """By id, the address to which each server line leads on this board."""
+        try:
+            servers = zoo_cfg.servers_of(self.settings)
+        except ValueError as error:
+            path = self.former.config if self.is_foreign else places.CONFIG
+            raise system.Failure(f'{path}: {error}: correct it there') from None
+        resolved = {}
+        for sid, line in servers.items():
+            try:
+                found = [each[4][0] for each in resolve(line.host, 0, Deadline(1))]
+                resolved[sid] = min(found, key=lambda address: ':' in address)
+            except Unreachable:
+                continue
+        return resolved
+
+
+def _own_config() -> str:
+    """Empty where the file is only the package's sample: without servers, and never used."""
+    text = former.read_config(places.CONFIG) if os.path.exists(places.CONFIG) else ''
+    settings = zoo_cfg.settings_of(text)
+    has_servers = any(key.startswith(('server.', 'dynamicConfigFile')) for key in settings)
+    return text if has_servers or (settings and Data.of(settings).has_journal) else ''
+
+
+def _public(text: str) -> dict:
+    settings = zoo_cfg.settings_of(text)
+    return {key: value for key, value in settings.items() if not re.search('(?i)password$', key)}
+
+
+def _own_addresses() -> list:
+    """Those of IPv4 first, and among them those of the link with the default route."""
+    routes = json.loads(system.run('ip', '-json', 'route', 'show', 'default') or '[]')
+    main = routes[0].get('dev') if routes else None
+    found = [
+        (each['family'] != 'inet', link['ifname'] != main, each['local'])
+        for link in json.loads(system.run('ip', '-json', 'address'))
+        for each in link.get('addr_info', [])
+        if each.get('scope') == 'global'
+    ]
+    return [each[2] for each in sorted(found, key=lambda each: each[:2])]

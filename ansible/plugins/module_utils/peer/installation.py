@@ -1,0 +1,146 @@
+"""Brings a board to the peer that the controller has planned for it.
+
+Package and files change only while the peer is stopped. So a peer that runs has read what is on the
+medium, and no run has to remember that a restart is due.
+"""
+import os
+import re
+import tempfile
+from pathlib import Path
+from typing import Optional
+
+from .. import durable, zoo_cfg
+from ..wanted_file import WantedFile
+from . import package, places, system
+from .board import NEW_CONFIG, Board
+from .data import Data, is_open_to_service
+
+DROP_IN = 'data-directories.conf'
+
+
+class Installation:
+    def __init__(self, board: Board, plan: dict, key: str, mqtt_password: Optional[str]) -> None:
+        self.board = board
+        self.sid = plan['sid']
+        is_due = plan['package'] and not plan['package'].startswith(f'picket_{board.version}_')
+        self.package = f'{places.TRANSIT}/{plan["package"]}' if is_due else None
+        base = board.text or NEW_CONFIG + zoo_cfg.lines_of(dict(plan['first_settings']))
+        self.text = zoo_cfg.with_block(base, plan['ensemble'], dict(plan['settings']))
+        self.data = Data.of(zoo_cfg.settings_of(self.text))
+        self.secrets = {places.CLUSTER_KEY: key.partition('\n')[0].rstrip('\r') + '\n'}
+        if mqtt_password:
+            self.secrets[places.MQTT_PASSWORD] = f'{mqtt_password}\n'
+        for copy, path in board.former.password_files().items() if board.is_foreign else ():
+            self.secrets[copy] = Path(path).read_text(encoding='utf-8', errors='surrogateescape')
+
+    def differing_files(self) -> list:
+        return [file for file in self._files() if file.differs()]
+
+    def needs_restart(self) -> bool:
+        board = self.board
+        said = (board.ask() or {}).get('Zookeeper version')
+        # apt leaves the peer running when it installs another version.
+        is_outdated = said is not None and f'-picket-{board.version},' not in said
+        return bool(self.package or board.is_foreign or is_outdated or self.differing_files())
+
+    def check(self) -> list:
+        """Lets the version that is to run judge the files that it is to get. Returns warnings."""
+        for directory in self.data.directories:
+            if not is_open_to_service(directory):
+                raise system.Failure(
+                    f'The service could not reach {directory}: choose a dataDir outside of homes '
+                    'and temporary directories, below directories that everybody may enter'
+                )
+        unpacked = f'{places.TRANSIT}/unpacked'
+        with tempfile.TemporaryDirectory(dir='/dev/shm') as trial:
+            text = zoo_cfg.with_values(self.text, {'dataDir': trial, 'dataLogDir': None})
+            Path(trial, 'myid').write_text(f'{self.sid}\n')
+            for path, secret in self.secrets.items():
+                stand_in = f'{trial}/{os.path.basename(path)}'
+                durable.write_text(stand_in, secret, 0o600)
+                text = re.sub(rf'(?m){re.escape(path)}(?=,|\s*$)', stand_in, text)
+            durable.write_text(f'{trial}/zoo.cfg', text)
+            try:
+                program = package.unpack(self.package, unpacked) if self.package else places.PROGRAM
+                done = system.attempt(program, 'check', f'{trial}/zoo.cfg')
+            finally:
+                if self.package:
+                    durable.remove(unpacked)
+        # The numbers of lines are those of a file that the user never sees.
+        said = re.sub(rf'{trial}/zoo\.cfg(:\d+)?|\bline \d+(?=:)', 'zoo.cfg', done.stdout)
+        if done.returncode != 0:
+            raise system.Failure(
+                'picket check refuses the configuration that this board would get, so no peer was '
+                f'touched. Correct the inventory, or the zoo.cfg of the board. {said.strip()}'
+            )
+        return [line for line in re.findall('(?m)^warning: (.*)', said) if trial not in line]
+
+    def install(self) -> None:
+        """Leaves the peer stopped."""
+        board = self.board
+        if board.is_foreign:
+            board.former.retire()
+        if system.unit_state(places.UNIT)['LoadState'] == 'loaded':
+            system.run('systemctl', 'stop', places.UNIT)
+        if self.package:
+            package.install(self.package)
+            for each in Path(places.TRANSIT).glob('*.deb'):
+                durable.remove(each)
+        if board.is_foreign:
+            self._take_data()
+        elif self.data.sid not in (None, self.sid):
+            # The controller allows another id only where the peer has never served.
+            self.data.set_aside()
+        for file in self.differing_files():
+            file.make()
+        self.data.give_to_peer()
+        if board.is_foreign and board.former.kind == 'apache':
+            board.former.keep('replaced')
+        elif board.is_foreign:
+            durable.remove(places.FORMER)
+        system.run('systemctl', 'daemon-reload')
+
+    def _take_data(self) -> None:
+        if self.board.former.kind == 'apache':
+            # Apache's log may end in transactions that were never committed. The peer begins
+            # empty, and has no vote until the leader has given it everything.
+            self.data.set_aside()
+        elif self.board.data != self.data:
+            self.board.data.copy_to(self.data)
+
+    def _files(self) -> list:
+        """zoo.cfg comes last, so that all that it names is there before it."""
+        peers = {'owner': places.USER, 'group': places.USER}
+        hidden = {'owner': 'root', 'group': places.USER, 'mode': '0640', 'secret': True}
+        has_secret = re.search(r'(?im)^\s*[\w.]*(superDigest|password)\s*[=:]', self.text)
+        public = {'owner': 'root', 'group': 'root', 'mode': '0644'}
+        return [
+            *(WantedFile(each, state='directory', mode=None if os.path.isdir(each) else '0750',
+                         **peers) for each in self.data.directories),
+            WantedFile(f'{self.data.data_dir}/myid', f'{self.sid}\n', **peers),
+            *(WantedFile(path, secret, **hidden) for path, secret in self.secrets.items()),
+            *map(self._drop_in, (places.UNIT, places.HOST_UNIT)),
+            WantedFile(places.CONFIG, self.text, **(hidden if has_secret else public)),
+        ]
+
+    def _drop_in(self, unit: str) -> WantedFile:
+        """The units may write only below /var/lib/picket."""
+        path = f'{places.UNITS}/{unit}.d/{DROP_IN}'
+        others = [each.replace('%', '%%') for each in self.data.directories if each != places.DATA]
+        if not others:
+            return WantedFile(path, state='absent')
+        named = ' '.join(f'"{each}"' for each in others)
+        text = f'[Unit]\nRequiresMountsFor={named}\n\n[Service]\nReadWritePaths={named}\n'
+        return WantedFile(path, text)
+
+
+def is_enabled() -> bool:
+    return system.unit_state(places.UNIT).get('UnitFileState') == 'enabled'
+
+
+def start() -> None:
+    """The host reads the same files as the peer, so it starts anew with it."""
+    system.run('systemctl', 'enable', places.UNIT)
+    system.flush()
+    system.start(places.UNIT)
+    system.run('systemctl', '--no-block', 'try-restart', places.HOST_UNIT)

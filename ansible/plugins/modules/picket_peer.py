@@ -1,0 +1,117 @@
+#!/usr/bin/python
+# SPDX-License-Identifier: Apache-2.0
+"""Installs, configures and starts the peer of one board."""
+
+DOCUMENTATION = r'''
+module: picket_peer
+short_description: Give a board the peer that is planned for it
+description:
+  - Part of the role C(picket.cluster.peer), which asks first whether the ensemble can spare the
+    board. This module does not.
+author: The Picket project
+options:
+  state:
+    description:
+      - C(checked) lets the planned version judge the planned configuration.
+      - C(installed) puts package and files in place, and leaves the peer stopped, also at boot.
+      - C(started) installs and starts the peer, but leaves a server alone that may be serving.
+      - C(restarted) installs and starts the peer in any case.
+    type: str
+    required: true
+    choices: [checked, installed, started, restarted]
+  plan:
+    description: The part of the plan that is for this board.
+    type: dict
+    required: true
+  cluster_key:
+    description: The file with the secret that all peers share, in base64.
+    type: str
+    required: true
+  mqtt_password:
+    description: The password at the broker.
+    type: str
+'''
+
+EXAMPLES = r'''
+- name: Start the peer
+  picket.cluster.picket_peer:
+    state: started
+    plan: "{{ peer_plan.boards[inventory_hostname] }}"
+    cluster_key: "{{ peer_key }}"
+'''
+
+RETURN = r'''
+needs_restart:
+  description: Whether the server that was left alone is not the planned one.
+  returned: with C(started)
+  type: bool
+'''
+
+import base64
+
+from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.picket.cluster.plugins.module_utils.peer import (
+    installation,
+    places,
+    system,
+)
+from ansible_collections.picket.cluster.plugins.module_utils.peer.board import Board
+
+STATES = ['checked', 'installed', 'started', 'restarted']
+
+
+def main() -> None:
+    module = AnsibleModule(
+        argument_spec={
+            'state': {'type': 'str', 'required': True, 'choices': STATES},
+            'plan': {'type': 'dict', 'required': True},
+            'cluster_key': {'type': 'str', 'required': True, 'no_log': True},
+            'mqtt_password': {'type': 'str', 'no_log': True},
+        },
+        supports_check_mode=True,
+    )
+    system.conclude(module, lambda: work(module, **module.params))
+
+
+def work(module: AnsibleModule, state: str, plan: dict, cluster_key: str,
+         mqtt_password: str) -> dict:
+    board = Board(plan['checkout_config'])
+    key = base64.b64decode(cluster_key).decode('utf-8', 'surrogateescape')
+    wanted = installation.Installation(board, plan, key, mqtt_password)
+    if state == 'checked':
+        return check(module, wanted)
+    # A server that served when the plan was made may only be in an election now.
+    is_idle = not board.running or (plan['is_idle'] and board.is_idle())
+    if state == 'started' and not is_idle:
+        return leave_running(module, wanted)
+    diff = [file.diff() for file in wanted.differing_files()] if module._diff else []
+    if not module.check_mode:
+        if state == 'installed':
+            system.switch_off(places.UNIT)
+        wanted.install()
+        if state != 'installed':
+            installation.start()
+    return {'changed': True, 'needs_restart': False, 'diff': diff}
+
+
+def check(module: AnsibleModule, wanted: installation.Installation) -> dict:
+    if module.check_mode and wanted.package:
+        module.warn('Check mode copies no package, so the new version has not seen zoo.cfg yet.')
+    elif wanted.needs_restart():
+        for warning in wanted.check():
+            module.warn(warning)
+    return {'changed': False}
+
+
+def leave_running(module: AnsibleModule, wanted: installation.Installation) -> dict:
+    board = wanted.board
+    changed = board.is_foreign or not installation.is_enabled()
+    if board.is_foreign and not module.check_mode:
+        board.former.keep('noted')
+    elif changed and not module.check_mode:
+        system.run('systemctl', 'enable', places.UNIT)
+    return {'changed': changed, 'needs_restart': wanted.needs_restart()}
+
+
+if __name__ == '__main__':
+    main()

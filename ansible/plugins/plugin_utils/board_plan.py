@@ -1,0 +1,50 @@
+"""What one board is to have: the block of its zoo.cfg, and that of its /etc/hosts."""
+from dataclasses import replace
+
+from ..module_utils.addresses import DEFAULT_PORT
+from ..module_utils.peer import places
+from .cluster import Cluster
+from .guards import FIXED_KEYS
+from .inventory import HOST_NAME, Board, is_address
+
+FIRST_SETTINGS = {'tickTime': '2000', 'initLimit': '10', 'syncLimit': '5'}
+
+
+def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict) -> dict:
+    settings = {'dataDir': places.DATA}
+    if not cluster.line_of(board.sid, board).client:
+        settings['clientPort'] = str(DEFAULT_PORT)
+    before = board.found['settings'] if board in cluster.veterans else cluster.shared('settings')
+    settings.update({key: before[key] for key in FIXED_KEYS if key in before})
+    # Only an ensemble of one can grow, a standalone server cannot.
+    settings['standaloneEnabled'] = 'false'
+    settings['picket.cluster.keyFile'] = places.CLUSTER_KEY
+    settings.update(mqtt)
+    for sid in sorted(members):
+        settings[f'server.{sid}'] = str(replace(cluster.line_of(sid, board), is_voter=members[sid]))
+    known = [cluster.by_sid[sid] for sid in sorted(members) if sid in cluster.by_sid]
+    settings.update({f'picket.domain.{each.sid}': each.domain for each in known if each.domain})
+    settings.update({f'picket.power.{each.sid}': each.power for each in known if each.power})
+    return {**settings, **dict(sorted(board.settings.items()))}
+
+
+def first_settings(cluster: Cluster) -> dict:
+    """A new card gets what all members have outside their block, such as what was taken over."""
+    return cluster.shared('own_settings') if cluster.witnesses else FIRST_SETTINGS
+
+
+def names_for(cluster: Cluster, reader: Board, members: dict, domain: str) -> list:
+    """The reader's own line comes first, so that isos.DOMAIN leads to it before the others."""
+    lines = []
+    for sid in sorted({*members, *cluster.wanted}, key=lambda sid: (sid != reader.sid, sid)):
+        board = cluster.by_sid.get(sid)
+        # A board that replaces another one also answers to the name in that one's server line.
+        names = [cluster.line_of(sid).host]
+        if board is not None:
+            full = board.name if '.' in board.name else f'{board.name}.{domain}'
+            names = [full, board.name, *names, f'isos.{domain}']
+        names = [each for each in names if HOST_NAME.fullmatch(each) and not is_address(each)]
+        address = cluster.address_of(board) if board else cluster.known_address(sid)
+        if address and names:
+            lines.append(' '.join([address, *dict.fromkeys(names)]))
+    return lines

@@ -1,0 +1,146 @@
+"""A board as the inventory wants it, beside what was found on it."""
+import difflib
+import ipaddress
+import re
+from dataclasses import dataclass
+from typing import Any, Mapping, Optional
+
+from ..module_utils import zoo_cfg
+from ..module_utils.ensemble_text import listed
+from .refusal import Refusal
+
+ROLES = ('voter', 'observer', 'gone')
+# By variable, the name of the failure domain in zoo.cfg.
+DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
+           'picket_switch': 'switch'}
+OF_A_LINE = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
+             'picket_supervisor_port', 'picket_checkout_config', 'picket_settings', *DOMAINS)
+HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
+_WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
+
+
+@dataclass(frozen=True)
+class Board:
+    name: str
+    sid: int
+    role: str
+    # picket_address, and ansible_host where that is an IP address.
+    given_address: Optional[str]
+    ssh_address: Optional[str]
+    domain: str
+    power: str
+    settings: dict
+    checkout_config: Optional[str]
+    # The report of picket_board_info; None for a board that --limit leaves out.
+    found: Optional[dict]
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def lines(self) -> dict:
+        """By id, the server lines in its zoo.cfg."""
+        return zoo_cfg.servers_of(self.found['settings']) if self.found else {}
+
+    @property
+    def members(self) -> dict:
+        """By id, whether its zoo.cfg has the server as a voter."""
+        return {sid: line.is_voter for sid, line in self.lines.items()}
+
+
+def boards_of(hosts: Mapping[str, Mapping], reports: Mapping[str, dict]) -> list:
+    """`hosts` has the variables of each board of the group."""
+    boards = [_board(name, variables, reports.get(name)) for name, variables in hosts.items()]
+    for board in boards:
+        same = [each for each in boards if each.sid == board.sid]
+        if len(same) > 1:
+            raise Refusal(
+                f'{listed(same)} have the same picket_id, {board.sid}: give each board its own. '
+                'To replace a board, switch the old one off and take its line out.'
+            )
+    if not any(board.role == 'voter' for board in boards):
+        raise Refusal('No board votes: leave picket_role out on three or five of them.')
+    return boards
+
+
+def is_address(text: Any) -> bool:
+    try:
+        ipaddress.ip_address(str(text))
+    except ValueError:
+        return False
+    return True
+
+
+def one_line(value: Any, what: str) -> str:
+    """A value as zoo.cfg has it. A second line would be a second setting."""
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, list):
+        return ','.join(one_line(each, what) for each in value)
+    if isinstance(value, Mapping) or not str(value).isprintable():
+        raise Refusal(f'{what} has to be a number, or text on one line.')
+    return '' if value is None else str(value).strip()
+
+
+def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
+    def text(variable: str) -> str:
+        return one_line(variables.get(variable), f'{variable} of {name}')
+
+    _refuse_typos(name, variables)
+    if not (HOST_NAME.fullmatch(name) or is_address(name)):
+        raise Refusal(f'{name!r} cannot be the name of a host: use letters, digits and hyphens.')
+    sid, role, address = text('picket_id'), text('picket_role') or 'voter', text('picket_address')
+    if not (re.fullmatch('[0-9]+', sid) and 1 <= int(sid) <= 254):
+        raise Refusal(
+            f'picket_id of {name} is {sid or "missing"}: give each board a number from 1 to 254.'
+        )
+    if role not in ROLES:
+        raise Refusal(f'picket_role of {name} is {role}: it can be voter, observer or gone.')
+    if address and not is_address(address):
+        raise Refusal(f'picket_address of {name} is {address}: it has to be an IP address.')
+    for variable in DOMAINS:
+        if re.search('[,=]', text(variable)):
+            raise Refusal(f'{variable} of {name} is {text(variable)}: leave commas and = out.')
+    settings = _settings(name, variables.get('picket_settings') or {})
+    if text('picket_supervisor_port'):
+        settings['picket.supervisor.port'] = text('picket_supervisor_port')
+    ssh = text('ansible_host') or name
+    return Board(
+        name=name,
+        sid=int(sid),
+        role=role,
+        given_address=address or None,
+        ssh_address=ssh if is_address(ssh) else None,
+        domain=','.join(f'{word}={text(each)}' for each, word in DOMAINS.items() if text(each)),
+        power=text('picket_power'),
+        settings=settings,
+        checkout_config=text('picket_checkout_config') or None,
+        found=found,
+    )
+
+
+def _refuse_typos(name: str, variables: Mapping) -> None:
+    """Ansible takes any variable, and `picket_rol=observer` would make a voter."""
+    for variable in variables:
+        if variable.startswith('picket_') and variable not in (*OF_A_LINE, 'picket_addresses'):
+            for meant in difflib.get_close_matches(variable, OF_A_LINE, 1, 0.9):
+                raise Refusal(f'{name} has the unknown variable {variable}: did you mean {meant}?')
+
+
+def _settings(name: str, given: Any) -> dict:
+    what = f'picket_settings of {name}'
+    if not isinstance(given, Mapping):
+        raise Refusal(f'{what} has to map keys of zoo.cfg to values, like {{"tickTime": 2000}}.')
+    settings = {}
+    for key, value in given.items():
+        if not re.fullmatch(r'[\w.-]+', str(key)):
+            raise Refusal(f'{what} has {key!r}, which cannot be a key of zoo.cfg: correct it.')
+        if _WRITTEN_BY_US.fullmatch(str(key)):
+            raise Refusal(f'{what} has {key}: take it out, the playbooks see to servers and key.')
+        # YAML reads yes and no as booleans, and these keys take only those words.
+        if isinstance(value, bool) and key in ('skipACL', 'leaderServes', 'forceSync'):
+            value = 'yes' if value else 'no'
+        settings[str(key)] = one_line(value, f'{key} in {what}')
+        if key in ('dataDir', 'dataLogDir') and not re.fullmatch(r'(/[^/"]+){2,}/?', settings[key]):
+            raise Refusal(f'{key} in {what} has to be a directory of its own, like /srv/picket.')
+    return settings

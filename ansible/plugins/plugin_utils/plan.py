@@ -1,0 +1,178 @@
+"""From inventory and boards to what a playbook does: which board gets what, and in which order.
+
+Nothing here touches a board. The tasks of the role `peer` carry the plan out.
+"""
+from dataclasses import dataclass, field
+from typing import Optional
+
+from . import archive, board_plan, guards
+from .cluster import Cluster, commonest, voters_of
+from .inventory import Board
+from .packages import package_for
+from .refusal import Refusal
+from .rounds import State, all_rounds
+
+_PACKAGED = (guards.no_checkout, guards.no_apache)
+_STEADY = (guards.no_restore, guards.boards_fit, guards.same_members)
+GUARDS = {
+    'site': (*_PACKAGED, *_STEADY),
+    'upgrade': (guards.no_apache, *_STEADY, guards.all_have_peers),
+    'reboot': (*_PACKAGED, guards.has_ensemble, *_STEADY, guards.all_have_peers),
+    'backup': (*_PACKAGED, guards.has_ensemble, *_STEADY),
+    'reconfigure': (guards.all_seen, *_PACKAGED, guards.no_restore, guards.has_ensemble,
+                    guards.boards_fit, guards.no_groups, guards.has_leader),
+    'restore': (guards.all_seen, *_PACKAGED, guards.boards_fit, guards.same_members),
+    'migrate': (guards.all_seen, guards.no_checkout, guards.can_be_taken_over, *_STEADY,
+                guards.has_leader),
+    'give_back': (guards.all_seen, guards.can_be_given_back, *_STEADY),
+    'reset': _PACKAGED,
+}
+
+
+@dataclass(frozen=True)
+class Wish:
+    """What the inventory says of the ensemble as a whole."""
+
+    goal: str
+    name: str
+    domain: str
+    packages: str
+    version: Optional[str] = None
+    may_pause: bool = False
+    backup: Optional[str] = None
+    # The keys picket.mqtt.* of zoo.cfg.
+    mqtt: dict = field(default_factory=dict)
+
+
+def plan_of(cluster: Cluster, wish: Wish) -> dict:
+    """Raises Refusal where the playbook must not begin."""
+    guards.same_ensemble(cluster, wish.name)
+    for guard in GUARDS[wish.goal]:
+        guard(cluster)
+    if wish.goal == 'reset':
+        return {}
+    if not cluster.veterans:
+        # The boards that are left out may be an ensemble, with a key and members of its own.
+        guards.all_seen(cluster)
+    if wish.goal in ('upgrade', 'reboot', 'backup') and not wish.may_pause:
+        guards.can_spare_one(cluster)
+    if wish.goal == 'reconfigure':
+        return _next_round(cluster, wish)
+    boards = cluster.in_turn(each for each in cluster.seen if each.sid in cluster.members)
+    if wish.goal == 'backup':
+        boards = [_source_of_backup(cluster)]
+    plan = _plan(cluster, wish, boards, cluster.members)
+    return {**plan, **_restore(cluster, wish)} if wish.goal == 'restore' else plan
+
+
+def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
+    addresses = {it.name: cluster.address_of(it) for it in cluster.boards if it.role != 'gone'}
+    named = {**cluster.members, **members}
+    return {
+        'turns': [board.name for board in boards],
+        'boards': {board.name: _part(cluster, wish, board, members) for board in boards},
+        'names': {
+            board.name: board_plan.names_for(cluster, board, named, wish.domain)
+            for board in cluster.seen
+        },
+        'addresses': addresses,
+        'servers': _servers(cluster, members),
+        'observers': sorted(set(members) & set(cluster.by_sid) - voters_of(members)),
+        # What is waited for before a board's turn.
+        'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
+        'key': _place_of_key(cluster),
+        'lost': _lost_servers(cluster),
+    }
+
+
+def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
+    package = None
+    if wish.goal not in ('reboot', 'backup', 'give_back'):
+        in_use = commonest(each.found['version'] for each in cluster.veterans)
+        package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
+    settings = board_plan.settings_for(cluster, board, members, wish.mqtt)
+    return {
+        'sid': board.sid,
+        'ensemble': wish.name,
+        'package': package,
+        'package_path': package and f'{wish.packages}/{package}',
+        # Pairs, because Ansible does not keep the order of a dict on its way to the board.
+        'settings': [list(pair) for pair in settings.items()],
+        'first_settings': [list(pair) for pair in board_plan.first_settings(cluster).items()],
+        'checkout_config': board.checkout_config,
+        'is_idle': board.found['is_idle'],
+    }
+
+
+def _servers(cluster: Cluster, sids: dict) -> dict:
+    boards = [board for board in cluster.boards if board.sid in sids]
+    return {str(it.sid): cluster.client_address(it.sid, cluster.address_of(it)) for it in boards}
+
+
+def _place_of_key(cluster: Cluster) -> dict:
+    """Where the key is that most members have. Empty where a new one has to be made."""
+    for boards in (cluster.witnesses, cluster.seen):
+        mark = commonest(board.found['key_mark'] for board in boards)
+        for board in boards:
+            if mark is not None and board.found['key_mark'] == mark:
+                return {'board': board.name, 'file': board.found['key_file']}
+    return {}
+
+
+def _lost_servers(cluster: Cluster) -> dict:
+    """Members whose boards the inventory does not lead to. They must not run any more."""
+    lost = {}
+    for sid in cluster.members:
+        board, address = cluster.by_sid.get(sid), cluster.known_address(sid)
+        is_new = board in cluster.seen and board not in cluster.veterans
+        if address and (board is None or (is_new and address not in board.found['addresses'])):
+            lost[str(sid)] = cluster.client_address(sid, address)
+    return lost
+
+
+def _next_round(cluster: Cluster, wish: Wish) -> dict:
+    state = State(
+        lists={each.sid: each.members for each in cluster.seen if not each.found['is_idle']},
+        leader=cluster.leaders[0].sid,
+        wanted=cluster.wanted,
+        present=frozenset(cluster.by_sid),
+        configured=frozenset(board.sid for board in cluster.seen if board.lines),
+    )
+    rounds = all_rounds(state, wish.may_pause)
+    if not rounds:
+        return {**_plan(cluster, wish, [], cluster.members), 'rounds': [], 'action': None}
+    # A package that is missing is named now, and not when the others already list the newcomer.
+    for sid in cluster.wanted:
+        _part(cluster, wish, cluster.by_sid[sid], cluster.wanted)
+    step = rounds[0]
+    at_work = {sid: votes for sid, votes in step.members.items()
+               if sid in state.lists or (step.action == 'start' and sid in step.sids)}
+    # A server whose vote is being changed may say either that it follows or that it observes.
+    voters = voters_of(step.members).intersection(*map(voters_of, state.lists.values()))
+    return {
+        **_plan(cluster, wish, [cluster.by_sid[sid] for sid in step.sids], step.members),
+        'servers': _servers(cluster, at_work),
+        'observers': sorted(set(at_work) - voters),
+        # The rounds are known to leave a majority as long as all of these servers work.
+        'gate': 'in_sync',
+        'rounds': [each.what for each in rounds],
+        'action': step.action,
+    }
+
+
+def _source_of_backup(cluster: Cluster) -> Board:
+    if not cluster.serving:
+        guards.has_leader(cluster)
+    return cluster.in_turn(cluster.serving)[0]
+
+
+def _restore(cluster: Cluster, wish: Wish) -> dict:
+    if not wish.backup:
+        raise Refusal('Say which backup to restore: -e picket_backup=FILE.')
+    checksum = archive.checksum_of(wish.backup)
+    guards.is_empty(cluster, checksum)
+    filled = [it for it in cluster.seen if (it.found['restoring'] or {}).get('is_imported')]
+    # Once the restored ensemble has served, the backup is an old copy that no board may get.
+    has_begun = any(board.found['remembers_voters'] for board in filled)
+    empty = [it.name for it in cluster.seen if it not in filled and it.sid in cluster.members]
+    return {'backup': wish.backup, 'checksum': checksum, 'imports': [] if has_begun else empty}

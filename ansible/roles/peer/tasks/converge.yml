@@ -1,0 +1,15 @@
+---
+- name: Prepare
+  ansible.builtin.import_tasks: prepare.yml
+
+- name: Start
+  ansible.builtin.import_tasks: start.yml
+
+- name: Restart the peers that have to change, one at a time
+  ansible.builtin.include_tasks: turn/take.yml
+  vars:
+    peer_work: restart
+  loop: "{{ peer_plan.turns }}"
+  loop_control:
+    loop_var: peer_turn
+  when: hostvars[peer_turn].peer_started.needs_restart | default(false)

@@ -1,0 +1,25 @@
+---
+- name: Ask for the name of the ensemble
+  ansible.builtin.pause:
+    prompt: >-
+      This deletes Picket and all its znodes on {{ ansible_play_hosts | join(', ') }}.
+      Type the name of the ensemble to go on
+  register: peer_typed
+  when: picket_confirm is not defined
+
+- name: Go on only with the right name
+  ansible.builtin.assert:
+    that: picket_confirm | default(peer_typed.user_input | default('')) | string | trim == picket_name | string
+    fail_msg: >-
+      That is not the name of the ensemble, picket_name in the inventory, so nothing was deleted.
+      Without a terminal, give it as -e picket_confirm=NAME.
+    quiet: true
+  run_once: true
+
+- name: Remove package, configuration and data
+  picket.cluster.picket_leave:
+    how: erase
+
+- name: Remove the names of the boards
+  picket.cluster.picket_names:
+    lines: []

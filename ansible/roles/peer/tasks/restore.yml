@@ -1,0 +1,41 @@
+---
+- name: Prepare
+  ansible.builtin.import_tasks: prepare.yml
+
+# Each task ends on all boards before the next begins, so no peer starts before all have the backup.
+- name: Give the backup to every board
+  when: inventory_hostname in peer_plan.imports
+  block:
+    - name: Note that the board is empty
+      picket.cluster.picket_backup:
+        step: begin_restore
+        checksum: "{{ peer_plan.checksum }}"
+
+    - name: Install the peer, and keep it stopped
+      picket.cluster.picket_peer:
+        state: installed
+        plan: "{{ peer_own }}"
+        cluster_key: "{{ peer_key }}"
+        mqtt_password: "{{ picket_mqtt_password | default(omit) }}"
+
+    - name: Copy the backup
+      ansible.builtin.copy:
+        src: "{{ peer_plan.backup }}"
+        dest: /var/cache/picket/backup.tar.gz
+        mode: "0600"
+      when: not ansible_check_mode
+      diff: false
+
+    - name: Import the backup
+      picket.cluster.picket_backup:
+        step: import
+        sid: "{{ peer_own.sid }}"
+        checksum: "{{ peer_plan.checksum }}"
+
+- name: Start
+  ansible.builtin.import_tasks: start.yml
+
+- name: Note that the restore is over
+  picket.cluster.picket_files:
+    files:
+      - { path: /etc/picket/restoring.json, state: absent }

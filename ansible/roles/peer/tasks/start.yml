@@ -1,0 +1,14 @@
+---
+# The ensemble already does without these boards, so they need not take turns.
+- name: Install and start the peers that do not serve
+  picket.cluster.picket_peer:
+    state: started
+    plan: "{{ peer_own }}"
+    cluster_key: "{{ peer_key }}"
+    mqtt_password: "{{ picket_mqtt_password | default(omit) }}"
+  register: peer_started
+  when: peer_has_turn
+
+- name: Wait for them
+  ansible.builtin.import_tasks: turn/wait_until_back.yml
+  when: peer_has_turn and peer_own.is_idle

@@ -1,0 +1,14 @@
+---
+- name: Wait for the others
+  ansible.builtin.import_tasks: wait_until_spare.yml
+
+# A Picket that leads hands over when it is told to stop.
+- name: Stop, change and start the server of {{ peer_turn }}
+  picket.cluster.picket_peer:
+    state: restarted
+    plan: "{{ peer_own }}"
+    cluster_key: "{{ peer_key }}"
+    mqtt_password: "{{ picket_mqtt_password | default(omit) }}"
+
+- name: Wait for the board
+  ansible.builtin.import_tasks: wait_until_back.yml

@@ -1,0 +1,159 @@
+"""What the playbooks decide and refuse, from inventories and what boards report."""
+import pathlib
+import tarfile
+import tempfile
+import unittest
+
+from ansible_collections.picket.cluster.plugins.plugin_utils.cluster import Cluster
+from ansible_collections.picket.cluster.plugins.plugin_utils.inventory import boards_of
+from ansible_collections.picket.cluster.plugins.plugin_utils.packages import order_of
+from ansible_collections.picket.cluster.plugins.plugin_utils.plan import Wish, plan_of
+from ansible_collections.picket.cluster.plugins.plugin_utils.refusal import Refusal
+
+SIDS = (1, 2, 3)
+SETTINGS = {'dataDir': '/srv/z', 'clientPort': '2182',
+            **{f'server.{sid}': f'b{sid}:2888:3888' for sid in SIDS}}
+APACHE = {'former': 'apache', 'stage': 'noted', 'server_version': '3.8.0'}
+
+
+def fresh(sid):
+    nothing = 'version ensemble sid key_mark mode server_version former stage restoring'.split()
+    return {
+        **dict.fromkeys(nothing), 'architecture': 'arm64', 'addresses': [f'10.0.0.{sid}'],
+        'settings': {}, 'own_settings': {}, 'resolved': {}, 'has_served': False, 'is_idle': True,
+        'remembers_voters': False, 'key_file': '/key', 'znodes': 0,
+    }
+
+
+def member(sid):
+    return {
+        **fresh(sid), 'version': '0.9.0', 'ensemble': 'kitchen', 'sid': sid, 'key_mark': 'a',
+        'settings': dict(SETTINGS), 'own_settings': {'tickTime': '900', 'maxCnxns': str(sid)},
+        'resolved': {str(each): f'10.0.0.{each}' for each in SIDS}, 'has_served': True,
+        'remembers_voters': True, 'is_idle': False, 'znodes': 5,
+        'mode': 'leader' if sid == 1 else 'follower',
+    }
+
+
+class Plans(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.dir = pathlib.Path(directory.name)
+        for name in ('0.9.0_arm64', '0.10.0_arm64', '1.0.0_amd64'):
+            (self.dir / f'picket_{name}.deb').touch()
+        self.hosts = {f'b{sid}': {'picket_id': sid} for sid in SIDS}
+        self.found = {f'b{sid}': member(sid) for sid in SIDS}
+
+    def plan(self, goal, **wish):
+        cluster = Cluster(boards_of(self.hosts, self.found))
+        return plan_of(cluster, Wish(goal, 'kitchen', 'lan', str(self.dir), **wish))
+
+    def refuses(self, message, goal, **wish):
+        with self.subTest(message), self.assertRaisesRegex(Refusal, message):
+            self.plan(goal, **wish)
+
+    def backup(self, name='version-2/snapshot.1f'):
+        path = self.dir / 'backup.tar.gz'
+        with tarfile.open(path, 'w:gz') as archive:
+            archive.addfile(tarfile.TarInfo(name))
+        return str(path)
+
+    def test_an_upgrade_takes_the_newest_package_and_the_leader_last(self):
+        plan = self.plan('upgrade')
+        self.assertEqual(plan['turns'], ['b2', 'b3', 'b1'])
+        self.assertEqual(plan['boards']['b1']['package'], 'picket_0.10.0_arm64.deb')
+        self.assertIsNone(self.plan('site')['boards']['b1']['package'])
+        ordered = ['0.2.0~rc1', '0.2.0', '0.2.0+1', '0.2.1', '0.10.0']
+        self.assertEqual(sorted(reversed(ordered), key=order_of), ordered)
+
+    def test_a_new_card_gets_what_the_others_have(self):
+        self.found['b3'] = {**fresh(3), 'key_mark': 'other'}
+        plan = self.plan('site')
+        new = plan['boards']['b3']
+        self.assertEqual(new['package'], 'picket_0.9.0_arm64.deb')
+        self.assertLessEqual(SETTINGS.items(), dict(new['settings']).items())
+        self.assertEqual(new['first_settings'], [['tickTime', '900']])
+        self.assertEqual((plan['key']['board'], plan['servers']['3']), ('b1', '10.0.0.3:2182'))
+
+    def test_a_replacement_answers_to_the_old_name(self):
+        self.hosts['new'], self.found['new'] = self.hosts.pop('b3'), fresh(9)
+        plan = self.plan('site')
+        self.assertIn('10.0.0.9 new.lan new b3 isos.lan', plan['names']['b1'])
+        self.assertEqual(plan['lost'], {'3': '10.0.0.3:2182'})
+
+    def test_a_board_with_an_old_file_gets_the_list_that_serves(self):
+        del self.found['b3']['settings']['server.2']
+        self.refuses('do not have the same server lines', 'site')
+        self.found['b3'].update(mode=None, is_idle=True)
+        self.assertIn('server.2', dict(self.plan('site')['boards']['b3']['settings']))
+
+    def test_a_fresh_board_alone_founds_nothing(self):
+        self.found = {'b3': fresh(3)}
+        for sid in SIDS:
+            self.hosts[f'b{sid}']['ansible_host'] = f'10.0.0.{sid}'
+        self.refuses('leave --limit out', 'site')
+
+    def test_mistakes_in_a_line(self):
+        for message, variables in {
+            'picket_id of b3 is missing': {'picket_id': None},
+            'from 1 to 254': {'picket_id': 255},
+            'b2 and b3 have the same picket_id': {'picket_id': 2},
+            'write picket_id=3': {'picket_id': 4},
+            'voter, observer or gone': {'picket_role': 'leader'},
+            'did you mean picket_role': {'picket_rol': 'observer'},
+            'picket.cluster.reconfigure': {'picket_role': 'observer'},
+            'but the board has 10.0.0.3': {'picket_address': '10.0.0.7'},
+            'text on one line': {'picket_rack': 'a\nskipACL=yes'},
+            'has server.4: take it out': {'picket_settings': {'server.4': 'x:1:2'}},
+            'would change dataDir': {'picket_settings': {'dataDir': '/srv/other'}},
+        }.items():
+            self.hosts['b3'] = {'picket_id': 3, **variables}
+            self.refuses(message, 'site')
+
+    def test_boards_that_a_playbook_must_not_touch(self):
+        def apache(**more):
+            return {**APACHE, 'settings': {**SETTINGS, **more}}
+
+        for goal, message, found in (
+            ('reset', 'belongs to the ensemble garage', {'ensemble': 'garage'}),
+            ('site', 'each say that they lead', {'mode': 'leader'}),
+            ('site', 'a server that ran alone', {'settings': {'clientPort': '1'}}),
+            ('site', 'picket.cluster.upgrade', {'former': 'checkout', 'stage': 'noted'}),
+            ('site', 'picket.cluster.migrate', APACHE),
+            ('site', 'restore was cut off', {'restoring': {'is_imported': False}}),
+            ('upgrade', 'picket_version=0.10.0', {'version': '0.11.0'}),
+            ('upgrade', 'picket_VERSION_armhf.deb', {'architecture': 'armhf'}),
+            ('upgrade', 'No peer was found on b3', fresh(3)),
+            ('reconfigure', 'group lines', {'settings': {**SETTINGS, 'group.1': '1:2:3'}}),
+            ('migrate', 'older than 3.8', {**APACHE, 'server_version': '3.4.13'}),
+            ('migrate', 'no dynamic.*no TLS', apache(reconfigEnabled='true', sslQuorum='true')),
+            ('migrate', 'no SASL', apache(**{'quorum.auth.enableSasl': 'true'})),
+        ):
+            self.found['b3'] = {**member(3), **found}
+            self.refuses(message, goal)
+
+    def test_the_way_back_must_not_cost_znodes(self):
+        for found in self.found.values():
+            found.update(APACHE, stage='replaced', former_settings=SETTINGS)
+        self.refuses('delete every TTL znode', 'give_back')
+        self.found['b1']['settings']['server.4'] = 'b4:1:2'
+        self.refuses('members have changed', 'give_back')
+
+    def test_a_restore_fills_only_what_is_empty(self):
+        backup = self.backup()
+        plan = self.plan('restore', backup=backup)
+        self.assertEqual(plan['imports'], ['b1', 'b2', 'b3'])
+        for found in ({'znodes': 6}, {'mode': None}):
+            self.found['b3'] = {**member(3), **found}
+            self.refuses('b3 holds data', 'restore', backup=backup)
+        self.found['b3'].update(restoring={'checksum': plan['checksum'], 'is_imported': True})
+        self.assertEqual(self.plan('restore', backup=backup)['imports'], [])
+        self.found['b3'].update(remembers_voters=False)
+        self.assertEqual(self.plan('restore', backup=backup)['imports'], ['b1', 'b2'])
+
+    def test_only_whole_backups_are_restored(self):
+        self.refuses('name a file', 'restore', backup=self.backup('../snapshot.1'))
+        cut = pathlib.Path(self.backup())
+        cut.write_bytes(cut.read_bytes()[:-4])
+        self.refuses('cannot be read', 'restore', backup=str(cut))
