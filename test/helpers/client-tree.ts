@@ -82,6 +82,11 @@ export async function assertEqualTrees(
   sids: readonly number[] = ensemble.servers.map((server) => server.sid),
 ): Promise<ClientTree> {
   const trees = await Promise.all(sids.map((sid) => treeOf(ensemble, sid)));
+  return assertSameTrees(trees, sids);
+}
+
+/** The same for trees that were read already, one of each of `sids`. */
+export function assertSameTrees(trees: readonly ClientTree[], sids: readonly number[]): ClientTree {
   const [first = new Map<string, ZnodeRecord>(), ...others] = trees;
   others.forEach((tree, i) => {
     const peers = `peers ${sids[0]} and ${sids[i + 1]}`;

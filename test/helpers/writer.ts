@@ -10,6 +10,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { hasCode } from '../../node/client/client-error.ts';
+import type { ZooKeeperClientOptions } from '../../node/client/client-options.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import type { ClientTree } from './client-tree.ts';
@@ -34,9 +35,14 @@ export class Writer {
   private sets = 0;
   private lastAtMs = 0;
 
-  constructor(name: string, connectString: string, sessionTimeoutMs = 30_000) {
+  constructor(
+    name: string,
+    connectString: string,
+    sessionTimeoutMs = 30_000,
+    more: Partial<ZooKeeperClientOptions> = {},
+  ) {
     this.home = `${LOAD}/${name}`;
-    this.client = new ZooKeeperClient({ connectString, sessionTimeoutMs });
+    this.client = new ZooKeeperClient({ connectString, sessionTimeoutMs, ...more });
   }
 
   /** Makes the writer's own znode; /load must be there. */

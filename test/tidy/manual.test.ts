@@ -74,7 +74,7 @@ describe('the manual', () => {
   });
 
   it('names source files that there are', () => {
-    const sources = ['node', 'firmware-host', 'test'].flatMap((it) => filesIn(it, '.ts'));
+    const sources = ['node', 'firmware-host', 'deploy', 'test'].flatMap((it) => filesIn(it, '.ts'));
     const isThere = (file: string): boolean => {
       return sources.some(({ name }) => `/${name}`.endsWith(`/${file}`));
     };

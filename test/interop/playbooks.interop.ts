@@ -1,0 +1,14 @@
+/** The short trials of the playbooks. `npm run test:provisioning` has the long ones, too. */
+import { describe, test } from 'node:test';
+import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
+
+const { PICKET_REQUIRE_INTEROP } = process.env;
+const skip = PICKET_REQUIRE_INTEROP !== '1' && (rigMissing() ?? false);
+
+describe('on virtual boards', { skip, concurrency: 2 }, () => {
+  for (const trial of ['first-year', 'roles']) {
+    test(`the trial ${trial} passes`, async () => {
+      await runTrial(trial);
+    });
+  }
+});

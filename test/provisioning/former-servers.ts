@@ -1,0 +1,52 @@
+/** The ensembles that people have before they use the playbooks, set up as they would by hand. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { REPO_DIR } from '../helpers/picket.ts';
+import type { Released } from '../helpers/released.ts';
+import type { Board } from './rig/board.ts';
+import type { Site } from './site.ts';
+
+export const CHECKOUT_SCRIPT = 'sudo -u pi /opt/picket/deploy/bin/zkServer.sh';
+export const CHECKOUT_CONFIG = '/home/pi/zoo.cfg';
+
+/** What boards have to see in order to run the released version. */
+export function bindsOf({ main }: Released): string[] {
+  const checkout = path.resolve(main, '../../../..');
+  fs.chmodSync(checkout, 0o755);
+  return [
+    `${checkout}:/opt/picket`,
+    path.join(REPO_DIR, 'node_modules'),
+    `${process.execPath}:/usr/local/bin/node`,
+  ];
+}
+
+/** Odd boards have their data in the user's home, even ones in a directory of its own. */
+export async function startCheckouts(site: Site): Promise<void> {
+  const start = (board: Board): Promise<string> => {
+    const dataDir = board.number % 2 === 1 ? '/home/pi/data' : '/srv/znodes';
+    return board.sh(`install -d -o pi ${dataDir}; echo ${board.number} >${dataDir}/myid
+      echo '${configOf(site, dataDir)}' >${CHECKOUT_CONFIG}; sync -f /
+      ${CHECKOUT_SCRIPT} start ${CHECKOUT_CONFIG}`);
+  };
+  await Promise.all(site.rig.boards.map(start));
+  await site.leader();
+}
+
+export async function startZooKeepers(site: Site): Promise<void> {
+  const start = (board: Board): Promise<string> =>
+    board.sh(`cd /etc/zookeeper/conf; echo ${board.number} >myid
+      echo '${configOf(site, '/var/lib/zookeeper')}' >zoo.cfg
+      systemctl enable zookeeper; systemctl start zookeeper; sync -f /`);
+  await Promise.all(site.rig.boards.map(start));
+  await site.leader();
+}
+
+function configOf({ rig }: Site, dataDir: string): string {
+  return [
+    '# Written by hand.',
+    ...['tickTime=2000', 'initLimit=10', 'syncLimit=5', 'maxClientCnxns=77', 'clientPort=2181'],
+    ...['admin.enableServer=false', '4lw.commands.whitelist=*', `dataDir=${dataDir}`],
+    ...rig.boards.map(({ number, address }) => `server.${number}=${address}:2888:3888`),
+  ].join('\n');
+}

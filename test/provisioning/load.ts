@@ -1,0 +1,104 @@
+/** Clients that write and hold locks while playbooks run, one beginning at each board. */
+import assert from 'node:assert/strict';
+import { CreateMode } from '../../node/core/request/requests.ts';
+import { until } from '../helpers/processes.ts';
+import { LOAD, Writer } from '../helpers/writer.ts';
+import type { Board } from './rig/board.ts';
+import { type Site, WAIT_MS } from './site.ts';
+
+const PAUSE_MS = 150;
+let writersMade = 0;
+
+export class Load {
+  /** Connections that broke at another board than the one that a playbook had taken away. */
+  readonly strayLosses: string[] = [];
+  private readonly site: Site;
+  private readonly writers: readonly Writer[];
+  private runs: Promise<PromiseSettledResult<void>[]> = Promise.resolve([]);
+  private isOver = false;
+  private lastWriteMs = 0;
+  private longestGapMs = 0;
+
+  private constructor(site: Site, boards: readonly Board[]) {
+    this.site = site;
+    this.writers = boards.map((_, at) =>
+      this.writerOf([...boards.slice(at), ...boards.slice(0, at)]),
+    );
+  }
+
+  /**
+   * Runs `work` under load. Fails unless `boards` then have all that was acknowledged, and every
+   * session its lock. Resolves to a line that says what clients saw.
+   */
+  static async during(
+    site: Site,
+    work: (load: Load) => Promise<void>,
+    boards = site.rig.boards,
+  ): Promise<string> {
+    const load = new Load(site, boards);
+    try {
+      await load.start();
+      await work(load);
+      return await load.judge(boards);
+    } finally {
+      load.isOver = true;
+      await Promise.all(load.writers.map(({ client }) => client.close()));
+    }
+  }
+
+  /** Resolves when every client has written again. */
+  async goesOn(): Promise<void> {
+    const before = this.writers.map(({ acknowledged }) => acknowledged);
+    await until('every client to write', WAIT_MS, () =>
+      this.writers.every(({ acknowledged }, at) => acknowledged > (before[at] ?? 0) + 1),
+    );
+  }
+
+  private writerOf(boards: readonly Board[]): Writer {
+    const servers = boards.map(({ address }) => `${address}:2181`).join(',');
+    let server: string | undefined;
+    writersMade += 1;
+    const writer = new Writer(`w${writersMade}`, servers, 30_000, {
+      shuffle: (hosts) => hosts,
+      onState: (event) => {
+        if (event === 'SyncConnected') server = writer.client.server;
+        const away = `${this.site.turns.at(-1)?.address}:2181`;
+        if (event === 'Disconnected' && server !== away) this.strayLosses.push(`${server}`);
+      },
+    });
+    return writer;
+  }
+
+  private async start(): Promise<void> {
+    for (const writer of this.writers) {
+      const { client, home } = writer;
+      await client.connect();
+      if ((await client.exists(LOAD)) === null) await client.create(LOAD, '');
+      await writer.start();
+      await client.create(`${home}-lock`, '', { flags: CreateMode.ephemeral });
+    }
+    this.lastWriteMs = performance.now();
+    const goOn = (): boolean => {
+      this.longestGapMs = Math.max(this.longestGapMs, performance.now() - this.lastWriteMs);
+      this.lastWriteMs = performance.now();
+      return !this.isOver;
+    };
+    this.runs = Promise.allSettled(this.writers.map((writer) => writer.run(goOn, PAUSE_MS)));
+  }
+
+  private async judge(boards: readonly Board[]): Promise<string> {
+    await this.goesOn();
+    this.isOver = true;
+    for (const run of await this.runs) if (run.status === 'rejected') throw run.reason;
+    const tree = await this.site.tree(boards);
+    for (const writer of this.writers) {
+      writer.assertIn(tree);
+      assert.equal(
+        tree.get(`${writer.home}-lock`)?.ephemeralOwner.toBigInt(),
+        writer.client.sessionId,
+      );
+    }
+    const writes = this.writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
+    return `${writes} writes, at most ${Math.round(this.longestGapMs)} ms without one`;
+  }
+}

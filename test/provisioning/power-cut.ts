@@ -1,0 +1,40 @@
+/** A playbook whose board loses its power at the worst moment: while its server is stopped. */
+import assert from 'node:assert/strict';
+import { until } from '../helpers/processes.ts';
+import type { Load } from './load.ts';
+import { type Site, WAIT_MS } from './site.ts';
+
+export interface PowerCut {
+  readonly playbook: string;
+  readonly args?: readonly string[];
+  /** Which of the playbook's turns is hit, from 1. */
+  readonly turn: number;
+  /** The leader of boards 1 to 5 loses its power, too. */
+  readonly withLeader?: boolean;
+}
+
+/** The run has to stop with the ensemble serving, and the next one has to end well. */
+export async function playThroughPowerCut(site: Site, load: Load, cut: PowerCut): Promise<void> {
+  const { playbook, args = [], turn, withLeader = false } = cut;
+  const play = site.begin(playbook, [...args, '-e', 'picket_timeout=25']);
+  let ended: string | undefined;
+  void play.done.then(({ output }) => {
+    ended = output;
+  });
+  const board = await until(`turn ${turn}`, 10 * WAIT_MS, () => {
+    assert.equal(ended, undefined);
+    return site.turns[turn - 1];
+  });
+  await until(`${board.name} to stop`, WAIT_MS, async () => !(await site.report(board)));
+  await board.cutPower();
+  const others = site.rig.boards.slice(0, 5).filter((each) => each !== board);
+  const second = withLeader ? await site.leader(others) : undefined;
+  await second?.cutPower();
+  await load.goesOn();
+  const { code, output } = await play.done;
+  assert.notEqual(code, 0, output);
+  assert.equal(site.turns.length, turn, output);
+  await load.goesOn();
+  await Promise.all([board.powerOn(), second?.powerOn()]);
+  await site.play(playbook, ...args);
+}

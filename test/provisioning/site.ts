@@ -1,0 +1,132 @@
+/** What the owner of some boards has: an inventory, packages beside it, and playbooks to run. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { assertSameTrees, type ClientTree, readTree } from '../helpers/client-tree.ts';
+import { buildPackage } from '../helpers/debian-package.ts';
+import { fourLetter, parseSrvr, type ServerReport } from '../helpers/four-letter.ts';
+import { until } from '../helpers/processes.ts';
+import type { Board } from './rig/board.ts';
+import type { Play, PlayResult } from './rig/play.ts';
+import { Rig, type RigOptions } from './rig/rig.ts';
+
+export const WAIT_MS = 120_000;
+export const LOWER_VERSION = '0.1.9';
+/** The task in which a playbook takes a board away. */
+const TURN = /^TASK .* : (?:Stop, .* of|Reboot|Put ZooKeeper .* of) board(\d)\]/;
+
+export class Site {
+  readonly rig: Rig;
+  /** The boards that the last playbook has taken away, in their order. */
+  turns: Board[] = [];
+  private readonly inventory: string;
+
+  private constructor(rig: Rig) {
+    this.rig = rig;
+    this.inventory = path.join(rig.dir, 'inventory.ini');
+  }
+
+  /** All boards are in the inventory, and there is a package of `version` or of this checkout. */
+  static async start(options: RigOptions, version?: string): Promise<Site> {
+    const site = new Site(await Rig.start(options));
+    site.list(site.rig.boards.map(({ number }) => number));
+    await site.addPackage(version);
+    return site;
+  }
+
+  async addPackage(version?: string): Promise<void> {
+    const out = path.join(this.rig.dir, 'packages');
+    await buildPackage(version === undefined ? { out } : { out, version });
+  }
+
+  /** Writes the inventory. `more` has further variables for the line of a board. */
+  list(numbers: readonly number[], more: Readonly<Record<number, string>> = {}, tail = ''): void {
+    const lines = numbers.map((number) => {
+      const { name, address } = this.rig.board(number);
+      const place = `picket_rack=r${number} picket_supply=s${number}`;
+      return `${name} ansible_host=${address} picket_id=${number} ${place} ${more[number] ?? ''}`;
+    });
+    const variables = ['[all:vars]', 'picket_name=kitchen', 'picket_timeout=90', tail];
+    fs.writeFileSync(this.inventory, ['[picket]', ...lines, ...variables].join('\n'));
+  }
+
+  begin(playbook: string, args: readonly string[] = [], hear?: (line: string) => void): Play {
+    this.turns = [];
+    const onLine = (line: string): void => {
+      const turn = TURN.exec(line);
+      if (turn !== null) this.turns.push(this.rig.board(Number(turn[1])));
+      hear?.(line);
+    };
+    return this.rig.play(`picket.cluster.${playbook}`, { inventory: this.inventory, args, onLine });
+  }
+
+  async play(playbook: string, ...args: string[]): Promise<PlayResult> {
+    const result = await this.begin(playbook, args).done;
+    assert.equal(result.code, 0, result.output);
+    return result;
+  }
+
+  /** The playbook fails with this message, and has taken no board away. */
+  async refuses(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
+    const { code, output } = await this.begin(playbook, args).done;
+    assert.ok(code !== 0 && message.test(output), `${message} in ${output}`);
+    assert.deepEqual(this.turns, []);
+  }
+
+  /** Kills site.yml as soon as a task that `isPlace` chooses is done on one board. */
+  async cutOffSite(isPlace: (task: string) => boolean): Promise<PlayResult> {
+    let isThere = false;
+    const play = this.begin('site', [], (line) => {
+      if (line.startsWith('TASK')) isThere ||= isPlace(line);
+      else if (isThere && /^(?:ok|changed|skipping|included):/.test(line)) play.kill();
+    });
+    return await play.done;
+  }
+
+  /** Cuts the power of all boards at once, and gives it back. */
+  async blackout(): Promise<void> {
+    await Promise.all(this.rig.boards.map((board) => board.cutPower()));
+    await Promise.all(this.rig.boards.map((board) => board.powerOn()));
+  }
+
+  async report({ address }: Board): Promise<ServerReport | undefined> {
+    return parseSrvr(await fourLetter(2181, 'srvr', 3000, address));
+  }
+
+  /** Resolves when all of `boards` serve. */
+  reports(boards = this.rig.boards): Promise<ServerReport[]> {
+    return Promise.all(
+      boards.map((board) => until(`${board.name} to serve`, WAIT_MS, () => this.report(board))),
+    );
+  }
+
+  leader(boards = this.rig.boards): Promise<Board> {
+    return until('a leader', WAIT_MS, async () => {
+      return boards[(await this.reports(boards)).findIndex(({ mode }) => mode === 'leader')];
+    });
+  }
+
+  async withClient<T>(board: Board, use: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
+    const client = new ZooKeeperClient({ connectString: `${board.address}:2181` });
+    try {
+      await client.connect();
+      return await use(client);
+    } finally {
+      await client.close();
+    }
+  }
+
+  /** Fails unless all of `boards` have the same tree, and the same digest. */
+  async tree(boards = this.rig.boards): Promise<ClientTree> {
+    const trees = await Promise.all(boards.map((board) => this.withClient(board, readTree)));
+    return assertSameTrees(
+      trees,
+      boards.map(({ number }) => number),
+    );
+  }
+
+  onAll(script: string, boards = this.rig.boards): Promise<string[]> {
+    return Promise.all(boards.map((board) => board.sh(script)));
+  }
+}

@@ -1,0 +1,29 @@
+/** site.yml is cut off in each of its tasks in turn, on fresh boards, and run again. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { Site } from '../site.ts';
+
+const site = await Site.start({ boards: 3 });
+after(() => site.rig.stop());
+
+const STATE = `cat /etc/picket/zoo.cfg /etc/hosts; dpkg --audit
+  systemctl is-enabled picket picket-host; systemctl is-active picket picket-host`;
+
+test('the next run completes it', async (t) => {
+  const tasks = (await site.play('site')).output.match(/^TASK \[.*\]/gm) ?? [];
+  const complete = await site.onAll(STATE);
+  assert.ok(tasks.length > 10);
+  for (const [place, task] of tasks.entries()) {
+    await t.test(task, async () => {
+      await Promise.all(site.rig.boards.map((board) => board.newCard()));
+      let begun = 0;
+      await site.cutOffSite(() => begun++ === place);
+      // One board also loses what it had not flushed. On the others the task goes on by itself.
+      await site.rig.board(3).cutPower();
+      await site.rig.board(3).powerOn();
+      assert.match((await site.play('site')).output, /all 3 servers are in sync/);
+      assert.deepEqual(await site.onAll(STATE), complete);
+      assert.equal(new Set(await site.onAll('cat /etc/picket/cluster-key')).size, 1);
+    });
+  }
+});

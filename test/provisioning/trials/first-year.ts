@@ -1,0 +1,69 @@
+/** The life of three boards in short: set up in spite of interruptions, upgraded, saved, reset. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { packageVersion } from '../../../node/cli/package-version.ts';
+import { Load } from '../load.ts';
+import { LOWER_VERSION, Site } from '../site.ts';
+
+const site = await Site.start({ boards: 3 }, LOWER_VERSION);
+after(() => site.rig.stop());
+
+test('site.yml completes runs that were cut off in three places', async () => {
+  for (const place of ['cluster.base :', 'Copy the package', 'Install and start']) {
+    const { code, output } = await site.cutOffSite((task) => task.includes(place));
+    assert.equal(code, null, output);
+    await site.blackout();
+  }
+  assert.match((await site.play('site')).output, /all 3 servers are in sync/);
+});
+
+test('all is on the cards after a green run, and a second run changes nothing', async () => {
+  await site.blackout();
+  await site.leader();
+  const { changed, output } = await site.play('site', '-vvv', '--diff');
+  assert.equal(changed, 0, output);
+  const [key = '', ...others] = await site.onAll('cat /etc/picket/cluster-key');
+  assert.deepEqual(others, [key, key]);
+  assert.match(key, /^\w{44}\n$/);
+  for (const form of [key.trim(), btoa(key.slice(0, 42))]) assert.ok(!output.includes(form));
+});
+
+test('the names of the inventory lead to the boards', async () => {
+  const [first, second] = [site.rig.board(1), site.rig.board(2)];
+  const found = await second.sh(`for name in board1 board1.home.arpa board2 isos.home.arpa
+    do getent hosts $name | head -n 1 | cut -d ' ' -f 1; done`);
+  assert.deepEqual(
+    found.trim().split('\n'),
+    [first, first, second, second].map(({ address }) => address),
+  );
+});
+
+test('upgrade.yml takes the leader last, and costs only connections to the restarting board', async (t) => {
+  await site.addPackage();
+  const leader = await site.leader();
+  const seen = await Load.during(site, async (load) => {
+    await site.play('upgrade');
+    assert.deepEqual([site.turns.length, site.turns.at(-1)?.name], [3, leader.name]);
+    assert.deepEqual(load.strayLosses, []);
+  });
+  t.diagnostic(seen);
+  for (const { version } of await site.reports()) assert.ok(version.includes(packageVersion()));
+});
+
+test('a backup is restored after a reset, and not over data', async () => {
+  const [saved, leader] = [await site.tree(), await site.leader()];
+  await site.play('backup');
+  assert.ok(site.turns.length === 1 && site.turns[0] !== leader);
+  const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));
+  const file = path.join(site.rig.dir, 'backups', name);
+  assert.equal(fs.statSync(file).mode & 0o777, 0o600);
+  await site.refuses(/holds data/, 'restore', '-e', `picket_backup=${file}`);
+  await site.refuses(/not the name of the ensemble/, 'reset');
+  await site.play('reset', '-e', 'picket_confirm=kitchen');
+  await site.onAll(`test ! -e /var/lib/picket; test ! -e /usr/bin/picket
+    grep -q '^127.0.1.1.board' /etc/hosts`);
+  await site.play('restore', '-e', `picket_backup=${file}`);
+  assert.deepEqual(await site.tree(), saved);
+});

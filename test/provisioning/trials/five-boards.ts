@@ -1,0 +1,62 @@
+/** Five voters, of which two lose their power during each playbook. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { Load } from '../load.ts';
+import { playThroughPowerCut } from '../power-cut.ts';
+import { LOWER_VERSION, Site } from '../site.ts';
+
+const site = await Site.start({ boards: 5 }, LOWER_VERSION);
+after(() => site.rig.stop());
+
+const SETTING = ['-e', '{"picket_settings": {"maxClientCnxns": 99}}'];
+const STATE = `find /etc /var/cache /var/lib/dpkg -type f -exec cksum {} + | sort | cksum
+  systemctl show --property InvocationID picket`;
+
+test('--check on fresh boards announces changes and makes none', async () => {
+  const before = await site.onAll(STATE);
+  assert.match((await site.play('site', '--check', '--diff')).output, /^\+server\.5=board5:2888/m);
+  assert.deepEqual(await site.onAll(STATE), before);
+});
+
+test('five fresh boards serve after site.yml', async () => {
+  await site.play('site');
+  assert.match(await site.rig.board(1).sh('picket status'), /^All is well/);
+});
+
+test('the second run changes nothing', async () => {
+  const { changed, output } = await site.play('site');
+  assert.equal(changed, 0, output);
+});
+
+test('--check names the restarts that a run would make, and a wrong setting stops a run', async () => {
+  const before = await site.onAll(STATE);
+  assert.equal((await site.play('site', '--check')).changed, 0);
+  assert.equal((await site.play('site', '--check', ...SETTING)).changed, 5);
+  const wrong = '{"picket_settings": {"tickTime": "soon"}}';
+  await site.refuses(/picket check refuses.*tickTime/, 'upgrade', '-e', wrong);
+  assert.deepEqual(await site.onAll(STATE), before);
+});
+
+for (const [playbook, turn] of [
+  ['site', 2],
+  ['upgrade', 2],
+  ['reboot', 2],
+  ['backup', 1],
+] as const) {
+  test(`${playbook}.yml while its board and the leader lose their power`, async (t) => {
+    if (playbook === 'upgrade') await site.addPackage();
+    const cut = { playbook, turn, args: SETTING, withLeader: true };
+    t.diagnostic(await Load.during(site, (load) => playThroughPowerCut(site, load, cut)));
+    await site.onAll('grep -qx maxClientCnxns=99 /etc/picket/zoo.cfg');
+    for (const { version } of await site.reports()) {
+      assert.equal(version.includes(LOWER_VERSION), playbook === 'site');
+    }
+  });
+}
+
+test('no board is taken away while the ensemble needs it', async () => {
+  await Promise.all([4, 5].map((number) => site.rig.board(number).cutPower()));
+  await site.refuses(/board4 and board5 cannot be reached/, 'reboot');
+  const args = ['--limit', '!board4,!board5', '-e', 'picket_timeout=5'];
+  await site.refuses(/cannot spare server/, 'reboot', ...args);
+});

@@ -1,0 +1,68 @@
+/** Servers come, are replaced and go while clients write. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { fourLetter } from '../../helpers/four-letter.ts';
+import { Load } from '../load.ts';
+import { playThroughPowerCut } from '../power-cut.ts';
+import { Site } from '../site.ts';
+
+const site = await Site.start({ boards: 6 });
+after(() => site.rig.stop());
+const boards = (...numbers: number[]) => numbers.map((number) => site.rig.board(number));
+
+async function assertVoters(list: string, ...numbers: number[]): Promise<void> {
+  for (const { address } of boards(...numbers)) {
+    const said = JSON.parse(await fourLetter(2181, 'brds', 3000, address));
+    assert.deepEqual([said.voters.own, said.voters.remembered], [list, [list]]);
+    assert.deepEqual([said.boards.length, said.hasVote], [numbers.length, true]);
+  }
+}
+
+test('three become five, though a board loses its power while a vote is given', async (t) => {
+  site.list([1, 2, 3]);
+  await site.play('site');
+  site.list([1, 2, 3, 4, 5]);
+  await site.refuses(/change the members with picket.cluster.reconfigure/, 'site');
+  const cut = { playbook: 'reconfigure', turn: 5 };
+  const grow = (load: Load) => playThroughPowerCut(site, load, cut);
+  t.diagnostic(await Load.during(site, grow, boards(1, 2, 3)));
+  await assertVoters('1:2:3:4:5', 1, 2, 3, 4, 5);
+  assert.equal((await site.play('site')).changed, 0);
+});
+
+test('an observer comes, though two of five voters lose their power', async (t) => {
+  site.list([1, 2, 3, 4, 5, 6], { 6: 'picket_role=observer' });
+  const cut = { playbook: 'reconfigure', turn: 2, withLeader: true };
+  const add = (load: Load) => playThroughPowerCut(site, load, cut);
+  t.diagnostic(await Load.during(site, add, boards(1, 2, 3)));
+  assert.equal((await site.report(site.rig.board(6)))?.mode, 'observer');
+});
+
+test('a lost voter, a living one and the observer go', async (t) => {
+  site.list([1, 2, 3, 4, 6], { 4: 'picket_role=gone', 6: 'picket_role=gone' });
+  await site.refuses(/A member still runs at/, 'reconfigure');
+  await site.rig.board(5).cutPower();
+  await site.leader(boards(1, 2, 3, 4));
+  const shrink = async (): Promise<void> => void (await site.play('reconfigure'));
+  t.diagnostic(await Load.during(site, shrink, boards(1, 2, 3)));
+  await assertVoters('1:2:3', 1, 2, 3);
+  await site.onAll('test -d /var/lib/picket/set-aside.1; ! systemctl is-enabled picket', boards(4));
+});
+
+test('a new card, then another board, takes the place of a server, and nobody else restarts', async () => {
+  const replace = async (): Promise<void> => {
+    site.list([1, 2, 3]);
+    await site.rig.board(3).newCard();
+    await site.play('site');
+    assert.deepEqual(site.turns, []);
+    await site.rig.board(3).cutPower();
+    site.list([1, 2, 4]);
+    await site.refuses(/Give a new board the picket_id of the lost server 3/, 'reconfigure');
+    site.list([1, 2, 4], { 4: 'picket_id=3' });
+    await site.play('reconfigure');
+    assert.deepEqual(site.turns, []);
+  };
+  await Load.during(site, replace, boards(1, 2));
+  await assertVoters('1:2:3', 1, 2, 4);
+  await site.tree(boards(1, 2, 4));
+});

@@ -1,0 +1,49 @@
+/** Three of Debian's ZooKeeper servers become peers and ZooKeepers again, under load. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { startZooKeepers } from '../former-servers.ts';
+import { Load } from '../load.ts';
+import { playThroughPowerCut } from '../power-cut.ts';
+import { Site } from '../site.ts';
+
+const BACK = ['-e', 'picket_to=zookeeper'];
+const site = await Site.start({ boards: 3, zookeeper: true });
+after(() => site.rig.stop());
+await startZooKeepers(site);
+
+async function pickets(): Promise<number> {
+  return (await site.reports()).filter(({ version }) => version.includes('picket')).length;
+}
+
+test('what cannot be taken over is refused beforehand', async () => {
+  const board = site.rig.board(2);
+  await board.sh('echo secureClientPort=2281 >>/etc/zookeeper/conf/zoo.cfg');
+  await site.refuses(/board2: Picket has no TLS/, 'migrate');
+  await board.sh('sed -i /secureClientPort/d /etc/zookeeper/conf/zoo.cfg; sync -f /');
+  await site.onAll('test ! -e /etc/picket');
+});
+
+test('there and back', async (t) => {
+  const seen = await Load.during(site, async () => {
+    await site.play('migrate');
+    assert.equal(await pickets(), 3);
+    await site.onAll('grep -qx maxClientCnxns=77 /etc/picket/zoo.cfg');
+    await site.play('migrate', ...BACK);
+    assert.equal(await pickets(), 0);
+  });
+  t.diagnostic(seen);
+  await site.onAll('test -d /var/lib/zookeeper/version-2.before-picket.1');
+});
+
+for (const [way, args, count] of [
+  ['in', [], 3],
+  ['back', BACK, 0],
+] as const) {
+  test(`the way ${way} while a board loses its power`, async (t) => {
+    const cut = { playbook: 'migrate', args, turn: 2 };
+    t.diagnostic(await Load.during(site, (load) => playThroughPowerCut(site, load, cut)));
+    await site.blackout();
+    assert.equal(await pickets(), count);
+    assert.equal((await site.play('migrate', ...args)).changed, 0);
+  });
+}
