@@ -67,16 +67,17 @@ export class MembershipMemory {
   get verifier(): QuorumVerifier {
     const { configured, former } = this;
     const participants = new Set([...configured.participants, ...former.keys()]);
-    // While the lists change, a quorum that has a leader may be one of this peer's list only with
-    // it.
+    // While the lists change, a leader may lack just this peer for its majorities. An observer
+    // counts on the other former voters as well, or each would wait for the other to join first.
     const isChanging = this.lists.some((list) => list !== this.own);
-    const self = isChanging && configured.isParticipant(this.sid) ? [this.sid] : [];
+    const others = configured.isParticipant(this.sid) ? [] : former.keys();
+    const joining = isChanging ? [this.sid, ...others] : [];
     return {
       version: configured.version,
       participants,
       observers: new Set([...configured.observers].filter((sid) => !former.has(sid))),
       groups: configured.groups,
-      containsQuorum: (sids) => this.areSatisfied(new Set([...self, ...sids])),
+      containsQuorum: (sids) => this.areSatisfied(new Set([...joining, ...sids])),
       weightOf: (sid) => former.get(sid) ?? configured.weightOf(sid),
       isParticipant: (sid) => participants.has(sid),
     };
