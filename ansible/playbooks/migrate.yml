@@ -26,6 +26,8 @@
     - name: Set the board up, so that its data partition is there before the data
       ansible.builtin.include_role:
         name: picket.cluster.base
+      vars:
+        picket_addresses: "{{ peer_plan.addresses }}"
       when: picket_to == 'picket' and picket_base_partition | default('', true) != ''
 
     - name: Move in

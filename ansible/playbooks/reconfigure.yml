@@ -19,6 +19,8 @@
     - name: Set the board up
       ansible.builtin.include_role:
         name: picket.cluster.base
+      vars:
+        picket_addresses: "{{ peer_plan.addresses }}"
       when: picket_role | default('voter') != 'gone'
 
     - name: Reconfigure

@@ -19,6 +19,8 @@
     - name: Set the board up
       ansible.builtin.include_role:
         name: picket.cluster.base
+      vars:
+        picket_addresses: "{{ peer_plan.addresses }}"
       when: picket_role | default('voter') != 'gone'
 
     - name: Restore
@@ -30,6 +32,11 @@
       ansible.builtin.include_role:
         name: picket.cluster.host
       when: picket_role | default('voter') != 'gone'
+
+    - name: Note that the restore is over
+      picket.cluster.picket_files:
+        files:
+          - { path: /etc/picket/restoring.json, state: absent }
 
     - name: Finish
       ansible.builtin.import_role:

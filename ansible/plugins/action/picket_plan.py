@@ -5,6 +5,7 @@ from typing import Mapping, Optional
 
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
 
 from ..module_utils.addresses import format_address
 from ..module_utils.ensemble_text import listed
@@ -25,8 +26,9 @@ class ActionModule(ActionBase):
             plan = plan_of(cluster, wish_of(self._task.args, task_vars, cluster))
         except Refusal as refusal:
             return {'failed': True, 'msg': str(refusal)}
-        facts = {'picket_addresses': plan.get('addresses', {})}
-        return {'changed': False, 'ansible_facts': facts, **plan}
+        for warning in plan.pop('warnings', []):
+            Display().warning(warning)
+        return {'changed': False, **plan}
 
 
 def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
@@ -77,6 +79,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         may_pause=boolean(args['accept_pause'], strict=False),
         backup=path('backup'),
         mqtt={f'picket.mqtt.{key}': value for key, value in mqtt.items() if mqtt['url']},
+        knows_mqtt_password=boolean(args['knows_mqtt_password']),
     )
 
 

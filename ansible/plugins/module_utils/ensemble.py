@@ -96,7 +96,8 @@ class Ensemble:
 
     @property
     def serving(self):
-        voting = [server for server in self.voters if server.mode in VOTING]
+        # A server that is listed as an observer may have got its vote by now.
+        voting = [server for server in self.servers if server.mode in VOTING]
         return self.leader is not None and len(voting) >= self.majority
 
     @property

@@ -8,7 +8,8 @@ def why(ensemble):
     for server in ensemble.servers:
         problem = _problem(ensemble, server)
         if problem:
-            sentences.append(f'Server {server.id} ({server.address}) {problem}.')
+            end = '' if problem.endswith('?') else '.'
+            sentences.append(f'Server {server.id} ({server.address}) {problem}{end}')
     told = ensemble.told.voters
     if told is not None and told != len(ensemble.voters):
         sentences.append(
@@ -71,7 +72,10 @@ def _leaderless(ensemble):
     )
     if lacking > 0:
         return f'{state} answer, and {ensemble.majority} are needed.'
-    return f'{state} answer. They look for a leader; a new ensemble waits for all.'
+    return (
+        f'{state} answer. They look for a leader; a new ensemble waits for all, and servers with '
+        'new cards wait for a majority that has the data.'
+    )
 
 
 def _problem(ensemble, server):

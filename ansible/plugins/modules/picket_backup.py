@@ -70,7 +70,7 @@ def take(step: str, reader: int, sid: int, checksum: str) -> dict:
     if step == 'export':
         return {'changed': True, 'holds': backups.make(reader)}
     if step == 'begin_restore':
-        backups.note_restore(checksum, False)
+        backups.begin_restore(Board(), checksum)
     else:
         backups.restore(Board(), sid, checksum)
     return {'changed': True}

@@ -41,8 +41,9 @@ def names_for(cluster: Cluster, reader: Board, members: dict, domain: str) -> li
         # A board that replaces another one also answers to the name in that one's server line.
         names = [cluster.line_of(sid).host]
         if board is not None:
-            full = board.name if '.' in board.name else f'{board.name}.{domain}'
-            names = [full, board.name, *names, f'isos.{domain}']
+            short = board.name.removesuffix('.local')
+            full = short if '.' in short else f'{short}.{domain}'
+            names = [full, short, board.name, *names, f'isos.{domain}']
         names = [each for each in names if HOST_NAME.fullmatch(each) and not is_address(each)]
         address = cluster.address_of(board) if board else cluster.known_address(sid)
         if address and names:

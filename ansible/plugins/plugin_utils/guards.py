@@ -1,16 +1,16 @@
 """What has to hold before a playbook touches any board. Each guard raises Refusal or returns."""
 import re
+from typing import Iterable
 
 from ..module_utils import zoo_cfg
 from ..module_utils.ensemble_text import listed
+from ..module_utils.peer import places
 from .cluster import Cluster, members_text, voters_of
 from .inventory import is_address
 from .refusal import Refusal
 
 # A peer would not find its data, or clients their server, if one of these changed.
 FIXED_KEYS = ('dataDir', 'dataLogDir', 'clientPort', 'clientPortAddress')
-# What `srvr` counts in a tree that holds only /zookeeper.
-EMPTY_ZNODES = 5
 _LACKING = {
     'dynamic configuration': r'dynamicConfigFile=.+|reconfigEnabled=true',
     'TLS': r'secureClientPort=.+|(sslQuorum|(client\.)?portUnification)=true',
@@ -89,8 +89,8 @@ def has_ensemble(cluster: Cluster) -> None:
 def has_leader(cluster: Cluster) -> None:
     if not cluster.leaders:
         raise Refusal(
-            'No board of the inventory leads, and this needs an ensemble that serves. Start the '
-            'servers that are stopped; picket status on a board says who is missing.'
+            'No board of the inventory leads, and this needs an ensemble that serves. '
+            'picket status on a board says who is missing, and journalctl -u picket why.'
         )
 
 
@@ -126,8 +126,14 @@ def no_apache(cluster: Cluster) -> None:
 
 
 def no_restore(cluster: Cluster) -> None:
-    if any(board.found['restoring'] for board in cluster.seen):
+    records = [board.found['restoring'] for board in cluster.seen if board.found['restoring']]
+    if any(record['is_imported'] for record in records):
         raise Refusal('A restore was cut off: run picket.cluster.restore again.')
+    if records:
+        raise Refusal(
+            'A restore was cut off before it changed any data: run picket.cluster.restore again, '
+            f'or give it up by deleting {places.RESTORING} on all boards.'
+        )
 
 
 def all_have_peers(cluster: Cluster) -> None:
@@ -156,14 +162,21 @@ def can_spare_one(cluster: Cluster) -> None:
         )
 
 
-def is_empty(cluster: Cluster, checksum: str) -> None:
-    """Boards that this very restore has already filled do not count."""
-    for board in cluster.seen:
+def no_mqtt_login(cluster: Cluster) -> None:
+    if cluster.shared('settings').get('picket.mqtt.passwordFile') == places.MQTT_PASSWORD:
+        raise Refusal(
+            'The peers log in at their broker, and picket_mqtt_password is not set. Set it, or set '
+            'it to "" to take the login away.'
+        )
+
+
+def are_empty(boards: Iterable) -> None:
+    for board in boards:
         found, record = board.found, board.found['restoring']
         if record and record['is_imported']:
-            has_data = record['checksum'] != checksum
+            has_data = True
         elif found['mode'] is not None:
-            has_data = found['znodes'] > EMPTY_ZNODES
+            has_data = found['has_znodes']
         else:
             has_data = found['has_served'] and not record
         if has_data:

@@ -13,8 +13,11 @@ ROLES = ('voter', 'observer', 'gone')
 # By variable, the name of the failure domain in zoo.cfg.
 DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
            'picket_switch': 'switch'}
-OF_A_LINE = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
-             'picket_supervisor_port', 'picket_checkout_config', 'picket_settings', *DOMAINS)
+VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
+             'picket_supervisor_port', 'picket_checkout_config', 'picket_settings', *DOMAINS,
+             'picket_addresses', 'picket_domain', 'picket_packages', 'picket_version',
+             'picket_backup', 'picket_backups', 'picket_reboot', 'picket_timeout',
+             'picket_accept_pause', 'picket_mqtt_url', 'picket_mqtt_password')
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
 
@@ -122,8 +125,8 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
 def _refuse_typos(name: str, variables: Mapping) -> None:
     """Ansible takes any variable, and `picket_rol=observer` would make a voter."""
     for variable in variables:
-        if variable.startswith('picket_') and variable not in (*OF_A_LINE, 'picket_addresses'):
-            for meant in difflib.get_close_matches(variable, OF_A_LINE, 1, 0.9):
+        if variable.startswith('picket_') and variable not in VARIABLES:
+            for meant in difflib.get_close_matches(variable, VARIABLES, 1, 0.9):
                 raise Refusal(f'{name} has the unknown variable {variable}: did you mean {meant}?')
 
 

@@ -5,6 +5,7 @@ Nothing here touches a board. The tasks of the role `peer` carry the plan out.
 from dataclasses import dataclass, field
 from typing import Optional
 
+from ..module_utils.ensemble_text import listed
 from . import archive, board_plan, guards
 from .cluster import Cluster, commonest, voters_of
 from .inventory import Board
@@ -42,6 +43,7 @@ class Wish:
     backup: Optional[str] = None
     # The keys picket.mqtt.* of zoo.cfg.
     mqtt: dict = field(default_factory=dict)
+    knows_mqtt_password: bool = False
 
 
 def plan_of(cluster: Cluster, wish: Wish) -> dict:
@@ -50,7 +52,7 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
     for guard in GUARDS[wish.goal]:
         guard(cluster)
     if wish.goal == 'reset':
-        return {}
+        return _reset(cluster, wish)
     if not cluster.veterans:
         # The boards that are left out may be an ensemble, with a key and members of its own.
         guards.all_seen(cluster)
@@ -82,12 +84,15 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
         'key': _place_of_key(cluster),
         'lost': _lost_servers(cluster),
+        'warnings': _warnings(cluster),
     }
 
 
 def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
     package = None
-    if wish.goal not in ('reboot', 'backup', 'give_back'):
+    if wish.goal not in ('reboot', 'backup', 'give_back', 'reset'):
+        if wish.mqtt and not wish.knows_mqtt_password:
+            guards.no_mqtt_login(cluster)
         in_use = commonest(each.found['version'] for each in cluster.veterans)
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
     settings = board_plan.settings_for(cluster, board, members, wish.mqtt)
@@ -107,6 +112,17 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
 def _servers(cluster: Cluster, sids: dict) -> dict:
     boards = [board for board in cluster.boards if board.sid in sids]
     return {str(it.sid): cluster.client_address(it.sid, cluster.address_of(it)) for it in boards}
+
+
+def _warnings(cluster: Cluster) -> list:
+    voters = voters_of(cluster.members)
+    new = [each for each in cluster.seen if each.sid in voters and each not in cluster.veterans]
+    if cluster.serving or not cluster.veterans or 2 * len(new) < len(voters):
+        return []
+    return [
+        f'{listed(new)} have no data, and the other voters are no majority. The peers will be '
+        'installed, but wait: see docs/failures.md, "When too many cards are lost".'
+    ]
 
 
 def _place_of_key(cluster: Cluster) -> dict:
@@ -166,13 +182,29 @@ def _source_of_backup(cluster: Cluster) -> Board:
     return cluster.in_turn(cluster.serving)[0]
 
 
+def _reset(cluster: Cluster, wish: Wish) -> dict:
+    """Where --limit leaves voters out, they have to go on serving."""
+    voters = [board for board in cluster.veterans if board.members.get(board.sid)]
+    staying = [board for board in cluster.unseen if cluster.members.get(board.sid)]
+    if wish.may_pause or not (voters and staying):
+        return {'turns': []}
+    if len(voters) > 1:
+        raise Refusal(
+            f'{listed(staying)} may not be able to go on without {listed(voters)}. Reset one '
+            'voter at a time, or give the ensemble up with -e picket_accept_pause=true.'
+        )
+    return {**_plan(cluster, wish, voters, cluster.members), 'lost': {}}
+
+
 def _restore(cluster: Cluster, wish: Wish) -> dict:
     if not wish.backup:
         raise Refusal('Say which backup to restore: -e picket_backup=FILE.')
     checksum = archive.checksum_of(wish.backup)
-    guards.is_empty(cluster, checksum)
-    filled = [it for it in cluster.seen if (it.found['restoring'] or {}).get('is_imported')]
+    done = {'checksum': checksum, 'is_imported': True}
+    filled = [board for board in cluster.seen if board.found['restoring'] == done]
     # Once the restored ensemble has served, the backup is an old copy that no board may get.
     has_begun = any(board.found['remembers_voters'] for board in filled)
+    if not has_begun:
+        guards.are_empty(board for board in cluster.seen if board not in filled)
     empty = [it.name for it in cluster.seen if it not in filled and it.sid in cluster.members]
     return {'backup': wish.backup, 'checksum': checksum, 'imports': [] if has_begun else empty}

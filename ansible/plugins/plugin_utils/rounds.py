@@ -35,6 +35,9 @@ class Round:
 
 def all_rounds(state: State, may_pause: bool) -> list:
     """The rounds that are left. Only the first is certain, since leaders change on the way."""
+    if len(voters_of(state.wanted)) == 1 < len(voters_of(state.lists[state.leader])):
+        # Of two voters neither can leave while the other goes on.
+        raise Refusal('An ensemble cannot shrink to one voter: restore a backup on that board.')
     rounds = []
     while (step := _next_round(state)) is not None:
         if not may_pause:
@@ -72,6 +75,9 @@ def _next_round(state: State) -> Optional[Round]:
         return _change_vote(state, min(disputed))
     if disputed:
         return _restart(state, now, "give every board the leader's list")
+    # The data of a board that is no member may be those of another ensemble.
+    if strangers := sorted(state.configured - set(now) - set(lists)):
+        return Round('retire', strangers, now, f'set the old data of {_servers(strangers)} aside')
     # Lost voters go first: the ensemble can stand more failures without them.
     if lost := voters - state.present:
         return _change_vote(state, min(lost))
@@ -115,13 +121,13 @@ def _refuse_pause(state: State, step: Round) -> None:
             left = len(voters & set(state.lists) - {sid})
             if left * 2 > len(voters):
                 continue
-            remedy = 'Keep at least three voters'
+            remedy = 'A change without a pause needs at least three voters'
             if lost := sorted(voters - state.present):
                 remedy = f'Give a new board the picket_id of the lost {_servers(lost)} instead'
             raise Refusal(
                 f'The ensemble would stop serving in order to {step.what}: while server {sid} '
-                f'restarts, {left} of {len(voters)} voters would be left. {remedy}, or accept '
-                'pauses with -e picket_accept_pause=true.'
+                f'restarts, {left} of {len(voters)} voters would be left. {remedy}. To accept '
+                'pauses, say -e picket_accept_pause=true.'
             )
 
 

@@ -10,6 +10,13 @@ import { LOWER_VERSION, Site } from '../site.ts';
 const site = await Site.start({ boards: 3 }, LOWER_VERSION);
 after(() => site.rig.stop());
 
+test('an inventory without boards is refused', async () => {
+  site.list([]);
+  await site.refuses(/no board in the group picket/, 'backup');
+  await site.refuses(/no board in the group picket/, 'backup', '--limit', '!board3');
+  site.list([1, 2, 3]);
+});
+
 test('site.yml completes runs that were cut off in three places', async () => {
   for (const place of ['cluster.base :', 'Copy the package', 'Install and start']) {
     const { code, output } = await site.cutOffSite((task) => task.includes(place));

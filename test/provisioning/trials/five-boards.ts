@@ -59,4 +59,6 @@ test('no board is taken away while the ensemble needs it', async () => {
   await site.refuses(/board4 and board5 cannot be reached/, 'reboot');
   const args = ['--limit', '!board4,!board5', '-e', 'picket_timeout=5'];
   await site.refuses(/cannot spare server/, 'reboot', ...args);
+  const reset = ['--limit', 'board1', '-e', 'picket_timeout=5', '-e', 'picket_confirm=kitchen'];
+  await site.refuses(/cannot spare server 1/, 'reset', ...reset);
 });

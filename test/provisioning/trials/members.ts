@@ -18,9 +18,18 @@ async function assertVoters(list: string, ...numbers: number[]): Promise<void> {
   }
 }
 
-test('three become five, though a board loses its power while a vote is given', async (t) => {
-  site.list([1, 2, 3]);
+test('one board becomes three', async () => {
+  site.list([1]);
   await site.play('site');
+  site.list([1, 2, 3]);
+  const grow = async (): Promise<void> => {
+    await site.play('reconfigure', '-e', 'picket_accept_pause=true');
+  };
+  await Load.during(site, grow, boards(1));
+  await assertVoters('1:2:3', 1, 2, 3);
+});
+
+test('three become five, though a board loses its power while a vote is given', async (t) => {
   site.list([1, 2, 3, 4, 5]);
   await site.refuses(/change the members with picket.cluster.reconfigure/, 'site');
   const cut = { playbook: 'reconfigure', turn: 5 };

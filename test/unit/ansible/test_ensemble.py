@@ -59,6 +59,10 @@ class Ensembles(unittest.TestCase):
         seen = self.look(new_card, LEADER, FOLLOWER, leader={'brds': '{"hasVote": true}'})
         self.assertEqual((seen.in_sync, seen.can_spare(3)), (True, True))
 
+    def test_an_observer_that_has_got_its_vote_counts(self):
+        seen = self.look(LEADER, FOLLOWER, observers=[2], leader={'mntr': 'zk_quorum_size\t2'})
+        self.assertTrue(seen.serving)
+
     def test_nobody_leads(self):
         seen = self.look(NOT_SERVING, NOT_SERVING, None)
         self.assertEqual((seen.leader, seen.serving, seen.missing), (None, False, [1, 2, 3]))

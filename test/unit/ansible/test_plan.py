@@ -21,7 +21,7 @@ def fresh(sid):
     return {
         **dict.fromkeys(nothing), 'architecture': 'arm64', 'addresses': [f'10.0.0.{sid}'],
         'settings': {}, 'own_settings': {}, 'resolved': {}, 'has_served': False, 'is_idle': True,
-        'remembers_voters': False, 'key_file': '/key', 'znodes': 0,
+        'remembers_voters': False, 'key_file': '/key', 'has_znodes': False,
     }
 
 
@@ -30,7 +30,7 @@ def member(sid):
         **fresh(sid), 'version': '0.9.0', 'ensemble': 'kitchen', 'sid': sid, 'key_mark': 'a',
         'settings': dict(SETTINGS), 'own_settings': {'tickTime': '900', 'maxCnxns': str(sid)},
         'resolved': {str(each): f'10.0.0.{each}' for each in SIDS}, 'has_served': True,
-        'remembers_voters': True, 'is_idle': False, 'znodes': 5,
+        'remembers_voters': True, 'is_idle': False,
         'mode': 'leader' if sid == 1 else 'follower',
     }
 
@@ -102,6 +102,7 @@ class Plans(unittest.TestCase):
             'write picket_id=3': {'picket_id': 4},
             'voter, observer or gone': {'picket_role': 'leader'},
             'did you mean picket_role': {'picket_rol': 'observer'},
+            'did you mean picket_version': {'picket_verison': '1'},
             'picket.cluster.reconfigure': {'picket_role': 'observer'},
             'but the board has 10.0.0.3': {'picket_address': '10.0.0.7'},
             'text on one line': {'picket_rack': 'a\nskipACL=yes'},
@@ -144,13 +145,32 @@ class Plans(unittest.TestCase):
         backup = self.backup()
         plan = self.plan('restore', backup=backup)
         self.assertEqual(plan['imports'], ['b1', 'b2', 'b3'])
-        for found in ({'znodes': 6}, {'mode': None}):
+        for found in ({'has_znodes': True}, {'mode': None}):
             self.found['b3'] = {**member(3), **found}
             self.refuses('b3 holds data', 'restore', backup=backup)
         self.found['b3'].update(restoring={'checksum': plan['checksum'], 'is_imported': True})
-        self.assertEqual(self.plan('restore', backup=backup)['imports'], [])
         self.found['b3'].update(remembers_voters=False)
         self.assertEqual(self.plan('restore', backup=backup)['imports'], ['b1', 'b2'])
+        # The run was cut off at its very end.
+        for found in self.found.values():
+            found.update(remembers_voters=True, has_znodes=True)
+        self.assertEqual(self.plan('restore', backup=backup)['imports'], [])
+
+    def test_a_reset_of_some_boards_asks_the_others(self):
+        self.assertEqual(self.plan('reset')['turns'], [])
+        del self.found['b3']
+        self.refuses('one voter at a time', 'reset')
+        del self.found['b2']
+        self.assertEqual([self.plan('reset')[key] for key in ('turns', 'gate')], [['b1'], 'spare'])
+
+    def test_a_forgotten_password_takes_no_login_away(self):
+        for found in self.found.values():
+            found['settings']['picket.mqtt.passwordFile'] = '/etc/picket/mqtt-password'
+        self.refuses('picket_mqtt_password is not set', 'upgrade', mqtt={'picket.mqtt.url': 'x'})
+
+    def test_too_many_new_cards_are_named(self):
+        self.found.update(b1={**member(1), 'mode': None}, b2=fresh(2), b3=fresh(3))
+        self.assertRegex(self.plan('site')['warnings'][0], 'b2 and b3 have no data')
 
     def test_only_whole_backups_are_restored(self):
         self.refuses('name a file', 'restore', backup=self.backup('../snapshot.1'))

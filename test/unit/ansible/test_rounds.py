@@ -38,6 +38,15 @@ class Rounds(unittest.TestCase):
             ('list only 1, 3 and 4', [3, 4, 1]),
         ])
 
+    def test_a_newcomer_brings_no_data(self):
+        state = state_of(voters(1, 2, 3), voters(1, 2, 3, 4), 2)
+        first = steps(replace(state, configured=state.present))[0]
+        self.assertEqual(first, ('set the old data of server 4 aside', [4]))
+
+    def test_no_ensemble_shrinks_to_one_voter(self):
+        with self.assertRaisesRegex(Refusal, 'restore a backup'):
+            steps(state_of(voters(1, 2, 3), voters(1), 1), may_pause=True)
+
     def test_a_pause_has_to_be_accepted(self):
         for state, remedy in (
             (state_of(voters(1, 2, 3), voters(1, 2, 4), 1, lost=[3]), 'id of the lost server 3'),

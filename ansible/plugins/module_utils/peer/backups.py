@@ -25,9 +25,14 @@ def make(reader: int) -> str:
     return '; '.join(' '.join(line.split()) for line in lines)
 
 
-def note_restore(checksum: str, is_imported: bool) -> None:
+def begin_restore(board: Board, checksum: str) -> None:
+    if board.has_znodes():
+        raise system.Failure(
+            'A client has written znodes since this run began, and a restore overwrites none. '
+            'Stop the clients, and delete the data with picket.cluster.reset.'
+        )
     durable.make_directory(places.TRANSIT)
-    system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': is_imported})
+    system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': False})
 
 
 def restore(board: Board, sid: int, checksum: str) -> None:
@@ -38,7 +43,7 @@ def restore(board: Board, sid: int, checksum: str) -> None:
     system.run(places.PROGRAM, 'import', UNPACKED, '--to', places.CONFIG, '--sid', str(sid),
                '--log-is-complete')
     board.data.give_to_peer()
-    note_restore(checksum, True)
+    system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': True})
     durable.remove(places.TRANSIT)
 
 

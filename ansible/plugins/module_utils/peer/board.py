@@ -13,6 +13,8 @@ from .data import Data
 
 NEW_CONFIG = '# Begun by the playbooks of picket.cluster. Lines outside their block stay.\n'
 ANSWER_SECONDS = 3
+# What `srvr` counts in a tree that holds only /zookeeper.
+EMPTY_ZNODES = 5
 SERVING = ('leader', 'follower', 'observer', 'standalone')
 
 
@@ -52,6 +54,9 @@ class Board:
         answer = self.ask()
         return not self.running or (answer is not None and answer.get('Mode') not in SERVING)
 
+    def has_znodes(self) -> bool:
+        return int((self.ask() or {}).get('Node count', 0)) > EMPTY_ZNODES
+
     def report(self) -> dict:
         """What the controller plans with. It holds no key and no password."""
         answer = self.ask() or {}
@@ -77,7 +82,7 @@ class Board:
             'is_idle': self.is_idle(),
             'mode': self.mode(),
             'server_version': answer.get('Zookeeper version'),
-            'znodes': int(answer.get('Node count', 0)),
+            'has_znodes': self.has_znodes(),
             'former': self.former and self.former.kind,
             'stage': self.former and self.former.stage,
             'former_settings': _public(self.former.text_for_peer()) if self.former else {},

@@ -6,6 +6,7 @@
   register: peer_found
   # The plan names such boards, and says how to go on.
   ignore_unreachable: true
+  any_errors_fatal: false
 
 - name: Compare the boards with the inventory
   picket.cluster.picket_plan:
@@ -19,6 +20,7 @@
     accept_pause: "{{ picket_accept_pause }}"
     mqtt_url: "{{ picket_mqtt_url }}"
     mqtt_username: "{{ picket_mqtt_username | default('picket') }}"
+    knows_mqtt_password: "{{ picket_mqtt_password is defined }}"
     has_mqtt_password: "{{ picket_mqtt_password | default('', true) != '' }}"
   register: peer_plan
   run_once: true

@@ -5,7 +5,7 @@
       This deletes Picket and all its znodes on {{ ansible_play_hosts | join(', ') }}.
       Type the name of the ensemble to go on
   register: peer_typed
-  when: picket_confirm is not defined
+  when: picket_confirm is not defined and not ansible_check_mode
 
 - name: Go on only with the right name
   ansible.builtin.assert:
@@ -14,7 +14,14 @@
       That is not the name of the ensemble, picket_name in the inventory, so nothing was deleted.
       Without a terminal, give it as -e picket_confirm=NAME.
     quiet: true
+  when: not ansible_check_mode
   run_once: true
+
+- name: Wait for the voters that --limit leaves out
+  ansible.builtin.include_tasks: turn/wait_until_spare.yml
+  vars:
+    peer_turn: "{{ inventory_hostname }}"
+  when: peer_has_turn
 
 - name: Remove package, configuration and data
   picket.cluster.picket_leave:

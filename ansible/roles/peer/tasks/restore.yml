@@ -34,8 +34,3 @@
 
 - name: Start
   ansible.builtin.import_tasks: start.yml
-
-- name: Note that the restore is over
-  picket.cluster.picket_files:
-    files:
-      - { path: /etc/picket/restoring.json, state: absent }

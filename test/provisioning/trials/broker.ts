@@ -1,0 +1,19 @@
+/** A broker in the inventory: the peers publish to it, and a listener of its own hears them. */
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { run } from '../../helpers/processes.ts';
+import { MOSQUITTO_SUB } from '../../interop/software.ts';
+import { Site } from '../site.ts';
+
+const site = await Site.start({ boards: 2 });
+after(() => site.rig.stop());
+
+test('a znode is heard, and no password is printed', async () => {
+  const { name, address } = site.rig.board(2);
+  const users = 'picket_mqtt_password=open-sesame\npicket_mqtt_users={"lamp": "sesame-too"}';
+  site.list([1], {}, `${users}\n[picket_broker]\n${name} ansible_host=${address}`);
+  assert.doesNotMatch((await site.play('site', '-vvv', '--diff')).output, /sesame/);
+  await site.withClient(site.rig.board(1), (client) => client.create('/lamp', 'on'));
+  const listen = ['-h', address, '-u', 'lamp', '-P', 'sesame-too', '-t', 'picket/state/lamp'];
+  assert.match(await run(MOSQUITTO_SUB, [...listen, '-C', '1']), /"data":"on"/);
+});
