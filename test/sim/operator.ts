@@ -12,7 +12,7 @@ const VOTERS_MIN = 3;
 
 export class Operator {
   /** Every list of voters that was in force, the present one last. */
-  readonly lists: (readonly number[])[];
+  private readonly lists: (readonly number[])[];
   private readonly ensemble: SimEnsemble;
   private isChanging = false;
   private isOver = false;

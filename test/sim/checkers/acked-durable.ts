@@ -4,8 +4,11 @@
  * it. It is looked up with the product's own reader, so only for some of the acknowledgements.
  */
 import path from 'node:path';
+import { quorumVerifierOf } from '../../../node/config/config-text.ts';
 import { InvariantError } from '../../../node/core/invariant.ts';
-import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import type { Input } from '../../../node/core/zab/inputs.ts';
+import type { Output } from '../../../node/core/zab/outputs.ts';
+import { epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import type { Operation } from '../world/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
@@ -20,10 +23,19 @@ export class AckedDurable implements Checker {
   private readonly scene: Scene;
   private readonly pauseMs: number;
   private dueMs = 0;
+  /** By epoch, the voters in the zoo.cfg of its leader. */
+  private readonly voters = new Map<number, readonly number[]>();
 
   constructor(scene: Scene, pauseMs = PAUSE_MS) {
     this.scene = scene;
     this.pauseMs = pauseMs;
+  }
+
+  zabStepped({ config }: SimBoard, _input: Input, outputs: readonly Output[]): void {
+    for (const output of outputs) {
+      if (output.type !== 'role' || output.role !== 'leading') continue;
+      this.voters.set(output.epoch, [...quorumVerifierOf(config).participants]);
+    }
   }
 
   replied(operation: Operation): void {
@@ -32,8 +44,9 @@ export class AckedDurable implements Checker {
     const { ensemble } = this.scene;
     if (ensemble.time.nowMs < this.dueMs) return;
     this.dueMs = ensemble.time.nowMs + this.pauseMs;
-    // While the list changes, the leader may still have the one before.
-    const lists = ensemble.operator.lists.slice(-2);
+    // The leader that proposed the write has committed it, or a later one.
+    const since = [...this.voters].filter(([epoch]) => epoch >= epochOf(outcome.zxid));
+    const lists = since.map(([, voters]) => voters);
     const holders: SimBoard[] = [];
     for (const board of ensemble.boards) {
       if (!lists.some((list) => list.includes(board.sid))) continue;
