@@ -57,6 +57,8 @@ test('acknowledged is durable: a write that fewer than a quorum would recover is
   const write = told.ask(session, { type: OpCode.delete, path: '/a', version: -1 });
   told.answer(write, zxid, {});
   const checker = new AckedDurable(live.scene, 0);
+  const leads = { type: 'role', role: 'leading', leader: 3, epoch: 1 } as const;
+  checker.zabStepped(live.ensemble.board(3), { type: 'start' }, [leads]);
   checker.replied(write);
   told.answer(write, zxidOf(2), {});
   assert.throws(
