@@ -60,11 +60,11 @@ function describe(config: PeerConfig, lists: readonly VoterList[]): string[] {
 
 function forgetVoters(config: PeerConfig): string[] {
   const { dataDir } = config;
-  if (!fs.existsSync(dataDir)) return ['There is nothing to forget: this peer has not served yet.'];
+  if (!fs.existsSync(dataDir)) return ['There is nothing to forget: this peer remembers nobody.'];
   const lock = lockDirectory(dataDir);
   try {
     const lists = readable(config);
-    if (lists?.length === 0) return ['There is nothing to forget: this peer has not served yet.'];
+    if (lists?.length === 0) return ['There is nothing to forget: this peer remembers nobody.'];
     const disk = new OsDisk();
     disk.removeSync(path.join(dataDir, VOTERS_NAME));
     disk.syncDirectorySync(dataDir);

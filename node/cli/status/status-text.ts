@@ -37,6 +37,10 @@ export function durationText(ms: number): string {
 
 function summaryOf(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
+  const { own, remembered } = status.voters;
+  if (leaderSid === null && remembered.some((list) => list !== own)) {
+    return 'This server has no leader, and its zoo.cfg has other voters than it last served with.';
+  }
   if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
   const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
   const leads = `server ${leaderSid} leads${spares}.`;

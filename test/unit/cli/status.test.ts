@@ -46,6 +46,7 @@ describe('what picket status prints', () => {
     assert.doesNotMatch(serving, /last served/);
     const boards = [told(1, { role: 'looking' }), told(2), told(3)];
     const looking = statusLines(status({ voters, boards, leaderSid: null }), 1).join(' ');
+    assert.match(looking, /^This server has no leader, and its zoo.cfg has other voters/);
     assert.match(
       looking,
       /Server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
