@@ -68,7 +68,7 @@ def main() -> None:
 
 def take(step: str, reader: int, sid: int, checksum: str) -> dict:
     if step == 'export':
-        return {'changed': True, 'holds': backups.make(reader)}
+        return {'changed': True, 'holds': backups.make(Board(), reader)}
     if step == 'begin_restore':
         backups.begin_restore(Board(), checksum)
     else:

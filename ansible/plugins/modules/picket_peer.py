@@ -90,7 +90,7 @@ def work(module: AnsibleModule, state: str, plan: dict, cluster_key: str,
             system.switch_off(places.UNIT)
         wanted.install()
         if state != 'installed':
-            installation.start()
+            wanted.start()
     return {'changed': True, 'needs_restart': False, 'diff': diff}
 
 

@@ -59,15 +59,17 @@ def boards_fit(cluster: Cluster) -> None:
             if board.settings.get(key, settings.get(key)) != settings.get(key):
                 raise Refusal(
                     f'picket_settings would change {key} of {board}, which is '
-                    f'{settings.get(key, "not set")}. That needs an empty board: leave it as it '
-                    f'is, or run picket.cluster.reset with --limit {board} first.'
+                    f'{settings.get(key, "not set")}. That needs an empty board, so go one board '
+                    f'at a time: give the setting to {board} alone, in its line or its host_vars, '
+                    f'run picket.cluster.reset with --limit {board}, then picket.cluster.site.'
                 )
     for board in cluster.seen:
         host = cluster.line_of(board.sid).host
         if is_address(host) and host not in board.found['addresses']:
             raise Refusal(
                 f'The line server.{board.sid} has the address {host}, which {board} does not '
-                'have: give the board that address, or another picket_id.'
+                'have. Give the board that address. Or correct that line in /etc/picket/zoo.cfg on '
+                f'every board, and restart the peers one at a time, {board} first.'
             )
     if len(cluster.leaders) > 1:
         raise Refusal(

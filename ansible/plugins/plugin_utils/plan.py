@@ -2,10 +2,12 @@
 
 Nothing here touches a board. The tasks of the role `peer` carry the plan out.
 """
+import os
 from dataclasses import dataclass, field
 from typing import Optional
 
 from ..module_utils.ensemble_text import listed
+from ..module_utils.peer import places, room
 from . import archive, board_plan, guards
 from .cluster import Cluster, commonest, voters_of
 from .inventory import Board
@@ -84,7 +86,7 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
         'gate': 'in_sync' if wish.may_pause and len(voters_of(members)) < 3 else 'spare',
         'key': _place_of_key(cluster),
         'lost': _lost_servers(cluster),
-        'warnings': _warnings(cluster),
+        'warnings': _warnings(cluster, wish.goal),
     }
 
 
@@ -95,6 +97,10 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
             guards.no_mqtt_login(cluster)
         in_use = commonest(each.found['version'] for each in cluster.veterans)
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
+    if package:
+        size = os.path.getsize(f'{wish.packages}/{package}')
+        if lack := room.shortage(board.name, board.found['free_bytes'], size, 'copy the package'):
+            raise Refusal(lack)
     settings = board_plan.settings_for(cluster, board, members, wish.mqtt)
     return {
         'sid': board.sid,
@@ -114,7 +120,18 @@ def _servers(cluster: Cluster, sids: dict) -> dict:
     return {str(it.sid): cluster.client_address(it.sid, cluster.address_of(it)) for it in boards}
 
 
-def _warnings(cluster: Cluster) -> list:
+def _warnings(cluster: Cluster, goal: str) -> list:
+    if goal == 'restore':
+        return []
+    if goal == 'migrate':
+        return [
+            f'The peer of {board} keeps its data in {places.DATA}, not in '
+            f'{listed(board.found["directories"])}. For another medium, set dataDir or dataLogDir '
+            'in picket_settings before the migration.'
+            for board in cluster.seen
+            if board.found['stage'] == 'noted' and 'dataDir' not in board.settings
+            and not all(each.startswith('/var/lib/') for each in board.found['directories'])
+        ]
     voters = voters_of(cluster.members)
     new = [each for each in cluster.seen if each.sid in voters and each not in cluster.veterans]
     if cluster.serving or not cluster.veterans or 2 * len(new) < len(voters):

@@ -54,6 +54,22 @@ for (const [playbook, turn] of [
   });
 }
 
+test('no playbook fills a card', async () => {
+  const board = site.rig.board(2);
+  const leave = (mebibytes: number): Promise<string> =>
+    board.sh(`rm -f /filler; sync -f /; free=$(df -m --output=avail / | tail -n 1)
+      fallocate -l $((free - ${mebibytes}))M /filler`);
+  await site.addPackage('99');
+  await leave(200);
+  await site.refuses(/needs \d+ to unpack the package/, 'upgrade');
+  assert.equal(await board.sh('ls /var/cache/picket'), '');
+  await leave(100);
+  await site.refuses(/board2 has \d+ MiB free/, 'upgrade');
+  const { output } = await site.begin('backup', ['--limit', 'board2']).done;
+  assert.match(output, /needs \d+ to make a backup/);
+  await board.sh('rm /filler');
+});
+
 test('no board is taken away while the ensemble needs it', async () => {
   await Promise.all([4, 5].map((number) => site.rig.board(number).cutPower()));
   await site.refuses(/board4 and board5 cannot be reached/, 'reboot');

@@ -1,10 +1,11 @@
 /** Three of Debian's ZooKeeper servers become peers and ZooKeepers again, under load. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { until } from '../../helpers/processes.ts';
 import { startZooKeepers } from '../former-servers.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
-import { Site } from '../site.ts';
+import { Site, WAIT_MS } from '../site.ts';
 
 const BACK = ['-e', 'picket_to=zookeeper'];
 const site = await Site.start({ boards: 3, zookeeper: true });
@@ -47,3 +48,14 @@ for (const [way, args, count] of [
     assert.equal((await site.play('migrate', ...args)).changed, 0);
   });
 }
+
+test('a server that was started by hand can be stopped by hand after the way back', async () => {
+  const board = site.rig.board(1);
+  const script = 'sudo -u zookeeper /usr/share/zookeeper/bin/zkServer.sh';
+  await board.sh(`systemctl stop zookeeper; cd /; ${script} start`);
+  await site.leader();
+  await site.play('migrate');
+  await site.play('migrate', ...BACK);
+  await board.sh(`cd /; ${script} stop`);
+  await until('its server to end', WAIT_MS, async () => !(await site.report(board)));
+});

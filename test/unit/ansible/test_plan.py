@@ -21,7 +21,7 @@ def fresh(sid):
     return {
         **dict.fromkeys(nothing), 'architecture': 'arm64', 'addresses': [f'10.0.0.{sid}'],
         'settings': {}, 'own_settings': {}, 'resolved': {}, 'has_served': False, 'is_idle': True,
-        'remembers_voters': False, 'key_file': '/key', 'has_znodes': False,
+        'remembers_voters': False, 'key_file': '/key', 'has_znodes': False, 'free_bytes': 1 << 30,
     }
 
 
@@ -125,6 +125,7 @@ class Plans(unittest.TestCase):
             ('site', 'restore was cut off', {'restoring': {'is_imported': False}}),
             ('upgrade', 'picket_version=0.10.0', {'version': '0.11.0'}),
             ('upgrade', 'picket_VERSION_armhf.deb', {'architecture': 'armhf'}),
+            ('upgrade', 'b3 has 100 MiB free', {'free_bytes': 100 << 20}),
             ('upgrade', 'No peer was found on b3', fresh(3)),
             ('reconfigure', 'group lines', {'settings': {**SETTINGS, 'group.1': '1:2:3'}}),
             ('migrate', 'older than 3.8', {**APACHE, 'server_version': '3.4.13'}),
@@ -167,6 +168,10 @@ class Plans(unittest.TestCase):
         for found in self.found.values():
             found['settings']['picket.mqtt.passwordFile'] = '/etc/picket/mqtt-password'
         self.refuses('picket_mqtt_password is not set', 'upgrade', mqtt={'picket.mqtt.url': 'x'})
+
+    def test_a_migration_says_where_the_data_go(self):
+        self.found['b3'].update(APACHE, directories=['/mnt/ssd'])
+        self.assertRegex(self.plan('migrate')['warnings'][0], 'b3 .* not in /mnt/ssd')
 
     def test_too_many_new_cards_are_named(self):
         self.found.update(b1={**member(1), 'mode': None}, b2=fresh(2), b3=fresh(3))

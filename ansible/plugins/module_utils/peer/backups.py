@@ -3,16 +3,20 @@ import os
 from pathlib import Path
 
 from .. import durable
-from . import places, system
+from . import places, room, system
 from .board import Board
 
 ARCHIVE = f'{places.TRANSIT}/backup.tar.gz'
 UNPACKED = f'{places.TRANSIT}/backup'
 
 
-def make(reader: int) -> str:
+def make(board: Board, reader: int) -> str:
     """The peer steps aside while its data are read. Returns what the backup holds."""
     _empty_directory()
+    # Export and archive are there at the same time, each about as large as the tree at most.
+    lack = room.shortage('The board', room.free_bytes(), 2 * board.data.size(), 'make a backup')
+    if lack:
+        raise system.Failure(lack)
     system.run('systemctl', 'stop', places.UNIT)
     try:
         said = system.run(places.PROGRAM, 'export', places.CONFIG, '--to', UNPACKED)

@@ -8,7 +8,7 @@ from typing import Optional
 from .. import durable, zoo_cfg
 from ..addresses import Deadline, Unreachable, resolve
 from ..four_letter import ask, fields_of
-from . import former, package, places, processes, system
+from . import former, package, places, processes, room, system
 from .data import Data
 
 NEW_CONFIG = '# Begun by the playbooks of picket.cluster. Lines outside their block stay.\n'
@@ -68,6 +68,7 @@ class Board:
         return {
             'architecture': system.run('dpkg', '--print-architecture').strip(),
             'version': self.version,
+            'free_bytes': room.free_bytes(),
             'addresses': _own_addresses(),
             'ensemble': zoo_cfg.ensemble_of(self.text),
             'settings': _public(self.text),
@@ -86,6 +87,7 @@ class Board:
             'former': self.former and self.former.kind,
             'stage': self.former and self.former.stage,
             'former_settings': _public(self.former.text_for_peer()) if self.former else {},
+            'directories': self.data.directories,
             'restoring': system.read_record(places.RESTORING),
             'needs_reboot': os.path.exists('/run/reboot-required'),
         }

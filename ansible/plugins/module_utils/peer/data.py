@@ -51,6 +51,12 @@ class Data:
             for name in fnmatch.filter(os.listdir(directory), pattern)
         ]
 
+    def size(self) -> int:
+        """Bytes of journal and snapshots."""
+        folders = map(str, self.entries(('journal', 'snapshots')))
+        # du goes on where the peer has just deleted a file.
+        return int(system.attempt('du', '--bytes', '--total', *folders).stdout.split()[-2])
+
     def give_to_peer(self) -> None:
         owner = f'{places.USER}:'
         system.run('chown', owner, *self.directories)

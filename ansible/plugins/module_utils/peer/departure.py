@@ -7,10 +7,11 @@ from .. import durable
 from . import package, places, system
 from .board import Board
 from .data import unused
-from .former import Former
+from .former import PID_FILE, Former
 from .installation import DROP_IN
 
 HAND_OVER_SECONDS = 30
+RETURNED_UNIT = 'zookeeper-returned.service'
 APACHE_DATA = 'version-2'
 
 
@@ -68,9 +69,17 @@ def give_back(board: Board) -> None:
         system.run('systemctl', 'daemon-reload')
         system.start(apache.unit)
     elif not any(process.kind == 'apache' for process in board.running):
-        system.run('systemd-run', '--collect', '--unit=zookeeper-returned', f'--uid={apache.uid}',
-                   f'--working-directory={apache.cwd}', *apache.argv)
+        _start_as_before(apache)
     durable.remove(places.FORMER)
+
+
+def _start_as_before(apache: Former) -> None:
+    system.run('systemd-run', '--collect', f'--unit={RETURNED_UNIT}', f'--uid={apache.uid}',
+               f'--working-directory={apache.cwd}', *apache.argv)
+    # zkServer.sh stops whichever process this file names.
+    pid = system.unit_state(RETURNED_UNIT)['MainPID']
+    if pid != '0':
+        durable.write_text(Path(apache.data.data_dir, PID_FILE), pid, uid=apache.uid)
 
 
 def _export(apache: Former) -> None:

@@ -18,6 +18,7 @@ from .. import durable, zoo_cfg
 from . import places, processes, system
 from .data import Data, is_open_to_service
 
+PID_FILE = 'zookeeper_server.pid'
 BARRIER = '''# Picket has taken the place of this server, which must not start with its old data.
 [Unit]
 ConditionPathExists=!/
@@ -94,6 +95,7 @@ class Former:
         for process in processes.servers():
             if process.config == self.config:
                 process.end()
+        durable.remove(Path(self.data.data_dir, PID_FILE))
         # Whatever started it without a service, cron or a person, now finds no configuration.
         is_shared = os.path.realpath(self.config) == places.CONFIG
         if self.unit is None and not is_shared and os.path.exists(self.config):

@@ -100,6 +100,19 @@ class Installation:
             durable.remove(places.FORMER)
         system.run('systemctl', 'daemon-reload')
 
+    def start(self) -> None:
+        """The host reads the same files as the peer, so it starts anew with it."""
+        system.run('systemctl', 'enable', places.UNIT)
+        system.flush()
+        try:
+            system.start(places.UNIT)
+        except system.Failure as error:
+            if not (self.package and self.board.version):
+                raise
+            back = f'picket.cluster.upgrade -e picket_version={self.board.version}'
+            raise system.Failure(f'{error} To go back, run {back}') from None
+        system.run('systemctl', '--no-block', 'try-restart', places.HOST_UNIT)
+
     def _take_data(self) -> None:
         if self.board.former.kind == 'apache':
             # Apache's log may end in transactions that were never committed. The peer begins
@@ -136,11 +149,3 @@ class Installation:
 
 def is_enabled() -> bool:
     return system.unit_state(places.UNIT).get('UnitFileState') == 'enabled'
-
-
-def start() -> None:
-    """The host reads the same files as the peer, so it starts anew with it."""
-    system.run('systemctl', 'enable', places.UNIT)
-    system.flush()
-    system.start(places.UNIT)
-    system.run('systemctl', '--no-block', 'try-restart', places.HOST_UNIT)

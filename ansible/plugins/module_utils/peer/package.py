@@ -1,8 +1,10 @@
 """The Debian package on a board: which one is there, trying a new one, installing and purging."""
+import os
 import pwd
 from typing import Optional
 
-from . import places, system
+from .. import durable
+from . import places, room, system
 
 # A new board updates itself at its first boot, and holds dpkg's lock meanwhile.
 LOCK_SECONDS = 300
@@ -23,13 +25,19 @@ def is_known() -> bool:
 
 def unpack(file: str, directory: str) -> str:
     """Returns the path of the command, which runs there without being installed."""
-    needs = system.run('dpkg-deb', '--field', file, 'Depends').strip()
+    durable.remove(directory)
+    packed = os.path.getsize(file)
+    needed = packed + 1024 * int(_read('--field', file, 'Installed-Size'))
+    if lack := room.shortage('The board', room.free_bytes() + packed, needed, 'unpack the package'):
+        durable.remove(file)
+        raise system.Failure(lack)
+    needs = _read('--field', file, 'Depends').strip()
     if not _is_satisfied(needs):
         apt = ('apt-get', '-o', f'DPkg::Lock::Timeout={LOCK_SECONDS}', '--quiet', '--yes')
         system.attempt('dpkg', '--force-confold', '--configure', '--pending')
         system.attempt(*apt, 'update')
         system.run(*apt, '--no-install-recommends', 'satisfy', needs)
-    system.run('dpkg-deb', '--extract', file, directory)
+    _read('--extract', file, directory)
     return directory + places.PROGRAM
 
 
@@ -40,6 +48,18 @@ def install(file: str) -> None:
 
 def purge() -> None:
     _dpkg('--force-remove-reinstreq', '--purge', 'picket')
+
+
+def _read(action: str, file: str, argument: str) -> str:
+    done = system.attempt('dpkg-deb', action, file, argument)
+    if done.returncode != 0:
+        durable.remove(file)
+        reason = done.stdout.strip().partition('\n')[0]
+        raise system.Failure(
+            f'{os.path.basename(file)} cannot be unpacked, so no peer was touched: build it again, '
+            f'and replace the file on the controller. {reason}'
+        )
+    return done.stdout
 
 
 def _is_satisfied(needs: str) -> bool:
