@@ -177,7 +177,13 @@ export class SessionStory {
     const { connection, credentials } = await newSession(ensemble, home, 1);
     await connection.closed();
     this.note('a silent one expires', true);
-    this.note('it goes on', (await resume(ensemble, home, credentials)) !== null);
+    const report = await serverReport(ensemble.server(home).clientPort);
+    const again = await resume(ensemble, home, credentials).catch((error: unknown) => {
+      if (report?.version.includes('picket') !== false) throw error;
+      // While Apache's server is still closing a session, it may hang up without an answer.
+      return resume(ensemble, home, credentials);
+    });
+    this.note('it goes on', again !== null);
   }
 
   private note(what: string, value: unknown): void {
