@@ -48,10 +48,12 @@ needs_restart:
 '''
 
 import base64
+import os
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.picket.cluster.plugins.module_utils.peer import (
     installation,
+    package,
     places,
     system,
 )
@@ -110,7 +112,11 @@ def leave_running(module: AnsibleModule, wanted: installation.Installation) -> d
         board.former.keep('noted')
     elif changed and not module.check_mode:
         system.run('systemctl', 'enable', places.UNIT)
-    return {'changed': changed, 'needs_restart': wanted.needs_restart()}
+    # What an upgrade has left that did not get as far as this board.
+    unused = [each for each in package.copies() if each != wanted.package]
+    for each in [] if module.check_mode else unused:
+        os.remove(each)
+    return {'changed': changed or bool(unused), 'needs_restart': wanted.needs_restart()}
 
 
 if __name__ == '__main__':

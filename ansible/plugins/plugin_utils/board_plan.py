@@ -7,6 +7,9 @@ from .cluster import Cluster
 from .guards import FIXED_KEYS
 from .inventory import HOST_NAME, Board, is_address
 
+SUPERVISOR_PORT = 'picket.supervisor.port'
+# Every zoo.cfg has to name a port. The real one of a board without a line may be its Bluetooth's.
+NOT_WIRED = '/dev/not-wired'
 FIRST_SETTINGS = {'tickTime': '2000', 'initLimit': '10', 'syncLimit': '5'}
 
 
@@ -25,6 +28,8 @@ def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict) -> d
     known = [cluster.by_sid[sid] for sid in sorted(members) if sid in cluster.by_sid]
     settings.update({f'picket.domain.{each.sid}': each.domain for each in known if each.domain})
     settings.update({f'picket.power.{each.sid}': each.power for each in known if each.power})
+    if any(SUPERVISOR_PORT in each.settings for each in cluster.boards):
+        settings[SUPERVISOR_PORT] = NOT_WIRED
     return {**settings, **dict(sorted(board.settings.items()))}
 
 

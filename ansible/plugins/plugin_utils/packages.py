@@ -41,6 +41,12 @@ def package_for(board: Board, directory: str, version: Optional[str], is_upgrade
     return None if newest == installed else files[newest]
 
 
+def room_for(path: str) -> int:
+    """Bytes, packed and unpacked. An estimate, because the controller may have no dpkg to ask."""
+    packed = os.path.getsize(path)
+    return packed + min(6 * packed, 120 << 20)
+
+
 def order_of(version: str) -> list:
     """Sorts as dpkg does: numbers by their value, and ~ before everything, even the end."""
     def weight(char: str) -> int:

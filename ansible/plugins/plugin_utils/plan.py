@@ -2,7 +2,6 @@
 
 Nothing here touches a board. The tasks of the role `peer` carry the plan out.
 """
-import os
 from dataclasses import dataclass, field
 from typing import Optional
 
@@ -11,7 +10,7 @@ from ..module_utils.peer import places, room
 from . import archive, board_plan, guards
 from .cluster import Cluster, commonest, voters_of
 from .inventory import Board
-from .packages import package_for
+from .packages import package_for, room_for
 from .refusal import Refusal
 from .rounds import State, all_rounds
 
@@ -74,7 +73,7 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
     named = {**cluster.members, **members}
     return {
         'turns': [board.name for board in boards],
-        'boards': {board.name: _part(cluster, wish, board, members) for board in boards},
+        'boards': _parts(cluster, wish, boards, members),
         'names': {
             board.name: board_plan.names_for(cluster, board, named, wish.domain)
             for board in cluster.seen
@@ -90,6 +89,17 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
     }
 
 
+def _parts(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
+    parts = {board.name: _part(cluster, wish, board, members) for board in boards}
+    lacks = [
+        room.shortage(board.name, board.found['free_bytes'], room_for(path), 'install the package')
+        for board in boards if (path := parts[board.name]['package_path'])
+    ]
+    if any(lacks):
+        raise Refusal(' '.join(filter(None, lacks)))
+    return parts
+
+
 def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
     package = None
     if wish.goal not in ('reboot', 'backup', 'give_back', 'reset'):
@@ -97,10 +107,6 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
             guards.no_mqtt_login(cluster)
         in_use = commonest(each.found['version'] for each in cluster.veterans)
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
-    if package:
-        size = os.path.getsize(f'{wish.packages}/{package}')
-        if lack := room.shortage(board.name, board.found['free_bytes'], size, 'copy the package'):
-            raise Refusal(lack)
     settings = board_plan.settings_for(cluster, board, members, wish.mqtt)
     return {
         'sid': board.sid,
@@ -175,8 +181,7 @@ def _next_round(cluster: Cluster, wish: Wish) -> dict:
     if not rounds:
         return {**_plan(cluster, wish, [], cluster.members), 'rounds': [], 'action': None}
     # A package that is missing is named now, and not when the others already list the newcomer.
-    for sid in cluster.wanted:
-        _part(cluster, wish, cluster.by_sid[sid], cluster.wanted)
+    _parts(cluster, wish, [cluster.by_sid[sid] for sid in cluster.wanted], cluster.wanted)
     step = rounds[0]
     at_work = {sid: votes for sid, votes in step.members.items()
                if sid in state.lists or (step.action == 'start' and sid in step.sids)}
@@ -196,7 +201,7 @@ def _next_round(cluster: Cluster, wish: Wish) -> dict:
 def _source_of_backup(cluster: Cluster) -> Board:
     if not cluster.serving:
         guards.has_leader(cluster)
-    return cluster.in_turn(cluster.serving)[0]
+    return max(cluster.serving, key=lambda it: (it not in cluster.leaders, it.found['free_bytes']))
 
 
 def _reset(cluster: Cluster, wish: Wish) -> dict:

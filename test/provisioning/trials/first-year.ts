@@ -10,11 +10,14 @@ import { LOWER_VERSION, Site } from '../site.ts';
 const site = await Site.start({ boards: 3 }, LOWER_VERSION);
 after(() => site.rig.stop());
 
-test('an inventory without boards is refused', async () => {
+/** A supervisor switches a board that has no line to it. */
+const WIRING = { 1: 'picket_supervisor_port=/dev/ttyAMA0', 3: 'picket_power="supervisor,board=3"' };
+
+test('an inventory without boards is refused', async (t) => {
   site.list([]);
+  t.after(() => site.list([1, 2, 3], WIRING));
   await site.refuses(/no board in the group picket/, 'backup');
   await site.refuses(/no board in the group picket/, 'backup', '--limit', '!board3');
-  site.list([1, 2, 3]);
 });
 
 test('site.yml completes runs that were cut off in three places', async () => {

@@ -61,10 +61,8 @@ test('no playbook fills a card', async () => {
       fallocate -l $((free - ${mebibytes}))M /filler`);
   await site.addPackage('99');
   await leave(200);
-  await site.refuses(/needs \d+ to unpack the package/, 'upgrade');
-  assert.equal(await board.sh('ls /var/cache/picket'), '');
-  await leave(100);
   await site.refuses(/board2 has \d+ MiB free/, 'upgrade');
+  await leave(100);
   const { output } = await site.begin('backup', ['--limit', 'board2']).done;
   assert.match(output, /needs \d+ to make a backup/);
   await board.sh('rm /filler');

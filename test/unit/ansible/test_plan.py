@@ -173,6 +173,16 @@ class Plans(unittest.TestCase):
         self.found['b3'].update(APACHE, directories=['/mnt/ssd'])
         self.assertRegex(self.plan('migrate')['warnings'][0], 'b3 .* not in /mnt/ssd')
 
+    def test_only_some_boards_are_wired_to_the_supervisor(self):
+        self.hosts['b1']['picket_supervisor_port'] = '/dev/ttyAMA0'
+        boards = self.plan('site')['boards']
+        ports = [dict(boards[name]['settings'])['picket.supervisor.port'] for name in ('b1', 'b3')]
+        self.assertEqual(ports, ['/dev/ttyAMA0', '/dev/not-wired'])
+
+    def test_the_follower_with_most_room_makes_the_backup(self):
+        self.found['b2']['free_bytes'] = 1
+        self.assertEqual(self.plan('backup')['turns'], ['b3'])
+
     def test_too_many_new_cards_are_named(self):
         self.found.update(b1={**member(1), 'mode': None}, b2=fresh(2), b3=fresh(3))
         self.assertRegex(self.plan('site')['warnings'][0], 'b2 and b3 have no data')

@@ -84,8 +84,8 @@ class Installation:
             system.run('systemctl', 'stop', places.UNIT)
         if self.package:
             package.install(self.package)
-            for each in Path(places.TRANSIT).glob('*.deb'):
-                durable.remove(each)
+        for each in package.copies():
+            durable.remove(each)
         if board.is_foreign:
             self._take_data()
         elif self.data.sid not in (None, self.sid):

@@ -1,4 +1,5 @@
 """The Debian package on a board: which one is there, trying a new one, installing and purging."""
+import glob
 import os
 import pwd
 from typing import Optional
@@ -21,6 +22,11 @@ def installed_version() -> Optional[str]:
 def is_known() -> bool:
     """Whether dpkg has anything of the package, if only its configuration."""
     return _query('${db:Status-Status}') not in ('', 'not-installed')
+
+
+def copies() -> list:
+    """The files that runs have copied to the board."""
+    return glob.glob(f'{places.TRANSIT}/*.deb')
 
 
 def unpack(file: str, directory: str) -> str:
