@@ -77,6 +77,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
         packages=path('packages') or '.',
         version=text('version') or None,
         may_pause=boolean(args['accept_pause'], strict=False),
+        gives_up=boolean(args['give_up'], strict=False),
         backup=path('backup'),
         mqtt={f'picket.mqtt.{key}': value for key, value in mqtt.items() if mqtt['url']},
         knows_mqtt_password=boolean(args['knows_mqtt_password']),

@@ -41,6 +41,7 @@ class Wish:
     packages: str
     version: Optional[str] = None
     may_pause: bool = False
+    gives_up: bool = False
     backup: Optional[str] = None
     # The keys picket.mqtt.* of zoo.cfg.
     mqtt: dict = field(default_factory=dict)
@@ -208,14 +209,14 @@ def _reset(cluster: Cluster, wish: Wish) -> dict:
     """Where --limit leaves voters out, they have to go on serving."""
     voters = [board for board in cluster.veterans if board.members.get(board.sid)]
     staying = [board for board in cluster.unseen if cluster.members.get(board.sid)]
-    if wish.may_pause or not (voters and staying):
+    if wish.gives_up or not (voters and staying):
         return {'turns': []}
     if len(voters) > 1:
         raise Refusal(
             f'{listed(staying)} may not be able to go on without {listed(voters)}. Reset one '
-            'voter at a time, or give the ensemble up with -e picket_accept_pause=true.'
+            'voter at a time, or give the ensemble up with -e picket_give_up=true.'
         )
-    return {**_plan(cluster, wish, voters, cluster.members), 'lost': {}}
+    return {**_plan(cluster, wish, voters, cluster.members), 'gate': 'spare', 'lost': {}}
 
 
 def _restore(cluster: Cluster, wish: Wish) -> dict:

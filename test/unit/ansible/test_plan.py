@@ -161,6 +161,8 @@ class Plans(unittest.TestCase):
         self.assertEqual(self.plan('reset')['turns'], [])
         del self.found['b3']
         self.refuses('one voter at a time', 'reset')
+        self.refuses('one voter at a time', 'reset', may_pause=True)
+        self.assertEqual(self.plan('reset', gives_up=True)['turns'], [])
         del self.found['b2']
         self.assertEqual([self.plan('reset')[key] for key in ('turns', 'gate')], [['b1'], 'spare'])
 

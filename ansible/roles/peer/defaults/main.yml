@@ -26,3 +26,5 @@ picket_reboot: all
 picket_timeout: 300
 # Lets an ensemble that can spare no voter stop serving while one restarts.
 picket_accept_pause: false
+# Lets a reset with --limit erase voters that the other boards cannot do without.
+picket_give_up: false

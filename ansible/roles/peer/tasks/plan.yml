@@ -18,6 +18,7 @@
     backup: "{{ picket_backup }}"
     timeout: "{{ picket_timeout }}"
     accept_pause: "{{ picket_accept_pause }}"
+    give_up: "{{ picket_give_up }}"
     mqtt_url: "{{ picket_mqtt_url }}"
     mqtt_username: "{{ picket_mqtt_username | default('picket') }}"
     knows_mqtt_password: "{{ picket_mqtt_password is defined }}"
