@@ -1,16 +1,19 @@
 /**
- * `picket check FILE`: reads a configuration as the server would and prints all errors and warnings
- * at once. It changes nothing and opens no port.
+ * `picket check FILE`: finds what a start would find in the configuration, in the files and
+ * directories that it names, and at its ports, and prints all of it, errors first. It changes
+ * nothing.
  */
+
 import process from 'node:process';
-import { unknownWordsWarning } from '../admin/four-letter.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { configText } from '../config/config-text.ts';
-import { loadConfigFile } from '../config/load-config.ts';
+import type { ConfigReading } from '../config/load-config.ts';
+import { printable } from '../core/printable.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { deviceOf } from './board/device-of.ts';
 import { policyLines } from './board/policy-lines.ts';
 import { domainLines } from './check/domain-lines.ts';
+import { examine } from './check/examine.ts';
 import { powerLines } from './check/power-lines.ts';
 import { asTyped } from './invocation.ts';
 
@@ -20,28 +23,43 @@ const NO_KEY =
 
 /** Resolves to the exit code. */
 export async function runCheck(file: string): Promise<number> {
+  let reading: ConfigReading;
   try {
-    const { config, warnings } = loadConfigFile(file);
-    const words = unknownWordsWarning(config.fourLetterWhitelist);
-    for (const warning of words === undefined ? warnings : [...warnings, words])
-      process.stdout.write(`warning: ${warning}\n`);
-    for (const line of [...domainLines(config), ...powerLines(config)])
-      process.stdout.write(`${line}\n`);
-    const { mode, sid, dataDir, clientPort } = config;
-    process.stdout.write(
-      `${file}: ${mode}, sid ${sid}, clients on port ${clientPort}, data in ${dataDir}\n`,
-    );
-    if (config.servers.length > 1 && config.clusterKeyFile === undefined)
-      process.stdout.write(`${NO_KEY}\n`);
-    const members = configText(config);
-    if (members !== '') process.stdout.write(`${members}\n`);
-    const { faults: rules, supplies } = config;
-    const board = { rules, supplies, device: deviceOf(config.dataLogDir) };
-    for (const line of await policyLines(board)) process.stdout.write(`${line}\n`);
-    return ExitCode.ok;
+    reading = await examine(file);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    process.stderr.write(`${asTyped(error.message)}\n`);
+    printErrors(error);
     return ExitCode.invalidInvocation;
   }
+  const { problems } = reading.findings;
+  if (problems.length > 0) printErrors(new ConfigError(problems));
+  print(warningLines(reading));
+  if (problems.length > 0) return ExitCode.invalidInvocation;
+  print(await summaryLines(reading));
+  return ExitCode.ok;
+}
+
+function warningLines({ config, findings, note }: ConfigReading): string[] {
+  const warnings = findings.warnings.map((it) => `warning: ${asTyped(it)}`);
+  return [...warnings, ...powerLines(config), ...(note === undefined ? [] : [`note: ${note}`])];
+}
+
+async function summaryLines({ config, ownSid }: ConfigReading): Promise<string[]> {
+  const { file, mode, sid, dataDir, clientPort, faults: rules, supplies } = config;
+  const isHere = ownSid !== 'elsewhere';
+  const clients = clientPort === 0 ? 'no client port' : `clients on port ${clientPort}`;
+  const who = isHere ? `sid ${sid}, ${clients}` : 'for other machines';
+  const lines = [...domainLines(config), `${file}: ${mode}, ${who}, data in ${dataDir}`];
+  if (config.servers.length > 1 && config.clusterKeyFile === undefined) lines.push(NO_KEY);
+  if (mode === 'replicated') lines.push(...configText(config).split('\n'));
+  if (!isHere) return lines;
+  return lines.concat(await policyLines({ rules, supplies, device: deviceOf(config.dataLogDir) }));
+}
+
+function printErrors({ message }: ConfigError): void {
+  process.stderr.write(`${asTyped(message)}\n`);
+}
+
+function print(lines: readonly string[]): void {
+  for (const line of lines) process.stdout.write(`${printable(line)}\n`);
 }

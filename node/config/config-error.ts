@@ -3,6 +3,11 @@
  * server on a board without a screen once for every mistake.
  */
 
+import { printable } from '../core/printable.ts';
+
+/** Characters of a line that a message repeats. */
+const SHOWN_MAX = 200;
+
 export interface ConfigProblem {
   readonly file: string;
   /** Undefined for something that is missing from the file. */
@@ -16,28 +21,21 @@ export interface ConfigProblem {
 
 export class ConfigError extends Error {
   readonly problems: readonly ConfigProblem[];
+  /** What else was found in the file. A warning often names the cause of a problem. */
+  readonly warnings: readonly string[];
 
-  constructor(problems: readonly ConfigProblem[]) {
+  constructor(problems: readonly ConfigProblem[], warnings: readonly string[] = []) {
     super(problems.map(formatProblem).join('\n'));
     this.name = 'ConfigError';
     this.problems = problems;
+    this.warnings = warnings;
   }
 }
 
 /** `zoo.cfg:3: clientPort=99999: must be a port from 1 to 65535` */
-export function formatProblem(problem: ConfigProblem): string {
-  const where = problem.line === undefined ? problem.file : `${problem.file}:${problem.line}`;
-  const what =
-    problem.value === undefined ? problem.key : `${problem.key}=${printable(problem.value)}`;
-  return `${where}: ${what}: ${problem.message}`;
-}
-
-/** Control characters as escapes, so that a TAB in a path is seen. */
-export function printable(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what we look for
-  return text.replace(/[\u0000-\u001f\u007f]/g, (char) => {
-    if (char === '\t') return '\\t';
-    if (char === '\n') return '\\n';
-    return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  });
+export function formatProblem({ file, line, key, value, message }: ConfigProblem): string {
+  const where = line === undefined ? file : `${file}:${line}`;
+  const what = value === undefined ? key : `${key}=${value}`;
+  const shown = what.length > SHOWN_MAX ? `${what.slice(0, SHOWN_MAX)}…` : what;
+  return printable(`${where}: ${shown}: ${message}`);
 }

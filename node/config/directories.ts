@@ -1,8 +1,11 @@
 /**
- * dataDir and dataLogDir: absolute, and checked for two traps. A backslash in a .properties file is
- * an escape, so a Windows path comes out mangled; and what lies in /tmp is gone after a reboot.
+ * dataDir and dataLogDir: absolute, and checked for near misses and two traps. A backslash in a
+ * .properties file is an escape, and what lies in /tmp is gone after a reboot.
  */
+
 import path from 'node:path';
+import { findKnownKey } from './known-keys.ts';
+import { placeholderRemark } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 
 export interface Directories {
@@ -20,21 +23,26 @@ const DROPPED_BACKSLASH = /(?<!\\)(?:\\\\)*\\[^\\utnrf]/;
 export function readDirectories(settings: Settings): Directories {
   const isForTrial = settings.boolean('picket.trial', false);
   const dataDir = readDirectory(settings, 'dataDir', isForTrial);
-  if (dataDir === undefined && settings.text('dataDir') === undefined) {
-    settings.problem(
-      'dataDir',
-      'is not set; name the directory for the data, dataDir=/var/lib/picket',
-    );
+  if (dataDir === undefined && !settings.isRefused('dataDir')) {
+    settings.problem('dataDir', `is not set; ${remedyForDataDir(settings)}`);
   }
   const dataLogDir = readDirectory(settings, 'dataLogDir', isForTrial);
   return { dataDir: dataDir ?? '', dataLogDir: dataLogDir ?? dataDir ?? '' };
+}
+
+function remedyForDataDir(settings: Settings): string {
+  for (const [key, { line }] of settings.entries()) {
+    if (!/^\W*data[._-]?dir/i.test(key) || findKnownKey(key) !== undefined) continue;
+    return `line ${line} has ${key}: did you mean dataDir?`;
+  }
+  return 'name the directory for the data, dataDir=/var/lib/picket';
 }
 
 function readDirectory(settings: Settings, key: string, isForTrial: boolean): string | undefined {
   const entry = settings.get(key);
   if (entry === undefined) return undefined;
   const { value, rawValue } = entry;
-  if (value === '') {
+  if (value === '' || value.includes('\0')) {
     settings.problem(key, 'must name a directory');
     return undefined;
   }
@@ -45,15 +53,18 @@ function readDirectory(settings: Settings, key: string, isForTrial: boolean): st
     );
     return undefined;
   }
+  const absolute = path.resolve(value);
+  const nearMiss = settings.explain(key);
+  if (nearMiss !== undefined) {
+    settings.warn(key, `${nearMiss} (as it stands, the directory is ${absolute})`);
+    return absolute;
+  }
   if (DROPPED_BACKSLASH.test(rawValue)) {
     settings.warn(key, `is read as ${value}: a backslash is an escape; ${useSlash(rawValue)}`);
   }
-  const absolute = path.resolve(value);
   if (absolute !== path.normalize(value).replace(/(?<=.)[\\/]$/, '')) {
-    settings.warn(
-      key,
-      `${value} is relative to where the server is started; it is ${absolute} now`,
-    );
+    const now = `it is ${absolute} now${placeholderRemark(value)}`;
+    settings.warn(key, `${value} is relative to where the server is started; ${now}`);
   }
   if (isForTrial) return absolute;
   if (VOLATILE.some((top) => absolute === top || absolute.startsWith(`${top}/`))) {

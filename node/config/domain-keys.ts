@@ -3,7 +3,7 @@
  * names are the user's own; servers share a domain that has the same name and value.
  */
 import type { Domains } from '../core/boards/domains.ts';
-import { SID_MAX } from '../core/tree/session-id-generator.ts';
+import { type ReadMembership, serverOfKey } from './membership.ts';
 import type { ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 
@@ -12,21 +12,17 @@ const FORM = 'must be like site=lisbon,rack=a,power=ups1';
 /** They travel with every answer about the ensemble. */
 const TEXT_MAX = 64;
 
-export function readDomains(settings: Settings, servers: readonly ServerSpec[]): Domains {
+export function readDomains(settings: Settings, membership: ReadMembership): Domains {
   const domains = new Map<number, ReadonlyMap<string, string>>();
   for (const [key, { value }] of settings.entries()) {
     if (!key.startsWith(PREFIX)) continue;
-    const text = key.slice(PREFIX.length);
-    const sid = /^[1-9]\d{0,2}$/.test(text) ? Number(text) : 0;
+    const sid = serverOfKey(settings, key, PREFIX, membership);
+    if (sid === undefined) continue;
     const parsed = parseDomains(value);
-    if (sid === 0 || sid > SID_MAX) {
-      settings.problem(key, `the number after ${PREFIX} must be from 1 to ${SID_MAX}`);
-    } else if (!servers.some((server) => server.sid === sid)) {
-      settings.problem(key, `there is no line server.${sid}; name a server that there is`);
-    } else if (typeof parsed === 'string') settings.problem(key, parsed);
+    if (typeof parsed === 'string') settings.problem(key, parsed);
     else domains.set(sid, parsed);
   }
-  nameGaps(settings, servers, domains);
+  nameGaps(settings, membership.servers, domains);
   return domains;
 }
 

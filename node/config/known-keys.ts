@@ -24,9 +24,9 @@ const SUPPORTED = `
   tickTime dataDir dataLogDir clientPort clientPortAddress clientPortListenBacklog initLimit
   syncLimit server. group. weight. peerType minSessionTimeout maxSessionTimeout maxClientCnxns
   maxCnxns 4lw.commands.whitelist leaderServes globalOutstandingLimit jute.maxbuffer
-  cnxTimeout connectToLearnerMasterLimit electionAlg quorumListenOnAllIPs
+  cnxTimeout connectToLearnerMasterLimit electionAlg quorumListenOnAllIPs electionPortBindRetry
   fastleader.minNotificationInterval fastleader.maxNotificationInterval
-  extendedTypesEnabled standaloneEnabled dynamicConfigFile
+  extendedTypesEnabled standaloneEnabled dynamicConfigFile fsync.warningthresholdms
   db.autocreate forceSync enforceQuota znode.container.checkIntervalMs znode.container.maxPerMinute
   znode.container.maxNeverUsedIntervalMs localSessionsEnabled localSessionsUpgradingEnabled
   metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort
@@ -39,6 +39,9 @@ const SUPPORTED = `
   connection_throttle_local_session_weight connection_throttle_renew_session_weight
   request_throttle_max_requests request_throttle_stall_time request_throttle_drop_stale
   request_stale_latency_check request_stale_connection_check
+  admin.enableServer admin.serverAddress admin.serverPort admin.commandURL admin.idleTimeout
+  admin.snapshot.enabled admin.rateLimiterIntervalInMS picket.page picket.http.names
+  picket.isos.port
   picket.mqtt.url picket.mqtt.topic picket.mqtt.username picket.mqtt.passwordFile
   picket.journal.segmentBytes picket.journal.packing picket.journal.flushIntervalMs
   picket.tree.bytesMax picket.watches.bytesMax
@@ -59,7 +62,7 @@ const ACCESS = `
   skipACL DigestAuthenticationProvider.superDigest DigestAuthenticationProvider.digestAlg
   DigestAuthenticationProvider.enabled authProvider. sslQuorum quorum.auth.learnerRequireSasl
   quorum.auth.serverRequireSasl sessionRequireClientSASLAuth enforce.auth.enabled
-  enforce.auth.schemes`;
+  enforce.auth.schemes admin.forceHttps admin.needClientAuth admin.portUnification`;
 
 const SNAPSHOTS = "Picket's snapshots follow the bytes of the journal";
 const JOURNAL = "Picket's journal has segments of its own, recycled and flushed in groups";
@@ -68,7 +71,7 @@ const JVM = 'there is no Java virtual machine and no thread pool here';
 const TLS = 'Picket has no TLS yet';
 const SASL = 'Picket has no SASL yet';
 const RECONFIG = 'Picket cannot change its membership while running yet';
-const ADMIN = 'Picket has no admin server yet';
+const ADMIN = "Picket's AdminServer has no such setting";
 const METRICS = 'Picket serves metrics over plain HTTP and needs no threads for them';
 const LATER = 'not in this version';
 const ENSEMBLE = 'clients that name their ensemble are refused';
@@ -77,13 +80,12 @@ const NOBODY =
 const LEARNERS = 'Picket does not limit how learners synchronise yet';
 const KEEPALIVE = 'Picket always lets the kernel find out about connections that are dead';
 const FIXED = 'Picket always behaves as by default here';
-const PORTS = 'a port that is taken is reported at once; systemd or the like starts again';
 const DEBUG = 'a debugging aid of the Java server';
 
 /** Keys by reason; `name=value` means that this value asks for what happens anyway. */
 const NOT_YET: ReadonlyArray<readonly [note: string, keys: string]> = [
   [RECONFIG, 'reconfigEnabled=false'],
-  [ADMIN, 'admin.enableServer=false admin.'],
+  [ADMIN, 'admin.restore.enabled=false admin.httpVersion=11 admin.'],
   [METRICS, 'metricsProvider.'],
   [
     TLS,
@@ -122,7 +124,7 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
   [
     JOURNAL,
     `preAllocSize txnLogSizeLimitInKb=-1 commitLogCount snapshotSizeFactor flushDelay=0
-     maxWriteQueuePollTime maxBatchSize fsync.warningthresholdms`,
+     maxWriteQueuePollTime maxBatchSize`,
   ],
   [
     FIXED,
@@ -141,7 +143,6 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
      shutdownTimeout jmx. log4j. log.dir root.logger console.threshold`,
   ],
   [KEEPALIVE, 'clientTcpKeepAlive=true tcpKeepAlive=true'],
-  [PORTS, 'electionPortBindRetry'],
   [DEBUG, 'messageTracker. test. server.realm'],
   ['a key of ZooKeeper clients', 'request.timeout disableAutoWatchReset clientCnxnSocket'],
 ];
@@ -157,6 +158,7 @@ export const KNOWN_KEYS: readonly KnownKey[] = [
   ...group('notApplicable', NOT_APPLICABLE),
 ];
 
+const KEY_LENGTH_MAX = 100;
 const EXACT = new Map(
   KNOWN_KEYS.filter(({ name }) => !isFamily(name)).map((key) => [key.name, key]),
 );
@@ -176,6 +178,11 @@ export function canonicalKey(key: string): string {
 
 /** The known key that `key` was probably meant to be, or undefined when none is close. */
 export function nearestKnownKey(key: string): string | undefined {
+  if (key.length > KEY_LENGTH_MAX) return undefined;
+  if (/^logdir$/i.test(key)) return 'dataLogDir';
+  const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];
+  const family = FAMILIES.find(({ name }) => editDistance(`${stem}.`, name.toLowerCase()) <= 1);
+  if (family !== undefined) return `${family.name}${number}`;
   let nearest: string | undefined;
   let best = Math.max(2, Math.floor(key.length / 4)) + 1;
   for (const { name } of KNOWN_KEYS) {
@@ -207,7 +214,7 @@ function group(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>
 }
 
 /** Levenshtein's: insertions, deletions and replacements from `a` to `b`. */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (let row = 1; row <= a.length; row++) {
     const current = [row];

@@ -7,26 +7,22 @@
  * Must never ignore a key in silence, nor stop at the first mistake: one error names all of them.
  */
 
-import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { errorCode } from '../core/system-error.ts';
 import { readAccess } from './access-keys.ts';
-import { ConfigError, type ConfigProblem } from './config-error.ts';
+import { ConfigError } from './config-error.ts';
 import { readDirectories } from './directories.ts';
 import { readDomains } from './domain-keys.ts';
 import { readFaults } from './fault-keys.ts';
 import { readFlash } from './flash-keys.ts';
 import { checkHostPort, readHost } from './host-keys.ts';
-import { findKnownKey, nearestKnownKey } from './known-keys.ts';
-import { localNames } from './local-names.ts';
-import { isMembershipKey, type ReadMembership, readMembership } from './membership.ts';
+import { readHttp } from './http-keys.ts';
+import { checkHosts, isMembershipKey, type ReadMembership, readMembership } from './membership.ts';
 import { readMetrics } from './metrics-keys.ts';
-import { deriveMyId, type ReadText, readMyId } from './my-id.ts';
+import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
 import type { PeerConfig, ServerSpec } from './peer-config.ts';
 import {
-  readClusterKeyFile,
   readElectionPatience,
   readHeartbeats,
   readJournalShape,
@@ -35,11 +31,20 @@ import {
   readWatchBytes,
 } from './picket-keys.ts';
 import { readPower, readSupervisorPort } from './power-keys.ts';
-import { decodeProperties } from './properties.ts';
+import { checkSecrets } from './secret-checks.ts';
+import { CLUSTER_KEY } from './secret-file.ts';
 import { parseRole } from './server-line.ts';
 import { Findings, Settings } from './settings.ts';
 import { readSupplies } from './supply-keys.ts';
 import { readThrottles } from './throttle-keys.ts';
+import { nameUnusedKeys } from './unused-keys.ts';
+import {
+  readTextIfThere,
+  readWrittenBytes,
+  readWrittenFile,
+  savedAs,
+  WrittenFileError,
+} from './written-text.ts';
 import {
   readClientLimits,
   readClientListener,
@@ -51,18 +56,24 @@ import {
   readTimes,
 } from './zookeeper-keys.ts';
 
-export interface LoadOptions {
+export interface LoadOptions extends Partial<Machine> {
   /** Name of the file, for messages. */
   readonly file: string;
-  /** The content of another file (myid, dynamicConfigFile); undefined if it is not there. */
-  readonly readText?: ReadText;
-  /** Names and addresses of this machine; by default what the system says. */
-  readonly hostNames?: readonly string[];
 }
 
 export interface LoadedConfig {
   readonly config: PeerConfig;
   readonly warnings: readonly string[];
+  /** One line on the keys that ask for nothing, if the file has any. */
+  readonly note: string | undefined;
+}
+
+/** A file as far as it can be read: defaults stand in for the values that have a problem. */
+export interface ConfigReading extends Omit<LoadedConfig, 'warnings'> {
+  readonly ownSid: OwnSid;
+  readonly findings: Findings;
+  /** To note further findings at the line of their key. */
+  readonly settings: Settings;
 }
 
 /** Reads and checks a file. Throws ConfigError, also when the file itself cannot be read. */
@@ -70,39 +81,54 @@ export function loadConfigFile(
   file: string,
   options: Omit<LoadOptions, 'file'> = {},
 ): LoadedConfig {
-  const text = (options.readText ?? readTextFile)(file);
-  if (text !== undefined) return loadConfig(text, { ...options, file });
-  const message = 'cannot be read; name an existing zoo.cfg';
-  throw new ConfigError([{ file, line: undefined, key: 'file', value: undefined, message }]);
+  return loadConfig(readConfigText(file, options.readText), { ...options, file });
+}
+
+/** Throws ConfigError. */
+export function readConfigText(file: string, readText?: ReadText): string {
+  try {
+    return textOf(file, readText);
+  } catch (error) {
+    if (!(error instanceof WrittenFileError)) throw error;
+    const isMissing = error.code === 'ENOENT' && savedAs(file) === undefined;
+    const message = isMissing ? 'cannot be read; name an existing zoo.cfg' : error.reason;
+    throw new ConfigError([{ file, line: undefined, key: 'file', value: undefined, message }]);
+  }
 }
 
 /** Throws ConfigError with everything that is wrong. */
 export function loadConfig(text: string, options: LoadOptions): LoadedConfig {
-  const readText = options.readText ?? readTextFile;
+  const { config, findings, note } = readConfig(text, options);
+  const { problems, warnings } = findings;
+  if (problems.length > 0) throw new ConfigError(problems, warnings);
+  return { config, warnings, note };
+}
+
+export function readConfig(text: string, options: LoadOptions): ConfigReading {
+  const { readText } = options;
   const findings = new Findings();
   const settings = new Settings(options.file, text, findings);
-  nameKeysWithoutEffect(settings);
   const { dataDir, dataLogDir } = readDirectories(settings);
   const standaloneEnabled = settings.boolean('standaloneEnabled', true);
   const membership = readEnsemble(settings, findings, standaloneEnabled, readText);
   const { servers, groups, weights, configVersion, isReplicated } = membership;
-  const sid = readSid(settings, membership, dataDir, options.hostNames, readText);
-  // Who checks a configuration need not be the peer's user, who alone may read its secrets.
-  const canRead = (file: string): boolean =>
-    options.readText === undefined ? fs.existsSync(file) : readText(file) !== undefined;
-  const mqtt = readMqtt(settings, canRead);
-  const self = servers.find((server) => server.sid === sid);
+  const machine = { readText: readTextIfThere, ...options };
+  const ownSid = readOwnSid(settings, membership, dataDir, machine);
+  const sid = typeof ownSid === 'number' ? ownSid : 1;
+  const mqtt = readMqtt(settings);
+  const self = servers.find((server) => server.sid === ownSid);
+  const isOwnLineInDoubt = self === undefined && mayHoldOwnSettings(membership);
   const faults = readFaults(settings);
   const config: PeerConfig = {
     file: options.file,
     mode: isReplicated ? 'replicated' : 'standalone',
     sid,
-    isObserver: readIsObserver(settings, self),
+    isObserver: readIsObserver(settings, self, isOwnLineInDoubt),
     servers,
     groups,
     weights,
     configVersion,
-    domains: readDomains(settings, servers),
+    domains: readDomains(settings, membership),
     dataDir,
     dataLogDir,
     journal: readJournalShape(settings),
@@ -110,12 +136,12 @@ export function loadConfig(text: string, options: LoadOptions): LoadedConfig {
     treeBytesMax: readTreeBytes(settings, memoryBytes()),
     watchBytesMax: readWatchBytes(settings),
     heartbeats: readHeartbeats(settings),
-    clusterKeyFile: readClusterKeyFile(settings, canRead),
+    clusterKeyFile: settings.text(CLUSTER_KEY.key),
     ...readTimes(settings, isReplicated),
     localSessions: readLocalSessions(settings, isReplicated),
     readOnlyMode: readReadOnlyMode(settings, isReplicated),
     electionPatienceMs: readElectionPatience(settings),
-    ...readClientListener(settings, self),
+    ...readClientListener(settings, self, isOwnLineInDoubt),
     ...readClientLimits(settings),
     ...readThrottles(settings),
     ...readElection(settings),
@@ -124,16 +150,29 @@ export function loadConfig(text: string, options: LoadOptions): LoadedConfig {
     containers: readContainers(settings),
     mqtt,
     metrics: readMetrics(settings),
+    http: readHttp(settings),
     flash: readFlash(settings),
     supplies: readSupplies(settings),
     supervisorPort: readSupervisorPort(settings),
-    power: readPower(settings, { servers, mqtt, canRead }),
+    power: readPower(settings, { membership, mqtt }),
     faults,
     host: readHost(settings, faults.isTrial),
   };
   checkHostPort(settings, config);
-  if (findings.problems.length > 0) throw new ConfigError(inOrder(findings.problems));
-  return { config, warnings: findings.warnings };
+  const isElsewhere = ownSid === 'elsewhere';
+  const listensOnLine = isReplicated && !config.quorumListenOnAllIps;
+  checkHosts(membership, self?.sid, (it) => isElsewhere || (it === ownSid && listensOnLine));
+  checkSecrets(settings, config, isElsewhere, (file) => {
+    return readText === undefined ? readWrittenBytes(file) : Buffer.from(textOf(file, readText));
+  });
+  return { config, ownSid, findings, settings, note: nameUnusedKeys(settings) };
+}
+
+/** Whether this server's line, which was not found, may give it a client port or another role. */
+function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembership): boolean {
+  const saysMore = (it: ServerSpec): boolean =>
+    it.clientPort !== undefined || it.role === 'observer';
+  return !isComplete || (isReplicated && servers.some(saysMore));
 }
 
 /** Of the machine, or of the container where that has less. */
@@ -142,30 +181,11 @@ function memoryBytes(): number {
   return constrained > 0 ? Math.min(constrained, os.totalmem()) : os.totalmem();
 }
 
-function readTextFile(file: string): string | undefined {
-  try {
-    return decodeProperties(fs.readFileSync(file));
-  } catch (error) {
-    // Without a myid, a peer looks for itself among the host names, so a file that exists must not
-    // count as missing. A directory that cannot be entered is reported when it is opened.
-    if (errorCode(error) !== 'EACCES' || !fs.existsSync(file)) return undefined;
-    const message = 'cannot be read (EACCES); let the user that runs the peer read it';
-    throw new ConfigError([{ file, line: undefined, key: 'file', value: undefined, message }]);
-  }
-}
-
-/** Warns of unknown keys, and of keys that Picket knows but does not act on. */
-function nameKeysWithoutEffect(settings: Settings): void {
-  for (const [key, { value }] of settings.entries()) {
-    const known = findKnownKey(key);
-    if (known === undefined) {
-      const near = nearestKnownKey(key);
-      const hint = near === undefined ? '' : `; did you mean ${near}?`;
-      settings.warn(key, `is no key that Picket or ZooKeeper knows; it has no effect${hint}`);
-    } else if (known.status !== 'supported' && !known.sameAs.includes(value)) {
-      settings.warn(key, `has no effect: ${known.note}`);
-    }
-  }
+/** Of a file that has to be there. Throws WrittenFileError. */
+function textOf(file: string, readText: ReadText | undefined): string {
+  const text = readText === undefined ? readWrittenFile(file).text : readText(file);
+  if (text === undefined) throw new WrittenFileError(file, 'does not exist', 'ENOENT');
+  return text;
 }
 
 /** Server lines stand in zoo.cfg or in the file that dynamicConfigFile names, never in both. */
@@ -173,65 +193,50 @@ function readEnsemble(
   settings: Settings,
   findings: Findings,
   standaloneEnabled: boolean,
-  readText: ReadText,
+  readText: ReadText | undefined,
 ): ReadMembership {
   const file = settings.text('dynamicConfigFile');
   if (file === undefined) return readMembership(settings, standaloneEnabled, 0);
   for (const [key] of settings.entries()) {
     if (isMembershipKey(key)) settings.problem(key, `must be in the dynamic file, ${file}`);
   }
-  const text = readText(file);
-  if (text === undefined) settings.problem('dynamicConfigFile', 'cannot be read');
-  const dynamic = new Settings(file, text ?? '', findings);
+  let dynamic: Settings;
+  try {
+    dynamic = new Settings(file, textOf(file, readText), findings);
+  } catch (error) {
+    if (!(error instanceof WrittenFileError)) throw error;
+    settings.problem('dynamicConfigFile', `${error.reason}; it has to hold the server lines`);
+    return { ...readMembership(new Settings(file, '', findings), true, 0), isComplete: false };
+  }
   for (const [key] of dynamic.entries()) {
     if (key === 'version') dynamic.problem(key, 'the version is in the name of a dynamic file');
     else if (!isMembershipKey(key)) {
-      dynamic.problem(key, 'a dynamic file holds server, group and weight lines only');
+      const hint = isMembershipKey(key.toLowerCase()) ? ', with keys in lower case' : '';
+      dynamic.problem(key, `a dynamic file holds server, group and weight lines only${hint}`);
     }
+  }
+  if (standaloneEnabled && [...dynamic.entries()].length === 0) {
+    settings.warn('dynamicConfigFile', `${file} is empty, so this server runs standalone`);
   }
   const suffix = path.extname(file).slice(1);
   const version = /^[0-9a-f]{1,13}$/i.test(suffix) ? Number.parseInt(suffix, 16) : 0;
   return readMembership(dynamic, standaloneEnabled, version);
 }
 
-function readSid(
-  settings: Settings,
-  { servers, isReplicated }: ReadMembership,
-  dataDir: string,
-  hostNames: readonly string[] | undefined,
-  readText: ReadText,
-): number {
-  if (dataDir === '') return 1;
-  const noted = readMyId(dataDir, settings, (file) => readText(file));
-  if (!isReplicated) return noted ?? servers[0]?.sid ?? 1;
-  const hasFile = readText(path.join(dataDir, 'myid')) !== undefined;
-  if (noted === undefined) {
-    if (hasFile) return 1;
-    return deriveMyId(dataDir, servers, hostNames ?? localNames(), settings) ?? 1;
-  }
-  if (!servers.some((server) => server.sid === noted)) {
-    const file = path.join(dataDir, 'myid');
-    settings.problem('dataDir', `${file} says ${noted}, but there is no line server.${noted}`);
-  }
-  return noted;
-}
-
 /** The role in the server line counts; peerType, an older way to say it, is compared with it. */
-function readIsObserver(settings: Settings, self: ServerSpec | undefined): boolean {
+function readIsObserver(
+  settings: Settings,
+  self: ServerSpec | undefined,
+  isInDoubt: boolean,
+): boolean {
   const text = settings.text('peerType');
   const peerType = text === undefined ? undefined : parseRole(text);
   if (text !== undefined && peerType === undefined) {
     settings.problem('peerType', 'must be participant or observer');
   }
   const role = self?.role ?? 'participant';
-  if (peerType !== undefined && peerType !== role) {
+  if (peerType !== undefined && peerType !== role && !isInDoubt) {
     settings.warn('peerType', `differs from the server line, which says ${role} and counts`);
   }
   return role === 'observer';
-}
-
-/** By file and line; what is missing from the file comes last. */
-function inOrder(problems: readonly ConfigProblem[]): ConfigProblem[] {
-  const line = (problem: ConfigProblem): number => problem.line ?? Number.MAX_SAFE_INTEGER;
-  return [...problems].sort((a, b) => line(a) - line(b));
 }

@@ -3,13 +3,19 @@
  * from the file that dynamicConfigFile names, and the checks ZooKeeper makes on them.
  */
 
-import { SID_MAX } from '../core/tree/session-id-generator.ts';
+import { isIPv4 } from 'node:net';
+import { MEMBER_SID_MAX, SID_MAX } from '../core/tree/session-id-generator.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
-import { parseServerLine } from './server-line.ts';
+import { isHost, parseServerLine } from './server-line.ts';
 import type { Settings } from './settings.ts';
+import { parseSid, SID_RANGE } from './sid.ts';
 
 export interface ReadMembership extends Membership {
   readonly isReplicated: boolean;
+  /** False where a server line could not be read, so that `servers` lacks it. */
+  readonly isComplete: boolean;
+  /** The file that holds the lines. */
+  readonly source: Settings;
 }
 
 /** The number N of `server.N`, `group.N` or `weight.N`; undefined for another key. */
@@ -26,11 +32,48 @@ export function readMembership(
   configVersion: number,
 ): ReadMembership {
   const servers = readServers(settings);
+  const refused = [...settings.entries()]
+    .map(([key]) => key)
+    .filter((key) => key.startsWith('server.') && settings.isRefused(key));
+  const read = { servers, configVersion, isComplete: refused.length === 0, source: settings };
   checkPortsDiffer(settings, servers);
+  // Judged without those lines, the ensemble would seem to have mistakes that it does not have.
+  if (refused.length > 0) {
+    const isReplicated = servers.length + refused.length > 1;
+    return { ...read, groups: new Map(), weights: new Map(), isReplicated };
+  }
   const groups = readGroups(settings, servers);
   const weights = readWeights(settings, servers, groups);
   const isReplicated = judgeSize(settings, servers, standaloneEnabled, groups.size > 0);
-  return { servers, groups, weights, configVersion, isReplicated };
+  return { ...read, groups, weights, isReplicated };
+}
+
+/**
+ * A peer can vote although it never reaches one of the others, so a useless host in another
+ * server's line is a warning. Where `mustWork` says so, it is a problem.
+ */
+export function checkHosts(
+  { source, servers }: ReadMembership,
+  ownSid: number | undefined,
+  mustWork: (sid: number) => boolean,
+): void {
+  for (const [key, sid] of numbered(source, 'server')) {
+    const host = servers.find((server) => server.sid === sid)?.host;
+    if (host === undefined || source.isRefused(key)) continue;
+    const limit = `the id of a Picket peer must be ${SID_RANGE}`;
+    if (sid > SID_MAX && sid === ownSid) source.problem(key, limit);
+    else if (sid > SID_MAX) source.warn(key, `can only be an Apache server: ${limit}`);
+    if (/^\d+(\.\d+)+$/.test(host) && !isIPv4(host)) {
+      source.warn(
+        key,
+        `${host} is no IPv4 address; write four numbers up to 255, without leading zeros`,
+      );
+    }
+    if (isHost(host)) continue;
+    const why = source.explain(key) ?? `${host} is no host name or address`;
+    if (mustWork(sid)) source.problem(key, why);
+    else source.warn(key, why);
+  }
 }
 
 function readServers(settings: Settings): ServerSpec[] {
@@ -39,6 +82,10 @@ function readServers(settings: Settings): ServerSpec[] {
     const parsed = parseServerLine(sid, value);
     if (typeof parsed === 'string') {
       settings.problem(key, parsed);
+      continue;
+    }
+    if (servers.some((server) => server.sid === sid)) {
+      settings.problem(key, `another line has the number ${sid} too; give each server its own`);
       continue;
     }
     if (parsed.addresses > 1) {
@@ -69,10 +116,13 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
   const groupOf = new Map<number, number>();
   for (const [key, group, value] of numbered(settings, 'group')) {
     const members: number[] = [];
-    for (const word of value.split(':')) {
-      const server = servers.find(({ sid }) => String(sid) === word.trim());
+    for (const word of value.replace(/:$/, '').split(':')) {
+      const named = parseSid(word, MEMBER_SID_MAX);
+      const server = servers.find(({ sid }) => sid === named);
       if (server?.role !== 'participant') {
-        settings.problem(key, `${word.trim() || 'nothing'} is no participant; must be like 1:2:3`);
+        const what = `${word.trim() || 'nothing'} is no participant`;
+        if (named === undefined) settings.problem(key, `${what}; must be like 1:2:3`);
+        else settings.warn(key, `${what}, so it does not count in this group`);
         continue;
       }
       const other = groupOf.get(server.sid);
@@ -81,7 +131,8 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
       groupOf.set(server.sid, group);
       members.push(server.sid);
     }
-    groups.set(group, members);
+    if (members.length > 0) groups.set(group, members);
+    else if (!settings.isRefused(key)) settings.problem(key, 'has no participant; remove it');
   }
   if (groups.size > 0) {
     for (const { sid, role } of servers) {
@@ -109,7 +160,8 @@ function readWeights(
   for (const [key, sid] of numbered(settings, 'weight')) {
     const weight = settings.integer(key, { fallback: 1, min: 0, max: 1_000_000 });
     if (groups.size === 0) settings.problem(key, 'weights count in groups only; add group.N lines');
-    else if (!weights.has(sid)) settings.problem(key, `server ${sid} is no participant`);
+    else if (!weights.has(sid))
+      settings.warn(key, `has no effect: server ${sid} is no participant`);
     else weights.set(sid, weight);
   }
   if (groups.size > 0 && [...weights.values()].every((weight) => weight === 0)) {
@@ -155,8 +207,27 @@ function* numbered(settings: Settings, kind: string): Generator<[string, number,
   for (const [key, { value }] of settings.entries()) {
     const [, found, text = ''] = MEMBER_KEY.exec(key) ?? [];
     if (found !== kind) continue;
-    const number = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-    if (number >= 1 && number <= SID_MAX) yield [key, number, value];
-    else settings.problem(key, `the number after ${kind}. must be from 1 to ${SID_MAX}`);
+    const isGroup = kind === 'group';
+    const number = parseSid(text, isGroup ? Number.MAX_SAFE_INTEGER : MEMBER_SID_MAX);
+    const range = isGroup ? 'a whole number' : SID_RANGE;
+    if (number !== undefined) yield [key, number, value];
+    else settings.problem(key, `the number after ${kind}. must be ${range}`);
   }
+}
+
+/** The server that a key like `picket.power.N` is about; undefined where a problem is noted. */
+export function serverOfKey(
+  settings: Settings,
+  key: string,
+  prefix: string,
+  { servers, isComplete }: ReadMembership,
+): number | undefined {
+  const text = key.slice(prefix.length);
+  const sid = parseSid(text);
+  // With a second spelling like 01, one server could get two lines.
+  if (sid === undefined || String(sid) !== text) {
+    settings.problem(key, `the number after ${prefix} must be ${SID_RANGE}`);
+  } else if (!isComplete || servers.some((server) => server.sid === sid)) return sid;
+  else settings.problem(key, `there is no line server.${sid}; name a server that there is`);
+  return undefined;
 }

@@ -1,6 +1,8 @@
 /** ZooKeeper's metricsProvider keys: whether Prometheus is served, and where. */
+
 import type { MetricsConfig } from './peer-config.ts';
 import type { Settings } from './settings.ts';
+import { readListenHost } from './zookeeper-keys.ts';
 
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
 /** Providers that open no port: the metrics can still be read by `mntr`. */
@@ -25,8 +27,10 @@ export function readMetrics(settings: Settings): MetricsConfig | undefined {
     }
     return undefined;
   }
+  const hostKey = 'metricsProvider.httpHost';
+  const host = settings.text(hostKey) === '' ? undefined : readListenHost(settings, hostKey);
   return {
-    host: settings.text('metricsProvider.httpHost') ?? '0.0.0.0',
+    host: host ?? '0.0.0.0',
     port: settings.integer(
       'metricsProvider.httpPort',
       { fallback: 7000, min: 1, max: 65_535 },

@@ -7,6 +7,7 @@
 import type { FaultRules } from '../../firmware-host/signals/fault-rules.ts';
 import type { FlashConfig } from '../../firmware-host/signals/flash-wear.ts';
 import type { Domains } from '../core/boards/domains.ts';
+import type { HttpConfig } from './http-keys.ts';
 import type { PowerLine } from './power-line.ts';
 import type {
   ConnectionThrottleRules,
@@ -18,7 +19,7 @@ export type ServerRole = 'participant' | 'observer';
 
 /** One `server.N` line. */
 export interface ServerSpec {
-  /** N, from 1 to 254. */
+  /** The N of the key. */
   readonly sid: number;
   /** Host name or address; an IPv6 address without its brackets. */
   readonly host: string;
@@ -144,6 +145,8 @@ export interface PeerConfig extends Membership {
   /** Absolute; dataDir unless set. */
   readonly dataLogDir: string;
   readonly journal: JournalConfig;
+  /** A flush that takes longer is logged. */
+  readonly fsyncWarningMs: number;
   /** db.autocreate: an empty server may begin a new ensemble without the file `initialize`. */
   readonly mayStartEmpty: boolean;
   /** Memory for the tree; a leader refuses requests that would exceed it. */
@@ -175,6 +178,8 @@ export interface PeerConfig extends Membership {
   readonly largeRequests: LargeRequestRules;
 
   readonly quorumListenOnAllIps: boolean;
+  /** Attempts to open the election port; 0: no limit. Undefined where the key is not set. */
+  readonly electionPortBindRetry: number | undefined;
   /** Connect timeout on the election port. */
   readonly cnxTimeoutMs: number;
   readonly minNotificationIntervalMs: number;
@@ -199,6 +204,7 @@ export interface PeerConfig extends Membership {
   readonly mqtt: MqttConfig | undefined;
   /** Undefined: no endpoint for Prometheus. */
   readonly metrics: MetricsConfig | undefined;
+  readonly http: HttpConfig;
   readonly flash: FlashConfig;
   /** What may follow from the signals of the board. */
   readonly faults: FaultRules;

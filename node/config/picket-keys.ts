@@ -1,7 +1,9 @@
 /**
  * The keys that are Picket's own: the MQTT bridge, the shape of the journal, heartbeats, patience.
  */
+
 import { LIMITS } from '../core/limits.ts';
+import { BASE_RULE, DEFAULT_BASE, isUsableBase } from './mqtt-base.ts';
 import type { HeartbeatConfig, JournalConfig, MqttConfig } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 
@@ -68,19 +70,6 @@ export function readHeartbeats(settings: Settings): HeartbeatConfig {
   return { intervalMs, limitMs, stallLimitMs };
 }
 
-/** `canRead` tells whether the file is there; its content is checked when the secret is read. */
-export function readClusterKeyFile(
-  settings: Settings,
-  canRead: (file: string) => boolean,
-): string | undefined {
-  const key = 'picket.cluster.keyFile';
-  const file = settings.text(key);
-  if (file !== undefined && !canRead(file)) {
-    settings.problem(key, 'cannot be read; make it with: head -c 32 /dev/urandom | base64');
-  }
-  return file;
-}
-
 /** How long clients are kept without a leader. */
 export function readElectionPatience(settings: Settings): number {
   const key = 'picket.clients.electionPatienceMs';
@@ -88,11 +77,8 @@ export function readElectionPatience(settings: Settings): number {
   return settings.integer(key, range, 'milliseconds, or 0 to close connections at once,');
 }
 
-/** Undefined when no broker is configured. `canRead` tells whether the password file is there. */
-export function readMqtt(
-  settings: Settings,
-  canRead: (file: string) => boolean,
-): MqttConfig | undefined {
+/** Undefined when no broker is configured. */
+export function readMqtt(settings: Settings): MqttConfig | undefined {
   const url = settings.text('picket.mqtt.url');
   if (url === undefined) {
     for (const key of ['picket.mqtt.topic', 'picket.mqtt.username', 'picket.mqtt.passwordFile']) {
@@ -104,11 +90,8 @@ export function readMqtt(
   checkUrl(settings, url);
   const passwordFile = settings.text('picket.mqtt.passwordFile');
   const username = settings.text('picket.mqtt.username');
-  if (passwordFile !== undefined) {
-    if (!canRead(passwordFile)) settings.problem('picket.mqtt.passwordFile', 'cannot be read');
-    if (username === undefined) {
-      settings.problem('picket.mqtt.passwordFile', 'needs picket.mqtt.username beside it');
-    }
+  if (passwordFile !== undefined && username === undefined) {
+    settings.problemBehind('picket.mqtt.passwordFile', 'needs picket.mqtt.username beside it');
   }
   return { url, topic: readTopic(settings), username, passwordFile };
 }
@@ -128,13 +111,7 @@ function checkUrl(settings: Settings, text: string): void {
 
 function readTopic(settings: Settings): string {
   const key = 'picket.mqtt.topic';
-  const topic = settings.text(key) ?? 'picket';
-  if (topic === '' || /[+#]/.test(topic) || topic.includes('\0') || /^[/$]|\/$/.test(topic)) {
-    settings.problem(
-      key,
-      'must be a topic without + and #, not beginning with / or $ or ending in /',
-    );
-    return 'picket';
-  }
+  const topic = settings.text(key) ?? DEFAULT_BASE;
+  if (!isUsableBase(topic)) settings.problem(key, BASE_RULE);
   return topic;
 }

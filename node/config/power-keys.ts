@@ -3,8 +3,8 @@
  * `picket.power.N=DRIVER,name=value,…` the device that switches server N. A mistake here cuts the
  * power of the wrong board, so nothing is guessed that the wiring decides.
  */
-import { SID_MAX } from '../core/tree/session-id-generator.ts';
-import type { MqttConfig, ServerSpec } from './peer-config.ts';
+import { type ReadMembership, serverOfKey } from './membership.ts';
+import type { MqttConfig } from './peer-config.ts';
 import type { Contact, NetworkAccess, PowerLine } from './power-line.ts';
 import { PowerOptions } from './power-options.ts';
 import type { Settings } from './settings.ts';
@@ -25,11 +25,9 @@ const OPTIONS: Readonly<Record<PowerLine['driver'], readonly string[]>> = {
 };
 
 export interface PowerSurroundings {
-  readonly servers: readonly ServerSpec[];
+  readonly membership: ReadMembership;
   /** The broker for devices that name none. */
   readonly mqtt: MqttConfig | undefined;
-  /** Whether a password file is there. */
-  readonly canRead: (file: string) => boolean;
 }
 
 /** The serial port of the supervisor; undefined where there is none. */
@@ -53,11 +51,11 @@ export function readPower(
       settings.problemWithoutValue(key, `must not hold a password; ${remedy}`);
       continue;
     }
-    const sid = readSid(key, surroundings.servers);
-    const line = typeof sid === 'string' ? sid : readLine(settings, value, surroundings);
+    const sid = serverOfKey(settings, key, PREFIX, surroundings.membership);
+    if (sid === undefined) continue;
+    const line = readLine(settings, value, surroundings);
     const other = typeof line === 'string' ? undefined : sharing(power, line);
-    if (typeof sid === 'string') settings.problem(key, sid);
-    else if (typeof line === 'string') settings.problem(key, line);
+    if (typeof line === 'string') settings.problem(key, line);
     else if (other !== undefined) {
       settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
     } else {
@@ -66,17 +64,6 @@ export function readPower(
     }
   }
   return power;
-}
-
-/** The number in the key, or a string that says what is wrong with it. */
-function readSid(key: string, servers: readonly ServerSpec[]): number | string {
-  const text = key.slice(PREFIX.length);
-  const sid = /^[1-9]\d{0,2}$/.test(text) ? Number(text) : 0;
-  if (sid === 0 || sid > SID_MAX) {
-    return `the number after ${PREFIX} must be from 1 to ${SID_MAX}`;
-  }
-  const isThere = servers.some((server) => server.sid === sid);
-  return isThere ? sid : `there is no line server.${sid}; name a server that there is`;
 }
 
 /** The line, or a string that says what is wrong with it. */
@@ -157,7 +144,7 @@ function readContact(options: PowerOptions, fallback?: Contact): Contact {
 }
 
 /** A device has either a topic at a broker or an address of its own. */
-function readAccess(options: PowerOptions, { mqtt, canRead }: PowerSurroundings): NetworkAccess {
+function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): NetworkAccess {
   const topic = options.text('topic');
   const address = options.text('url');
   if ((topic === undefined) === (address === undefined)) {
@@ -165,9 +152,6 @@ function readAccess(options: PowerOptions, { mqtt, canRead }: PowerSurroundings)
   }
   const username = options.text('username');
   const passwordFile = options.text('passwordFile');
-  if (passwordFile !== undefined && !canRead(passwordFile)) {
-    options.wrong(`${passwordFile} cannot be read; make it, with the password in its first line`);
-  }
   if (topic === undefined) {
     if (options.has('broker')) options.wrong('broker belongs to topic=…, not to url=…');
     const url = readUrl(options, 'url', address ?? 'http://device', ['http:', 'https:']);

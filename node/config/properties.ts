@@ -12,11 +12,14 @@ export interface Property {
   readonly rawValue: string;
   /** Number of the line on which the entry begins, from 1. */
   readonly line: number;
+  /** The lines that a backslash has joined to the first. */
+  readonly continuations: readonly string[];
 }
 
 export interface PropertyProblem {
   readonly line: number;
   readonly key: string;
+  readonly rawValue: string;
   readonly message: string;
 }
 
@@ -26,9 +29,8 @@ export interface ParsedProperties {
   readonly problems: readonly PropertyProblem[];
 }
 
-interface LogicalLine {
+interface LogicalLine extends Pick<Property, 'line' | 'continuations'> {
   readonly text: string;
-  readonly line: number;
 }
 
 const MALFORMED_UNICODE =
@@ -39,31 +41,24 @@ const ESCAPED: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f
 export function parseProperties(text: string): ParsedProperties {
   const entries: Property[] = [];
   const problems: PropertyProblem[] = [];
-  for (const { text: logical, line } of logicalLines(text)) {
+  for (const { text: logical, ...place } of logicalLines(text)) {
     const keyEnd = endOfKey(logical);
     const rawKey = logical.slice(0, keyEnd);
     const rawValue = logical.slice(startOfValue(logical, keyEnd));
     const key = unescaped(rawKey);
     const value = unescaped(rawValue);
     if (key === undefined || value === undefined) {
-      problems.push({ line, key: key ?? rawKey, message: MALFORMED_UNICODE });
+      problems.push({ line: place.line, key: key ?? rawKey, rawValue, message: MALFORMED_UNICODE });
     } else {
-      entries.push({ key: key.trim(), value: value.trim(), rawValue: rawValue.trimEnd(), line });
+      entries.push({
+        key: key.trim(),
+        value: value.trim(),
+        rawValue: rawValue.trimEnd(),
+        ...place,
+      });
     }
   }
   return { entries, problems };
-}
-
-/**
- * The text of a configuration file. Java reads Latin-1; editors write UTF-8. Bytes that are valid
- * UTF-8 are taken as that (ASCII is the same in both), anything else as Latin-1.
- */
-export function decodeProperties(bytes: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    return Buffer.from(bytes).toString('latin1');
-  }
 }
 
 /** Joins continued lines and drops blank lines and comments (a comment cannot be continued). */
@@ -78,7 +73,8 @@ function logicalLines(text: string): LogicalLine[] {
     while (isContinued(joined)) {
       joined = joined.slice(0, -1) + trimStart(natural[index++] ?? '');
     }
-    if (joined !== '') lines.push({ text: joined, line });
+    if (joined !== '')
+      lines.push({ text: joined, line, continuations: natural.slice(line, index) });
   }
   return lines;
 }

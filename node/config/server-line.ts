@@ -2,7 +2,9 @@
  * The value of a `server.N` line: `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`,
  * with IPv6 addresses in brackets. Several addresses for one server stand side by side with `|`.
  */
+
 import type { ServerRole, ServerSpec } from './peer-config.ts';
+import { plainPunctuation } from './written-text.ts';
 
 export interface ParsedServerLine {
   readonly server: ServerSpec;
@@ -15,9 +17,9 @@ const GRAMMAR =
 
 /** The parsed line, or a string that says what is wrong with it. */
 export function parseServerLine(sid: number, value: string): ParsedServerLine | string {
-  const [peers = '', client, ...rest] = value.split(';');
+  const [peers = '', client, ...rest] = split(plainPunctuation(value), ';');
   if (rest.length > 0) return GRAMMAR;
-  const addresses = peers.split('|');
+  const addresses = split(peers, '|');
   const address = parsePeerAddress(addresses[0] ?? '');
   if (typeof address === 'string') return address;
   const clientAddress = client === undefined ? {} : parseClientAddress(client);
@@ -54,6 +56,11 @@ function parseClientAddress(text: string): { clientHost: string; clientPort: num
   return { clientHost: host, clientPort };
 }
 
+/** Whether `text` has only characters of host names and addresses. */
+export function isHost(text: string): boolean {
+  return /^[\p{L}\p{M}\p{N}_.:-]+(%[\w.-]+)?$/u.test(text);
+}
+
 export function parseRole(text: string): ServerRole | undefined {
   const role = text.toLowerCase();
   return role === 'participant' || role === 'observer' ? role : undefined;
@@ -61,14 +68,21 @@ export function parseRole(text: string): ServerRole | undefined {
 
 /** `[::1]:1:2` and `host:1:2` as ['::1' or 'host', '1', '2']; undefined when a bracket is open. */
 function splitHostAndRest(text: string): string[] | undefined {
-  if (!text.startsWith('[')) return text.split(':');
+  if (!text.startsWith('[')) return split(text, ':');
   const match = /^\[([0-9a-fA-F:.%a-z]+)\](?::(.*))?$/.exec(text);
   if (match === null) return undefined;
   const [, host = '', rest] = match;
-  return rest === undefined ? [host] : [host, ...rest.split(':')];
+  return rest === undefined ? [host] : [host, ...split(rest, ':')];
+}
+
+/** As Java's String.split, which drops empty parts at the end; blanks around a part go too. */
+function split(text: string, separator: string): string[] {
+  const parts = text.split(separator).map((part) => part.trim());
+  while (parts.at(-1) === '') parts.pop();
+  return parts;
 }
 
 function parsePort(text: string): number | undefined {
-  const port = /^\d{1,5}$/.test(text) ? Number(text) : 0;
+  const port = /^\+?\d+$/.test(text) ? Number(text) : 0;
   return port >= 1 && port <= 65535 ? port : undefined;
 }

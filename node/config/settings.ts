@@ -2,16 +2,38 @@
  * Typed reading of one file's keys. A value that cannot be used is put on the list of problems and
  * the default stands in for it, so that reading goes on and every problem is found in one run.
  */
-import { type ConfigProblem, printable } from './config-error.ts';
-import { canonicalKey } from './known-keys.ts';
+
+import { type ConfigProblem, formatProblem } from './config-error.ts';
+import { canonicalKey, findKnownKey } from './known-keys.ts';
+import { nearMiss, placeholderRemark, windowsPathIn } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
+import { plainPunctuation } from './written-text.ts';
 
 const SECRETS = new Set(['DigestAuthenticationProvider.superDigest']);
 
 /** Findings of one run of the reader, shared by the files it reads. */
 export class Findings {
-  readonly warnings: string[] = [];
-  readonly problems: ConfigProblem[] = [];
+  readonly #warnings: ConfigProblem[] = [];
+  readonly #problems: ConfigProblem[] = [];
+
+  get warnings(): string[] {
+    return inOrder(this.#warnings).map(formatProblem);
+  }
+
+  get problems(): ConfigProblem[] {
+    return inOrder(this.#problems);
+  }
+
+  add(kind: 'problem' | 'warning', finding: ConfigProblem): void {
+    (kind === 'problem' ? this.#problems : this.#warnings).push(finding);
+  }
+}
+
+/** By line, each once; what is missing from the file comes last. */
+function inOrder(findings: readonly ConfigProblem[]): ConfigProblem[] {
+  const line = (finding: ConfigProblem): number => finding.line ?? Number.MAX_SAFE_INTEGER;
+  const distinct = new Map(findings.map((finding) => [formatProblem(finding), finding]));
+  return [...distinct.values()].sort((a, b) => line(a) - line(b));
 }
 
 export interface IntegerRange {
@@ -24,16 +46,21 @@ export class Settings {
   readonly file: string;
   readonly #findings: Findings;
   readonly #entries = new Map<string, Property>();
+  /** Keys whose near miss has been named. */
+  readonly #explained = new Set<string>();
+  readonly #refused = new Set<string>();
 
   constructor(file: string, text: string, findings: Findings) {
     this.file = file;
     this.#findings = findings;
     const { entries, problems } = parseProperties(text.replace(/^\ufeff/, ''));
-    for (const { key, line, message } of problems) {
-      findings.problems.push({ file, line, key, value: undefined, message });
+    for (const { key, line, rawValue, message } of problems) {
+      const why = windowsPathIn(key, rawValue) ?? message;
+      this.#refused.add(key);
+      findings.add('problem', { file, line, key, value: undefined, message: why });
     }
     for (const entry of entries) {
-      const key = canonicalKey(entry.key);
+      const key = canonicalKey(plainPunctuation(entry.key));
       const earlier = this.#entries.get(key);
       // ZooKeeper puts its prefix before every key of the file, so it finds only the earlier key.
       if (earlier?.key === key && entry.key !== key) {
@@ -41,7 +68,7 @@ export class Settings {
         continue;
       }
       this.#entries.set(key, entry);
-      if (earlier !== undefined) {
+      if (earlier !== undefined && earlier.value !== entry.value && findKnownKey(key)) {
         this.warn(key, `set before, on line ${earlier.line}; this line counts, as in ZooKeeper`);
       }
     }
@@ -64,19 +91,40 @@ export class Settings {
   integer(key: string, { fallback, min, max }: IntegerRange, what = 'a whole number'): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
-    const value = /^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(text) ? Number(text) : Number.NaN;
+    const value = parseInteger(text);
     if (Number.isSafeInteger(value) && value >= min && value <= max) return value;
-    this.problem(key, `must be ${what} from ${min} to ${max}`);
+    this.problem(key, mustBe(what, min, max));
     return fallback;
+  }
+
+  /**
+   * For keys that ZooKeeper reads with Integer.getInteger. It starts whatever they say, so a value
+   * that cannot be used is a warning here.
+   */
+  lenientInteger(
+    key: string,
+    { fallback, min, max }: IntegerRange,
+    what = 'a whole number',
+  ): number {
+    const text = this.text(key);
+    if (text === undefined) return fallback;
+    const value = parseInteger(text);
+    if (value >= min && value <= max) return value;
+    const used = value > max ? max : fallback;
+    const why = this.explain(key) ?? mustBe(what, min, max);
+    this.warn(key, `${why}; ${used} is used`);
+    return used;
   }
 
   /** A number with or without a fraction. */
   decimal(key: string, { fallback, min, max }: IntegerRange): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
-    const value = /^[+-]?(\d+\.?\d*|\.\d+)$/.test(text) ? Number(text) : Number.NaN;
+    const plain = plainPunctuation(text);
+    const value = /^[+-]?(\d+\.?\d*|\.\d+)$/.test(plain) ? Number(plain) : Number.NaN;
     if (value >= min && value <= max) return value;
-    this.problem(key, `must be a number from ${min} to ${max}`);
+    const point = /^\d+,\d+$/.test(text) ? ', with a point before its fraction' : '';
+    this.problem(key, `must be a number from ${min} to ${max}${point}`);
     return fallback;
   }
 
@@ -113,34 +161,72 @@ export class Settings {
     const text = this.text(key);
     if (text === undefined || text === word) return text === word;
     if (!silent.includes(text)) {
-      this.warn(key, `${printable(text)} has no effect: only ${word} has, so ${result}`);
+      this.warn(key, `${text} has no effect: only ${word} has, so ${result}`);
     }
     return false;
   }
 
-  /** A key that is set to something unusable, or (without an entry) is missing. */
-  problem(key: string, message: string): void {
+  /** The near miss in the key's line, if there is one. The caller has to report it. */
+  explain(key: string): string | undefined {
     const entry = this.#entries.get(key);
-    const value = SECRETS.has(key) ? undefined : entry?.value;
-    const { file } = this;
-    this.#findings.problems.push({
-      file,
-      line: entry?.line,
-      key: entry?.key ?? key,
-      value,
-      message,
-    });
+    this.#explained.add(key);
+    return entry === undefined || SECRETS.has(key) ? undefined : nearMiss(entry);
   }
 
-  /** The same where the value holds a secret. */
+  /** Warns of a near miss in a value that could be used all the same. */
+  warnOfNearMiss(key: string): void {
+    const why = this.#explained.has(key) ? undefined : this.explain(key);
+    if (why !== undefined) this.warn(key, why);
+  }
+
+  /**
+   * A key that is set to something unusable, or (without an entry) is missing. A near miss in its
+   * line is the cause, and is named in place of `message`.
+   */
+  problem(key: string, message: string): void {
+    const value = SECRETS.has(key) ? undefined : this.text(key);
+    const why = this.explain(key) ?? `${message}${placeholderRemark(value ?? '')}`;
+    this.#refused.add(key);
+    this.#findings.add('problem', { ...this.#finding(key, why), value });
+  }
+
+  /** The same where the value holds a secret, of which no part may be shown. */
   problemWithoutValue(key: string, message: string): void {
-    const line = this.#entries.get(key)?.line;
-    this.#findings.problems.push({ file: this.file, line, key, value: undefined, message });
+    this.#explained.add(key);
+    this.problemBehind(key, message);
+  }
+
+  /** The value is good, but the file, directory or port that it names is not. */
+  problemBehind(key: string, message: string): void {
+    this.#findings.add('problem', this.#finding(key, message));
+  }
+
+  /** Whether the value of the key cannot be used. What only follows from that need not be said. */
+  isRefused(key: string): boolean {
+    return this.#refused.has(key);
   }
 
   warn(key: string, message: string): void {
-    const entry = this.#entries.get(key);
-    const where = entry === undefined ? this.file : `${this.file}:${entry.line}`;
-    this.#findings.warnings.push(`${where}: ${entry?.key ?? key}: ${message}`);
+    this.#findings.add('warning', this.#finding(key, message));
   }
+
+  #finding(key: string, message: string): ConfigProblem {
+    const entry = this.#entries.get(key);
+    return {
+      file: this.file,
+      line: entry?.line,
+      key: entry?.key ?? key,
+      value: undefined,
+      message,
+    };
+  }
+}
+
+function mustBe(what: string, min: number, max: number): string {
+  return min < -max ? `must be ${what} up to ${max}` : `must be ${what} from ${min} to ${max}`;
+}
+
+function parseInteger(text: string): number {
+  const plain = plainPunctuation(text);
+  return /^([+-]?\d+|0[xX][0-9a-fA-F]+)$/.test(plain) ? Number(plain) : Number.NaN;
 }

@@ -15,7 +15,7 @@ type Throttles = Pick<
 export function readThrottles(settings: Settings): Throttles {
   const sessionless = { fallback: 10_000, min: 1, max: INT_MAX };
   return {
-    sessionlessTimeoutMs: settings.integer(
+    sessionlessTimeoutMs: settings.lenientInteger(
       'nio.sessionlessCnxnTimeout',
       sessionless,
       'milliseconds',
@@ -29,7 +29,7 @@ export function readThrottles(settings: Settings): Throttles {
 function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrottle'] {
   const name = (key: string): string => `connection_throttle_${key}`;
   const integer = (key: string, fallback: number, min: number, what?: string): number =>
-    settings.integer(name(key), { fallback, min, max: INT_MAX }, what);
+    settings.lenientInteger(name(key), { fallback, min, max: INT_MAX }, what);
   const share = (key: string, fallback: number): number =>
     settings.decimal(name(key), { fallback, min: 0, max: 1 });
   const tokens = integer('tokens', 0, 0, 'a number of tokens (0 for no throttle)');
@@ -57,7 +57,7 @@ function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrot
 
 function readRequestThrottle(settings: Settings): PeerConfig['throttle'] {
   const integer = (key: string, fallback: number, min: number, what: string): number =>
-    settings.integer(key, { fallback, min, max: INT_MAX }, what);
+    settings.lenientInteger(key, { fallback, min, max: INT_MAX }, what);
   return {
     maxRequests: integer('request_throttle_max_requests', 0, 0, 'requests (0 for no limit)'),
     stallTimeMs: integer('request_throttle_stall_time', 100, 1, 'milliseconds'),
@@ -71,9 +71,9 @@ function readRequestThrottle(settings: Settings): PeerConfig['throttle'] {
 function readLargeRequests(settings: Settings): PeerConfig['largeRequests'] {
   const max = { fallback: 100 * 1024 * 1024, min: 1, max: INT_MAX };
   const threshold = { fallback: -1, min: -1, max: INT_MAX };
-  const bytesMax = settings.integer('largeRequestMaxBytes', max, 'bytes');
+  const bytesMax = settings.lenientInteger('largeRequestMaxBytes', max, 'bytes');
   const what = 'bytes, or -1 for no limit,';
-  const thresholdBytes = settings.integer('largeRequestThreshold', threshold, what);
+  const thresholdBytes = settings.lenientInteger('largeRequestThreshold', threshold, what);
   if (thresholdBytes === 0) {
     settings.problem('largeRequestThreshold', 'must be positive, or -1 for no limit');
   }

@@ -76,21 +76,17 @@ describe('the files of the course', () => {
 
 describe('myid', () => {
   it('is needed where no line, or more than one, is this machine', () => {
-    assert.match(problems(COURSE).join(), /dataDir=.*myid is missing and no server line matches/);
+    assert.match(problems(COURSE).join(), /dataDir: .*myid is missing and no server line matches/);
     const same = COURSE.replaceAll(/siserver\d\.local:2888:3888/g, (_, at: number) => {
       return `127.0.0.1:${3000 + at}:${4000 + at}`;
     });
     assert.throws(() => load(same, {}, ['127.0.0.1']), /server\.2, server\.3 match this/);
   });
 
-  it('must be a number from 1 to 254 with a server line', () => {
-    for (const text of ['', 'one', '0', '255', '-1', '1.5']) {
+  it('must be a number from 0 to 254 with a server line', () => {
+    for (const text of ['', 'one', '255', '-1', '1.5']) {
       const [problem = ''] = problems(COURSE, { [MYID]: text });
-      assert.match(
-        problem,
-        /^zoo\.cfg:2: dataDir=\/var\/lib\/picket: .*myid .* from 1 to 254$/,
-        text,
-      );
+      assert.match(problem, /^zoo\.cfg:2: dataDir: .*myid .* from 0 to 254$/, text);
     }
     assert.match(
       problems(COURSE, { [MYID]: '4' }).join(),
@@ -259,12 +255,8 @@ describe('keys without effect', () => {
     const text = `${STANDALONE}snapCount=1000\nautopurge.purgeInterval=1\nforceSync=no
 secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
     const lines = warnings(text);
-    assert.equal(lines.length, 6);
-    assert.match(
-      lines.join('\n'),
-      /zoo\.cfg:4: snapCount: has no effect: Picket's snapshots follow/,
-    );
-    assert.match(lines.join('\n'), /:5: autopurge\.purgeInterval: has no effect/);
+    assert.equal(lines.length, 4);
+    assert.match(load(text).note ?? '', /may stay: snapCount, autopurge\.purgeInterval$/);
     assert.match(lines.join('\n'), /:6: forceSync: has no effect: Picket acknowledges nothing/);
     assert.match(lines.join('\n'), /:7: secureClientPort: has no effect: Picket has no TLS/);
     assert.match(lines.join('\n'), /:8: skipACL: every client/);
@@ -307,9 +299,9 @@ describe('directories', () => {
     );
     assert.match(
       warnings(`dataDir=C:\\zookeeper\\data${rest}`)[0] ?? '',
-      /is read as C:zookeeperdata/,
+      /is a Windows path.*\/C:zookeeperdata/,
     );
-    assert.match(problems(`dataDir=C:\\users\\pi${rest}`).join(), /malformed/);
+    assert.match(problems(`dataDir=C:\\users\\pi${rest}`).join(), /is a Windows path/);
   });
 
   it('are made absolute', () => {
@@ -345,10 +337,10 @@ describe("Picket's own keys", () => {
     const [secret = ''] = with_('picket.mqtt.url=mqtt://u:pw123@h');
     assert.match(secret, /must not hold credentials/);
     assert.doesNotMatch(secret, /pw123/);
-    for (const topic of ['a/#', 'a+', '/a', 'a/', '$SYS', '']) {
+    for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
       assert.match(with_(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
     }
-    assert.match(with_('picket.mqtt.passwordFile=/none').join(), /cannot be read/);
+    assert.match(with_('picket.mqtt.passwordFile=/none').join(), /does not exist/);
     assert.match(warnings(`${STANDALONE}picket.mqtt.topic=x`).join(), /without picket\.mqtt\.url/);
   });
 });

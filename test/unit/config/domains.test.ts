@@ -32,9 +32,9 @@ describe('picket.domain.N', () => {
 
   for (const [line, message] of [
     ['picket.domain.4=site=a', /domain\.4=site=a: there is no line server\.4; name a server/],
-    ['picket.domain.x=site=a', /domain\.x=.*number after picket\.domain\. must be from 1 to 254/],
-    ['picket.domain.255=site=a', /must be from 1 to 254/],
-    ['picket.domain.01=site=a', /must be from 1 to 254/],
+    ['picket.domain.x=site=a', /domain\.x=.*number after picket\.domain\. must be from 0 to 254/],
+    ['picket.domain.255=site=a', /must be from 0 to 254/],
+    ['picket.domain.01=site=a', /must be from 0 to 254/],
     ['picket.domain.1=', /a part between commas is empty; must be like site=lisbon,/],
     ['picket.domain.1=site=a,,rack=b', /a part between commas is empty/],
     ['picket.domain.1=lisbon', /: lisbon is not name=value; must be like site=lisbon,/],

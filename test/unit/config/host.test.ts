@@ -33,7 +33,7 @@ test('the port of another part of the server is refused, and named where nobody 
     const text = [...head, 'server.2=b:2888:3888', ...lines].join('\n');
     const files = new Map([
       ['/data/myid', '1'],
-      ['/key', 'secret'],
+      ['/key', 'a secret of the cluster'],
     ]);
     return loadConfig(text, { file: 'zoo.cfg', readText: (file) => files.get(file) }).warnings;
   };

@@ -57,7 +57,7 @@ describe('a server line', () => {
       ['h:2888:3888:witness', /role witness must be/],
       ['h:2888:3888:observer:1', /^must be host/],
       ['h:2888:3888;2181;2182', /^must be host/],
-      ['h:2888:3888;', /nothing stands after/],
+      ['h:2888:3888;:2181', /:2181 stands after/],
       ['h:2888:3888;h:x', /client port x must/],
       ['fe80::1:2888:3888', /^must be host|quorum port/],
       ['[fe80::1:2888:3888', /brackets/],
@@ -116,8 +116,8 @@ describe('an ensemble', () => {
 
   it('has no two servers on one address, and no sid out of range', () => {
     refused(servers(2, 'server.3=H1:2888:3889\n'), /H1:2888 is already used by server\.1/);
-    refused(servers(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 1 to 254/);
-    refused(servers(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 1 to 254/);
+    refused(servers(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 0 to 254/);
+    refused(servers(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 0 to 254/);
   });
 
   it('may give the client address in the server line; it must agree with clientPort', () => {
@@ -146,10 +146,9 @@ describe('groups', () => {
   it('must hold every participant once, and nobody else', () => {
     refused(servers(5, 'group.1=1:2:3\n'), /server\.4=.*is in no group/);
     refused(servers(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is in group 1 too/);
-    refused(servers(3, 'group.1=1:2:3:7\n'), /7 is no participant/);
-    refused(servers(3, 'group.1=1:2:3:\n'), /nothing is no participant/);
+    refused(servers(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
+    refused(servers(3, 'group.1=1:2::3\n'), /nothing is no participant/);
     refused(servers(3, 'weight.1=2\n'), /weights count in groups only/);
-    refused(servers(3, 'group.1=1:2:3\nweight.9=2\n'), /server 9 is no participant/);
     refused(servers(3, 'group.1=1:2:3\nweight.1=-2\n'), /weight\.1=-2: must be a whole number/);
     const zero = 'weight.1=0\nweight.2=0\nweight.3=0\n';
     refused(servers(3, `group.1=1:2:3\n${zero}`), /every weight is 0/);
@@ -198,7 +197,7 @@ describe('a dynamic file', () => {
 
   it('is named in what is wrong with it', () => {
     const key = `dynamicConfigFile=${file}\n`;
-    refused(key, /dynamicConfigFile=.*: cannot be read/);
+    refused(key, /dynamicConfigFile=.*: does not exist/);
     refused(`${key}${servers(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });
     const files = (text: string) => ({ '/d/myid': '1', [file]: servers(3, text) });
     refused(key, /10000001f:4: tickTime=1: a dynamic file holds server/, files('tickTime=1'));

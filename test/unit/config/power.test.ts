@@ -69,7 +69,7 @@ describe('picket.power.N', () => {
   for (const [line, message] of [
     ['picket.supervisor.port=serial0', /must be the path of a serial port, like \/dev\/serial0/],
     ['picket.power.9=lcus', /there is no line server\.9; name a server that there is/],
-    ['picket.power.x=lcus', /number after picket\.power\. must be from 1 to 254/],
+    ['picket.power.x=lcus', /number after picket\.power\. must be from 0 to 254/],
     ['picket.power.1=plug', /must begin with a device that Picket knows: supervisor, lcus, numato/],
     ['picket.power.1=supervisor,board=2', /needs picket\.supervisor\.port, like picket/],
     ['picket.power.1=supervisor,board=7', /board=… with a number from 1 to 6/],
@@ -92,7 +92,10 @@ describe('picket.power.N', () => {
     ['picket.power.1=tasmota,topic=tasmotas,broker=mqtt://b', /switches every device at once/],
     ['picket.power.1=shelly,url=10.0.0.15', /url must be like http:\/\/10\.0\.0\.15/],
     ['picket.power.1=shelly,url=http://b,broker=mqtt://c', /broker belongs to topic=/],
-    ['picket.power.1=shelly,url=http://b,passwordFile=/none', /\/none cannot be read; make it/],
+    [
+      'picket.power.1=shelly,url=http://b,passwordFile=/none',
+      /\/none does not exist; it has to hold/,
+    ],
     ['picket.power.1=shelly,topic=a,broker=mqtt://b,generation=1', /needs url=…: over MQTT/],
   ] as const) {
     it(`is refused with the reason: ${line}`, () => {

@@ -1,9 +1,11 @@
 /**
  * The syntax of zoo.cfg against what java.util.Properties makes of the same text.
  */
+
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { decodeProperties, parseProperties } from '../../../node/config/properties.ts';
+import { parseProperties } from '../../../node/config/properties.ts';
+import { decodeWritten } from '../../../node/config/written-text.ts';
 
 function read(text: string): Array<[string, string, number]> {
   const { entries, problems } = parseProperties(text);
@@ -99,7 +101,7 @@ describe('java.util.Properties syntax', () => {
 
 describe('encoding', () => {
   it('is UTF-8 where the bytes are, else Latin-1', () => {
-    assert.equal(decodeProperties(Buffer.from('d=/größe', 'utf8')), 'd=/größe');
-    assert.equal(decodeProperties(Buffer.from('d=/größe', 'latin1')), 'd=/größe');
+    assert.equal(decodeWritten(Buffer.from('d=/größe', 'utf8')).text, 'd=/größe');
+    assert.equal(decodeWritten(Buffer.from('d=/größe', 'latin1')).text, 'd=/größe');
   });
 });

@@ -88,15 +88,22 @@ test('keep-alive is on in any case, and whoever turns it off is told', () => {
 for (const [line, expected] of [
   ['connection_throttle_drop_increase=1.5', /must be a number from 0 to 1/],
   ['connection_throttle_decrease_ratio=half', /must be a number from 0 to 1/],
-  ['connection_throttle_fill_time=0', /must be milliseconds from 1/],
   ['connection_throttle_tokens=2\nconnection_throttle_weight_enabled=true', /largest weight, 3/],
-  ['request_throttle_max_requests=-1', /must be requests \(0 for no limit\) from 0/],
-  ['request_throttle_stall_time=0', /must be milliseconds from 1/],
   ['largeRequestThreshold=0', /must be positive, or -1 for no limit/],
   ['largeRequestThreshold=11\nlargeRequestMaxBytes=10', /not be larger than largeRequestMaxBytes/],
-  ['nio.sessionlessCnxnTimeout=0', /must be milliseconds from 1/],
 ] as const) {
   test(`a mistake is named: ${line.replace('\n', ', ')}`, () => {
     assert.match(problem(line), expected);
+  });
+}
+
+for (const [line, expected] of [
+  ['connection_throttle_fill_time=0', /must be milliseconds from 1/],
+  ['request_throttle_max_requests=-1', /must be requests \(0 for no limit\) from 0/],
+  ['request_throttle_stall_time=0', /must be milliseconds from 1/],
+  ['nio.sessionlessCnxnTimeout=0', /must be milliseconds from 1/],
+] as const) {
+  test(`a value that ZooKeeper starts with is a warning: ${line}`, () => {
+    assert.match(load(line).warnings.join(), expected);
   });
 }

@@ -1,0 +1,51 @@
+/**
+ * What a start would find in the data directories. Only a directory that the file should not have
+ * named is an error: rights and mounts may be different when the peer starts.
+ */
+import fs from 'node:fs';
+import type { ConfigReading } from '../../config/load-config.ts';
+import { inspectDataDirs } from '../../log/data-dir.ts';
+import {
+  ApacheDataError,
+  explainDirectoryError,
+  ForeignJournalError,
+  StorageError,
+} from '../../log/errors.ts';
+import { nearestExisting } from '../../log/file-system.ts';
+import { findJournal } from '../../log/journal/journal-files.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { readVoters } from '../../replica/voters-file.ts';
+import { journalDirectoryOf } from '../storage/picket-data.ts';
+
+/** Notes its findings in `settings`. Says whether a peer runs in the directories. */
+export function checkData({ config, settings, ownSid }: ConfigReading): 'in use' | 'free' {
+  if (config.dataDir === '') return 'free';
+  for (const key of ['dataDir', 'dataLogDir'] as const) {
+    const there = nearestExisting(config[key]);
+    if (fs.statSync(there, { throwIfNoEntry: false })?.isDirectory() !== true) {
+      settings.problemBehind(key, `${there} is no directory; move it, or correct the path`);
+      return 'free';
+    }
+  }
+  const owners = [...new Set([config.dataDir, config.dataLogDir])].map((it) => lockOwner(it));
+  const owner = owners.find((it) => it !== undefined);
+  if (owner !== undefined) {
+    const who = owner === null ? 'a process that cannot be seen from here' : `process ${owner}`;
+    const key = owners[0] === undefined ? 'dataLogDir' : 'dataDir';
+    settings.warn(key, `${config[key]} is in use by ${who}, which has to end before a start`);
+  }
+  try {
+    inspectDataDirs(config);
+    const disk = new OsDisk();
+    findJournal(disk, journalDirectoryOf(config), typeof ownSid === 'number' ? ownSid : null);
+    if (config.servers.length > 0) readVoters(disk, config.dataDir);
+  } catch (thrown) {
+    const error = explainDirectoryError(thrown, config.dataDir);
+    if (!(error instanceof StorageError)) throw error;
+    const isWrongPlace = error instanceof ApacheDataError || error instanceof ForeignJournalError;
+    if (isWrongPlace) settings.problemBehind('dataDir', error.message);
+    else settings.warn('dataDir', `a start would end here: ${error.message}`);
+  }
+  return owner === undefined ? 'free' : 'in use';
+}

@@ -1,0 +1,118 @@
+/**
+ * What a start would find when it opens its ports. Two of them with one number are a mistake in the
+ * file; a taken port and a missing address are states of this machine, and only warnings.
+ */
+import net from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ConfigReading } from '../../config/load-config.ts';
+import { isAnyAddress } from '../../config/zookeeper-keys.ts';
+import { errorCode } from '../../core/system-error.ts';
+import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
+
+const LOOK_UP_MS_MAX = 2000;
+
+interface OwnPort {
+  readonly purpose: string;
+  readonly port: number;
+  /** Empty: every address. */
+  readonly host: string;
+  /** The keys that set them. */
+  readonly portKey: string;
+  readonly hostKey: string;
+  /** The peer starts without it, too. */
+  readonly isOptional?: boolean;
+}
+
+export function checkPortNumbers(reading: ConfigReading): void {
+  const { config, settings } = reading;
+  const ports = ownPorts(reading);
+  for (const [index, { port, host, portKey, isOptional }] of ports.entries()) {
+    const other = ports
+      .slice(0, index)
+      .find((it) => it.port === port && (it.host === host || it.host === '' || host === ''));
+    if (other === undefined) continue;
+    const clash = clashWith(other.purpose, port);
+    if (isOptional) settings.warn(portKey, clash);
+    else settings.problem(portKey, clash);
+  }
+  if (config.clusterKeyFile !== undefined && config.http.isosPort === config.host.port) {
+    settings.warn('picket.isos.port', clashWith('host', config.host.port));
+  }
+}
+
+function clashWith(purpose: string, port: number): string {
+  return `${port} is the ${purpose} port too; give each its own number`;
+}
+
+/** Opens each port for a moment, unless this file's own peer runs and has them. */
+export async function tryPorts(reading: ConfigReading, isPeerRunning: boolean): Promise<void> {
+  const { config, settings } = reading;
+  const others = config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host);
+  const addresses = new Map<string, ListenAddress>();
+  for (const { purpose, port, host, portKey, hostKey } of ownPorts(reading)) {
+    const found = addresses.get(host) ?? (await addressOf(host, others));
+    addresses.set(host, found);
+    if (!found.isThere) {
+      settings.warn(hostKey, `${found.reason}; a start would wait for it`);
+      continue;
+    }
+    if (found.warning !== undefined) settings.warn(hostKey, found.warning);
+    const code = isPeerRunning ? undefined : await codeOfListening(found.address, port);
+    if (code === undefined) continue;
+    const state =
+      code === 'EADDRINUSE' ? 'is taken now' : `cannot be opened by this user (${code})`;
+    settings.warn(portKey, `the ${purpose} port ${port} ${state}`);
+  }
+}
+
+function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
+  const { clientPort, clientPortAddress = '', metrics, http } = config;
+  const self = config.servers.find(({ sid }) => sid === ownSid);
+  const line = { portKey: `server.${ownSid}`, hostKey: `server.${ownSid}` };
+  const ports: OwnPort[] = [];
+  if (self !== undefined && config.mode === 'replicated') {
+    const host = config.quorumListenOnAllIps ? '' : self.host;
+    ports.push({ purpose: 'quorum', port: self.quorumPort, host, ...line });
+    ports.push({ purpose: 'election', port: self.electionPort, host, ...line });
+  }
+  const client =
+    self?.clientPort === undefined ? { portKey: 'clientPort', hostKey: 'clientPortAddress' } : line;
+  ports.push({ purpose: 'client', port: clientPort, host: clientPortAddress, ...client });
+  if (metrics !== undefined) {
+    const keys = { portKey: 'metricsProvider.httpPort', hostKey: 'metricsProvider.httpHost' };
+    ports.push({ purpose: 'metrics', port: metrics.port, host: metrics.host, ...keys });
+  }
+  if (http.isosPort !== undefined) {
+    const keys = { ...client, portKey: 'picket.isos.port', isOptional: true };
+    ports.push({ purpose: 'registry', port: http.isosPort, host: clientPortAddress, ...keys });
+  }
+  // Port 8080 is often taken, which matters only to somebody who has asked for the AdminServer.
+  const admin = { portKey: 'admin.serverPort', hostKey: 'admin.serverAddress' };
+  const isAsked = [...Object.values(admin), 'picket.page'].some((key) => settings.get(key));
+  if (http.admin !== undefined && (isAsked || http.admin.port === http.isosPort)) {
+    const { port, address: host = '127.0.0.1' } = http.admin;
+    ports.push({ purpose: 'admin', port, host, ...admin, isOptional: true });
+  }
+  return ports
+    .filter(
+      (it) => it.port > 0 && !settings.isRefused(it.portKey) && !settings.isRefused(it.hostKey),
+    )
+    .map((it) => (isAnyAddress(it.host) ? { ...it, host: '' } : it));
+}
+
+function addressOf(host: string, others: readonly string[]): Promise<ListenAddress> {
+  const late: ListenAddress = { isThere: false, reason: `no name server answers for ${host}` };
+  return Promise.race([
+    findListenAddress(host, others),
+    delay(LOOK_UP_MS_MAX, late, { ref: false }),
+  ]);
+}
+
+/** Undefined where the port can be opened. */
+function codeOfListening(host: string, port: number): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const server = net.createServer((socket) => socket.destroy());
+    server.once('error', (error) => resolve(errorCode(error)));
+    server.listen({ host, port }, () => server.close(() => resolve(undefined)));
+  });
+}

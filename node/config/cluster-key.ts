@@ -1,0 +1,14 @@
+/** Reads the key that the boards of an ensemble share, as bytes to sign with. */
+import type { ClusterKey } from '../core/boards/key-forms.ts';
+import type { PeerConfig } from './peer-config.ts';
+import { CLUSTER_KEY, readSecret } from './secret-file.ts';
+
+/** Throws SecretFileError. */
+export function readClusterKey({
+  clusterKeyFile,
+}: Pick<PeerConfig, 'clusterKeyFile'>): ClusterKey | undefined {
+  if (clusterKeyFile === undefined) return undefined;
+  const { text, verbatim } = readSecret(clusterKeyFile, CLUSTER_KEY);
+  const key = Buffer.from(text);
+  return verbatim === undefined ? key : Object.assign(key, { verbatim: Buffer.from(verbatim) });
+}

@@ -1,0 +1,23 @@
+/** What the base of the MQTT topics may be. The reader of zoo.cfg and the bridge both ask here. */
+
+export const DEFAULT_BASE = 'picket';
+export const BASE_BYTES_MAX = 256;
+/** Half of the levels that every broker takes; the other half is for the path of a znode. */
+const BASE_LEVELS_MAX = 50;
+/** Wildcards, and the characters that brokers refuse, for a class of a regular expression. */
+export const UNUSABLE = '+#\\u0000-\\u001f\\u007f-\\u009f\\ufdd0-\\ufdef\\ufffe\\uffff';
+const UNUSABLE_IN_BASE = new RegExp(`^\\$|[${UNUSABLE}\\p{Surrogate}]`, 'u');
+
+export const BASE_RULE =
+  'must be a topic without + and #, control characters, empty levels or a leading $, of at most ' +
+  `${BASE_BYTES_MAX} bytes and ${BASE_LEVELS_MAX} levels, like site1/${DEFAULT_BASE}`;
+
+export function isUsableBase(base: string): boolean {
+  const levels = base.split('/');
+  return (
+    Buffer.byteLength(base) <= BASE_BYTES_MAX &&
+    levels.length <= BASE_LEVELS_MAX &&
+    !levels.includes('') &&
+    !UNUSABLE_IN_BASE.test(base)
+  );
+}

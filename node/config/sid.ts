@@ -1,0 +1,19 @@
+/** The id of a server as people write it: in `myid`, and behind the dot of keys like `server.N`. */
+import { SID_MAX } from '../core/tree/session-id-generator.ts';
+import { plainPunctuation } from './written-text.ts';
+
+export const SID_RANGE = `from 0 to ${SID_MAX}`;
+
+/** Java reads `+1` and `01` as 1, too. */
+export function parseSid(text: string, max = SID_MAX): number | undefined {
+  const plain = plainPunctuation(text).trim();
+  return /^\+?\d+$/.test(plain) && Number(plain) <= max ? Number(plain) : undefined;
+}
+
+/** The line of a `myid` that counts. `echo "1" > myid` on Windows writes the quotes as well. */
+export function myIdLine(text: string): string {
+  const lines = plainPunctuation(text)
+    .split(/[\r\n]/)
+    .map((line) => line.trim());
+  return (lines.find((line) => !/^(#|$)/.test(line)) ?? '').replace(/^(["'])(.*)\1$/, '$2');
+}

@@ -1,0 +1,147 @@
+/**
+ * The one reader for files that a person writes: zoo.cfg, myid, passwords, keys, scenarios. An
+ * editor may save them as UTF-8, UTF-16 or Latin-1, with a byte-order mark and with any line ends;
+ * all of them give the same text. A file that is no plain text is refused with the cause.
+ */
+import { isUtf8 } from 'node:buffer';
+import fs from 'node:fs';
+import { errorCode } from '../core/system-error.ts';
+
+const WRITTEN_BYTES_MAX = 4 * 1024 * 1024;
+
+export interface WrittenText {
+  /** Lines end in \n and keep their numbers. There is no byte-order mark. */
+  readonly text: string;
+  readonly encoding: 'UTF-8' | 'UTF-16' | 'Latin-1';
+  readonly hasByteOrderMark: boolean;
+}
+
+export class WrittenFileError extends Error {
+  override readonly name = 'WrittenFileError';
+  /** The system's code, such as ENOENT; undefined where the content is the trouble. */
+  readonly code: string | undefined;
+  /** Cause and remedy, as they follow the name of the file in the message. */
+  readonly reason: string;
+
+  constructor(file: string, reason: string, code?: string) {
+    super(`${file} ${reason}`);
+    this.reason = reason;
+    this.code = code;
+  }
+}
+
+/** Throws WrittenFileError. */
+export function readWrittenFile(file: string, bytesMax = WRITTEN_BYTES_MAX): WrittenText {
+  const written = decodeWritten(readWrittenBytes(file, bytesMax));
+  const format = otherFormat(written.text);
+  if (format === undefined) return written;
+  throw new WrittenFileError(file, `is ${format}; save it as plain text (UTF-8)`);
+}
+
+/** The text, or undefined where no such file can be seen. Throws WrittenFileError. */
+export function readTextIfThere(file: string): string | undefined {
+  return fs.existsSync(file) ? readWrittenFile(file).text : undefined;
+}
+
+/** Reads up to the limit only, so a device without an end is refused too. */
+export function readWrittenBytes(file: string, bytesMax = WRITTEN_BYTES_MAX): Buffer {
+  const chunks: Buffer[] = [];
+  let fd: number | undefined;
+  try {
+    fd = fs.openSync(file, 'r');
+    for (let total = 0; total <= bytesMax; ) {
+      const chunk = Buffer.allocUnsafe(16_384);
+      const length = fs.readSync(fd, chunk);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(chunk.subarray(0, length));
+      total += length;
+    }
+  } catch (error) {
+    const code = errorCode(error) || 'unknown error';
+    throw new WrittenFileError(file, whyUnreadable(file, code), code);
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+  throw new WrittenFileError(file, `is larger than ${bytesMax} bytes; is it the right file?`);
+}
+
+function whyUnreadable(file: string, code: string): string {
+  if (code === 'EISDIR') return 'is a directory; name a file';
+  if (code === 'EACCES') return 'cannot be read (EACCES); let this user read it';
+  if (code !== 'ENOENT') return `cannot be read (${code})`;
+  const saved = savedAs(file);
+  return saved === undefined ? 'does not exist' : `does not exist, but ${saved} does; rename it`;
+}
+
+/** Notepad and TextEdit add an extension to the name that was typed, and then hide it. */
+export function savedAs(file: string): string | undefined {
+  return ['.txt', '.TXT', '.rtf'].map((end) => file + end).find((it) => fs.existsSync(it));
+}
+
+/** Never fails: bytes that are neither UTF-16 nor valid UTF-8 are Latin-1, as in Java. */
+export function decodeWritten(bytes: Uint8Array): WrittenText {
+  const [decoded, encoding] = decode(Buffer.from(bytes));
+  // Files that were joined with `cat` have a mark at the start of later lines too.
+  const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
+  return { text, encoding, hasByteOrderMark: decoded.startsWith('\ufeff') };
+}
+
+function decode(bytes: Buffer): [string, WrittenText['encoding']] {
+  const saved = withoutAppendedLines(bytes);
+  const order = utf16Order(saved);
+  if (order !== undefined) {
+    const text = (order === 'big' ? saved.swap16() : saved).toString('utf16le');
+    return [text + bytes.toString('utf8', saved.length), 'UTF-16'];
+  }
+  if (isUtf8(bytes)) return [bytes.toString('utf8'), 'UTF-8'];
+  return [bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '\ufeff'), 'Latin-1'];
+}
+
+/** `echo key=value >>` adds UTF-8 to a file that is UTF-16. Such lines have no zero byte. */
+function withoutAppendedLines(bytes: Buffer): Buffer {
+  const end = 2 * Math.ceil((bytes.lastIndexOf(0) + 1) / 2);
+  const rest = bytes.subarray(end);
+  const isLines = end > 0 && rest.at(-1) === 0x0a && isUtf8(rest);
+  return isLines && (rest.length % 2 === 1 || rest.includes('=')) ? bytes.subarray(0, end) : bytes;
+}
+
+/** Without a mark, UTF-16 shows by the zero that is one half of every ASCII character. */
+function utf16Order(bytes: Buffer): 'little' | 'big' | undefined {
+  if (bytes.length === 0 || bytes.length % 2 === 1) return undefined;
+  if (bytes.readUInt16LE(0) === 0xfeff) return 'little';
+  if (bytes.readUInt16BE(0) === 0xfeff) return 'big';
+  // A file that begins as ASCII is not UTF-16, however much of that was appended to it.
+  if (/^[\s!-~]{8}/.test(bytes.toString('latin1', 0, 8))) return undefined;
+  let balance = 0;
+  for (let at = 0; at < bytes.length; at += 2) {
+    balance += Number(bytes[at + 1] === 0) - Number(bytes[at] === 0);
+  }
+  if (Math.abs(balance) <= bytes.length / 4) return undefined;
+  return balance > 0 ? 'little' : 'big';
+}
+
+/** What a file is, if it is no plain text. */
+export function otherFormat(text: string): string | undefined {
+  if (text.startsWith('{\\rtf')) return 'rich text (RTF)';
+  if (text.startsWith('PK\x03\x04')) return 'an office document or a ZIP archive';
+  if (text.startsWith('%PDF-')) return 'a PDF document';
+  if (/^\s*<(!doctype html|html)/i.test(text)) return 'a web page';
+  // Zeros further down may be the trace of a power cut in a file that is otherwise good.
+  if (/^[^\n]*\0/.test(text)) return 'binary data or UTF-32';
+  return undefined;
+}
+
+/**
+ * Typographic dashes, quotes and blanks as the plain ones that were typed; invisible characters are
+ * dropped. For options, keys and numbers, never for paths, secrets or data. \x91 to \x97 are the
+ * quotes and dashes of Windows-1252 in a file that was read as Latin-1.
+ */
+export function plainPunctuation(text: string): string {
+  return text
+    .replace(/[\u2010-\u2015\u2212\x96\x97]/g, '-')
+    .replace(/[\u2018-\u201b\x91\x92]/g, "'")
+    .replace(/[\u201c-\u201f\xab\xbb\x93\x94]/g, '"')
+    .replace(/[\xa0\u2000-\u200a\u202f\u3000]/g, ' ')
+    .replace(/[\xad\u200b\u200e\u200f\u2060\ufeff]/g, '')
+    .replace(/[\uff01-\uff5e]/g, (fullWidth) => fullWidth.normalize('NFKC'));
+}

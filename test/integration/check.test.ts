@@ -1,0 +1,116 @@
+/** `picket check` on real directories and ports: what a start would find there. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import { examine } from '../../node/cli/check/examine.ts';
+import { checkPortNumbers } from '../../node/cli/check/port-findings.ts';
+import { formatProblem } from '../../node/config/config-error.ts';
+import { readConfig, readConfigText } from '../../node/config/load-config.ts';
+import { claimPorts } from '../helpers/processes.ts';
+import { MAIN, ServerHome } from '../helpers/server-home.ts';
+
+const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
+/** Addresses that are reserved for documentation. Nothing is sent to them. */
+const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=192.0.2.10${sid}:2888:3888`);
+const [port = 0] = await claimPorts(1);
+let home: ServerHome;
+
+beforeEach(() => {
+  home = new ServerHome();
+});
+afterEach(() => home.remove());
+
+function write(name: string, text = ''): string {
+  const file = path.join(home.dir, name);
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, text);
+  return file;
+}
+
+async function check(lines: readonly string[] = [], dataDir = home.dataDir) {
+  const usual = ['picket.trial=true', 'initLimit=5', 'syncLimit=2', 'admin.enableServer=false'];
+  home.configure(port, [...usual, ...lines], dataDir);
+  const { problems, warnings } = (await examine(home.configFile)).findings;
+  return { errors: problems.map(formatProblem).join('\n'), warnings: warnings.join('\n') };
+}
+
+test('prints all that it finds, errors first, and one line for keys that ask for nothing', () => {
+  write('data/version-2/log.1');
+  home.configure(port, [
+    ...['snapCount=1', 'Synclimit=2', 'autopurge.purgeInterval=1', 'picket.trial=true'],
+    ...['picket.mqtt.url=mqtt://127.0.0.1', 'picket.mqtt.username=u'],
+    `picket.mqtt.passwordFile=${write('password')}`,
+    ...[`metricsProvider.className=${PROMETHEUS}`, `metricsProvider.httpPort=${port}`],
+  ]);
+  const command = ['-c', '"$0" "$@" 2>&1', process.execPath, MAIN, 'check', 'zoo.cfg'];
+  const { status, stdout } = spawnSync('sh', command, { cwd: home.dir, encoding: 'utf8' });
+  const expected = [
+    /^zoo.cfg:2: .*holds the data of Apache ZooKeeper.*/,
+    /zoo.cfg:11: .*the file is empty/,
+    /zoo.cfg:13: .*is the client port too.*/,
+    /warning: zoo.cfg:6: .*did you mean syncLimit.*/,
+    /note: .*snapCount, autopurge.purgeInterval\n$/,
+  ];
+  assert.match(stdout, new RegExp(expected.map(({ source }) => source).join('\n')));
+  assert.equal(status, 2);
+});
+
+test('warns of a registry on the default port of the AdminServer or of the host', () => {
+  const key = `picket.cluster.keyFile=${write('key', 'k'.repeat(44))}`;
+  for (const number of [8080, 4888]) {
+    home.configure(port, [key, `picket.isos.port=${number}`]);
+    const reading = readConfig(readConfigText(home.configFile), { file: home.configFile });
+    checkPortNumbers(reading);
+    assert.match(reading.findings.warnings.join(), new RegExp(`${number} is the \\w+ port too`));
+  }
+});
+
+test('says so when there is no client port', () => {
+  const command = [MAIN, 'check', write('zoo.cfg', `dataDir=${home.dataDir}`)];
+  assert.match(spawnSync(process.execPath, command).stdout.toString(), /sid 1, no client port,/);
+});
+
+test('passes a good file without making anything', async () => {
+  const said = await check(['picket.supervisor.port=/dev/not-wired']);
+  assert.deepEqual(said, { errors: '', warnings: '' });
+  assert.deepEqual(fs.readdirSync(home.dir), ['zoo.cfg']);
+});
+
+test('only warns beside a running peer, and refuses the journal of another server', async () => {
+  await check();
+  const peer = await home.serve();
+  try {
+    const own = await check();
+    assert.match(own.warnings, new RegExp(`^.* is in use by process ${peer.pid}.*$`));
+    const other = await check([], path.join(home.dir, 'other'));
+    // The Ansible collection recognises this warning by its last words.
+    assert.match(other.warnings, /:3: clientPort: the client port \d+ is taken now$/);
+    assert.equal(own.errors + other.errors, '');
+  } finally {
+    await peer.stop();
+  }
+  write('data/myid', '2');
+  assert.match((await check()).errors, /belongs to server 1, and this is server 2/);
+});
+
+test('only warns of an address that is not there yet, once', async () => {
+  write('data/myid', '1');
+  const { errors, warnings } = await check(SERVERS);
+  assert.equal(errors, '');
+  assert.match(warnings, /^.*server\.1: .* is not an address of this machine.*would wait for it$/);
+});
+
+test('checks the file alone on a machine that is none of its servers', async () => {
+  const { errors, warnings } = await check([...SERVERS, `picket.cluster.keyFile=${home.dir}/key`]);
+  assert.equal(errors, '');
+  assert.match(warnings, /only the file is checked\n.*key does not exist/);
+  assert.match((await check([...SERVERS, 'server.4={{ ip }}:1:2'])).errors, /is a template/);
+});
+
+test('names a myid.txt, and a dataDir below a file', async () => {
+  const file = write('data/myid.txt', '1');
+  assert.match((await check(SERVERS)).errors, /rename .*myid\.txt to myid/);
+  assert.match((await check([], path.join(file, 'data'))).errors, /myid\.txt is no directory/);
+});

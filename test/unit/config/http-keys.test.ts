@@ -1,0 +1,41 @@
+/** The keys of the HTTP ports: what an old file holds under `admin.*` neither stops nor opens. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { loadConfig } from '../../../node/config/load-config.ts';
+
+function load(...lines: string[]) {
+  const text = ['dataDir=/var/lib/z', 'clientPort=2181', ...lines].join('\n');
+  const { config, warnings } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
+  return { ...config.http, warnings: warnings.join('\n') };
+}
+
+describe('the keys of the HTTP ports', () => {
+  it('take nonsense under admin.* for the default, with a warning', () => {
+    const { admin } = load();
+    assert.deepEqual([admin?.address, admin?.port, admin?.page], [undefined, 8080, 'local']);
+    const keys = ['serverAddress', 'serverPort', 'commandURL', 'idleTimeout', 'forceHttps', 'x'];
+    for (const key of [...keys, 'rateLimiterIntervalInMS']) {
+      for (const value of ['', '/"><b>', '80 # why', '1.5']) {
+        const loaded = load(`admin.${key}=${value}`);
+        assert.deepEqual(loaded.admin, admin, `${key}=${value}`);
+        assert.ok(loaded.warnings.includes(`admin.${key}`), `${key}=${value}`);
+      }
+    }
+  });
+
+  it('keep plain HTTP off the network where the file asks for TLS', () => {
+    const open = 'admin.serverAddress=0.0.0.0';
+    for (const key of ['forceHttps', 'needClientAuth', 'portUnification']) {
+      assert.equal(load(open, `admin.${key}=false`).admin?.address, '0.0.0.0');
+      assert.equal(load(open, `zookeeper.admin.${key}=TRUE`).admin?.address, undefined);
+      assert.throws(() => load('picket.page=read', `admin.${key}=true`), /asks for TLS/);
+    }
+  });
+
+  it("refuse mistakes in Picket's own keys", () => {
+    assert.deepEqual(load('picket.http.names=a.lan, b').names, ['a.lan', 'b']);
+    assert.throws(() => load('picket.http.names=http://a.lan'), /without scheme or port/);
+    assert.throws(() => load('picket.page=true'), /off, local, read or write/);
+    assert.throws(() => load('picket.isos.port=70000'), /a port/);
+  });
+});

@@ -1,0 +1,121 @@
+/** Lines that ZooKeeper starts from, and lines that do not say what their writer meant. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { formatProblem } from '../../../node/config/config-error.ts';
+import { readConfig } from '../../../node/config/load-config.ts';
+
+const BASE = ['dataDir=/d', 'clientPort=2181', 'initLimit=5', 'syncLimit=2'];
+const SERVERS = [0, 1, 2].map((sid) => `server.${sid}=b${sid}:2888:3888`);
+
+/** `lines` come first, and replace the lines of `base` that have the same key in any case. */
+function read(lines: string, myid = '0', base = [...BASE, ...SERVERS]) {
+  const kept = base.filter(
+    (it) => !lines.toLowerCase().includes(`${it.split('=')[0]}=`.toLowerCase()),
+  );
+  const { config, findings } = readConfig([lines, ...kept].join('\n'), {
+    file: 'z',
+    readText: (file) => (file.endsWith('myid') ? myid : undefined),
+  });
+  return { config, errors: findings.problems.map(formatProblem), warnings: findings.warnings };
+}
+
+describe('ids', () => {
+  it('begin at 0, in every key that has one', () => {
+    const { config, errors } = read(
+      'group.0=0:1:2\nweight.0=2\npicket.domain.0=rack=a\npicket.power.0=shelly,url=http://plug',
+    );
+    assert.deepEqual(errors, []);
+    const { sid, weights, domains, power } = config;
+    assert.deepEqual([sid, weights.get(0), domains.has(0), power.has(0)], [0, 2, true, true]);
+  });
+
+  it('end at 254 for this peer, which still votes beside an Apache server 255', () => {
+    assert.match(read('server.255=c:1:2', '255').errors.join(), /from 0 to 254/);
+    const { errors, warnings } = read('server.255=c:1:2');
+    assert.deepEqual(errors, []);
+    assert.match(warnings.join(), /server\.255: can only be an Apache server/);
+  });
+
+  it('are not asked of a standalone server', () => {
+    for (const myid of ['', '1000', 'replace this text with the id']) {
+      const { config, errors } = read('', myid, BASE);
+      assert.deepEqual([config.sid, errors], [1, []]);
+    }
+  });
+});
+
+describe('is read without a word:', () => {
+  for (const [line, meant] of [
+    ['server.1=a:2888:3888;', 'server.1=a:2888:3888'],
+    ['server.1=a:+2888:3888:', 'server.1=a:2888:3888'],
+    ['server.1= pi–1 : 2888：3888 ; 2181', 'server.1=pi-1:2888:3888;2181'],
+    ['maxClientCnxns=-1', 'maxClientCnxns=0'],
+    ['\u200bmaxClientCnxns=–1', 'maxClientCnxns=0'],
+    ['clientPortAddress=[::1]', 'clientPortAddress=::1'],
+    ['group.1=0:1:2:', 'group.1=0:1:2'],
+  ] as const) {
+    it(JSON.stringify(line), () => {
+      assert.deepEqual(read(line), { config: read(meant).config, errors: [], warnings: [] });
+    });
+  }
+});
+
+describe('is one warning:', () => {
+  for (const [line, says] of [
+    ['dataDir=/var/lib/picket # SSD', /a comment behind.*is \/var\/lib\/picket # SSD/],
+    ['dataDir=C:\\zookeeper\\data', /is a Windows path/],
+    ['dataDir=~/data', /home directory only in a shell/],
+    ['dataDir="/data"', /quotes are read as part/],
+    ['dataDir=“/data”', /quotes are read as part/],
+    ['dataDir=/zk–1', /did you mean \/zk-1\?.*directory is \/zk–1/],
+    ['dataLogDir=$HOME/log', /\$HOME is a template/],
+    ['server.1={{ ip }}:2888:3888', /\{\{ ip \}\} is a template/],
+    [`server.2=$\{HOST3}:2888:3888`, /\{HOST3\} is a template/],
+    ['dataDir=/data\\\ntickTime=2000', /backslash at the end.*joins the next/],
+    ['server.1=192.168.1.300:2888:3888', /192\.168\.1\.300 is no IPv4 address/],
+    ['{% endfor %}', /is a template/],
+    ['Server.3=c:1:2', /did you mean server\.3\? Upper and lower case/],
+    ['server3=c:1:2', /did you mean server\.3\?$/],
+    ['4lw.commands.whitelist=* # all', /a comment behind/],
+    ['jute.maxbuffer=1073741824', /268435456 is used/],
+    ['group.1=0:1:2:7', /7 is no participant/],
+    ['weight.9=2\ngroup.1=0:1:2', /server 9 is no participant/],
+  ] as const) {
+    it(JSON.stringify(line), () => {
+      const { errors, warnings } = read(line);
+      assert.deepEqual([errors, warnings.length], [[], 1]);
+      assert.match(warnings.join(), new RegExp(`^z:1: .*${says.source}`));
+    });
+  }
+});
+
+describe('is one error, at the right line:', () => {
+  for (const [line, says] of [
+    ['server.0=a:2888:3888 # first', /a comment behind/],
+    ['server.0=a:2888\ngroup.1=0:1:2\npicket.domain.0=rack=a', /election port is missing/],
+    ['server.0=<host name>:2888:3888', /<host name> is a template/],
+    ['server.2=c:2888:3888tickTime=2000', /run together.*before tickTime/],
+    ['clientPort=2181 // usual\nclientPortAddress=::1', /a comment behind/],
+    ['dataDir=C:\\users\\pi', /is a Windows path/],
+    ['dataDir=\\usr\\zk', /malformed/],
+    ['server.1=http://b:2888:3888', /remove http:\/\//],
+    ['clientPort=CLIENT_PORT', /is CLIENT_PORT a template/],
+    ['clientPortAddress=10.0.0.1:2181', /without a port/],
+  ] as const) {
+    it(JSON.stringify(line), () => {
+      const { errors, warnings } = read(line);
+      assert.deepEqual([errors.length, warnings], [1, []]);
+      assert.match(errors.join(), new RegExp(`^z:1: .*${says.source}`));
+    });
+  }
+});
+
+it('a dataDir in the wrong case is named as the cause', () => {
+  assert.match(read('datadir=/x').errors.join(), /line 1 has datadir: did you mean dataDir/);
+});
+
+it('a peer with secureClientPort alone votes, and says why no client gets in', () => {
+  const { errors, warnings } = read('secureClientPort=2281', '0', ['dataDir=/d', ...SERVERS]);
+  assert.deepEqual(errors, []);
+  assert.match(warnings.join(), /no client can connect.*secureClientPort needs TLS/);
+});
