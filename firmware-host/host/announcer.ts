@@ -4,7 +4,9 @@
  * believe it. Names were resolved before, and nothing is waited for: each millisecond is one in
  * which nobody can write.
  */
+
 import type { PeerConfig, ServerSpec } from '../../node/config/peer-config.ts';
+import { type ClusterKey, formsOf } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { encodeGasp } from '../../node/net/gasp-port.ts';
@@ -14,7 +16,7 @@ import { LastWords, type Names, type Run } from './last-words.ts';
 export interface AnnouncerOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers'>;
   /** Undefined: nobody can be told. */
-  readonly clusterKey: Uint8Array | undefined;
+  readonly clusterKey: ClusterKey | undefined;
   readonly network: Network;
   readonly timers: Timers;
   readonly log: Log;
@@ -43,10 +45,8 @@ export class Announcer {
       return;
     }
     const peers = config.servers.map(addressOf);
-    // It only sends. Where IPv6 is switched off, there is no address for both families.
-    const bind = (host: string): Promise<DatagramPort> =>
-      network.bindDatagrams({ host, port: 0 }, peers, () => undefined);
-    this.port = await bind('').catch(() => bind('0.0.0.0'));
+    // It only sends.
+    this.port = await network.bindDatagrams({ host: '', port: 0 }, peers, () => undefined);
   }
 
   /** The peer of this board, whose process is called `process`, has said these names. */
@@ -83,8 +83,10 @@ export class Announcer {
     }
     const others = config.servers.filter(({ sid }) => sid !== run.sid);
     for (let count = 0; count < COPIES; count += 1) {
-      const bytes = encodeGasp({ ...run, reason }, count, clusterKey);
-      for (const server of others) this.port.send(bytes, addressOf(server));
+      for (const form of formsOf(clusterKey)) {
+        const bytes = encodeGasp({ ...run, reason }, count, form);
+        for (const server of others) this.port.send(bytes, addressOf(server));
+      }
     }
     // Not before the datagrams have left: whoever reads the log may be slow.
     timers.afterTurn(() => {

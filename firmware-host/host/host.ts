@@ -5,7 +5,9 @@
  *
  * Must never end a peer that works, announce one that lives, or take the peer along when it fails.
  */
+
 import type { PeerConfig } from '../../node/config/peer-config.ts';
+import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
@@ -19,7 +21,7 @@ import { WatchedProcess } from './watched-process.ts';
 
 export interface HostOptions {
   readonly config: PeerConfig;
-  readonly clusterKey: Uint8Array | undefined;
+  readonly clusterKey: ClusterKey | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Runs the peer in the foreground; null: somebody else starts it. */

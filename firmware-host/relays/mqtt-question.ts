@@ -5,6 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { MqttClient } from 'mqtt';
+import { withIpv6Brackets } from '../../node/core/broker-url.ts';
 import { type NetworkDevice, placeOf } from './network-device.ts';
 import { RelayError } from './relay.ts';
 import { reasonOf } from './said.ts';
@@ -49,6 +50,7 @@ async function connected({ url, username, password }: NetworkDevice): Promise<Mq
     protocolVersion: 4,
     clientId: `picket-power-${randomBytes(4).toString('hex')}`,
     clean: true,
+    transformWsUrl: withIpv6Brackets,
     // A connection that is lost is given up with all that was to be sent.
     reconnectPeriod: 0,
     queueQoSZero: false,

@@ -1,6 +1,6 @@
 /** A device in the network, as its driver needs it: the way there, with the password read. */
 import type { NetworkAccess } from '../../node/config/power-line.ts';
-import { readSecretFile } from '../../node/config/secret-file.ts';
+import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { RelayError } from './relay.ts';
 import { reasonOf } from './said.ts';
@@ -14,9 +14,9 @@ export interface NetworkDevice {
   readonly timers: Timers;
 }
 
-export async function networkDevice(access: NetworkAccess, timers: Timers): Promise<NetworkDevice> {
+export function networkDevice(access: NetworkAccess, timers: Timers): NetworkDevice {
   const { url, topic, username, passwordFile } = access;
-  return { url, topic, username, password: await readPassword(passwordFile), timers };
+  return { url, topic, username, password: readPassword(passwordFile), timers };
 }
 
 /** For people. */
@@ -24,10 +24,10 @@ export function placeOf({ url, topic }: NetworkDevice): string {
   return topic === undefined ? url : `${topic} at ${url}`;
 }
 
-async function readPassword(file: string | undefined): Promise<string | undefined> {
+function readPassword(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   try {
-    return await readSecretFile(file, { key: 'passwordFile', what: 'password', bytesMin: 1 });
+    return readSecret(file, { key: 'passwordFile', what: 'password', bytesMin: 1 }).text;
   } catch (error) {
     throw new RelayError(reasonOf(error));
   }

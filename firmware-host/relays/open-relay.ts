@@ -33,11 +33,11 @@ export async function openRelay(line: PowerLine, context: RelayContext): Promise
     case 'devantech':
       return relayOf(devantechOutput(line.port, line.relay, timers), line.contact);
     case 'tasmota': {
-      const device = await networkDevice(line.access, timers);
+      const device = networkDevice(line.access, timers);
       return relayOf(tasmotaOutput(device, line.relay), line.contact);
     }
     case 'shelly': {
-      const device = await networkDevice(line.access, timers);
+      const device = networkDevice(line.access, timers);
       const output = line.generation === 1 ? shelly1Output : shellyOutput;
       return relayOf(output(device, line.relay), line.contact);
     }

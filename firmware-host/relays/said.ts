@@ -1,4 +1,5 @@
 /** What devices and the system said, as it may stand in a message to people. */
+import { errorMessage } from '../../node/core/system-error.ts';
 
 const LENGTH_MAX = 120;
 
@@ -8,6 +9,5 @@ export function said(text: string): string {
 }
 
 export function reasonOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  return said(text.replace(/^Error:? /, ''));
+  return said(errorMessage(error).replace(/^Error:? /, ''));
 }

@@ -201,8 +201,9 @@ export class SupervisorLink {
     return new Promise((resolve) => this.options.timers.after(ms, resolve));
   }
 
+  /** Never 0: the host of server 0 would take the supervisor's unasked reports for answers. */
   private nextSeq(): number {
-    this.seq = (this.seq + 1) % 2 ** 16;
+    this.seq = (this.seq % (2 ** 16 - 1)) + 1;
     return this.seq;
   }
 

@@ -205,10 +205,15 @@ export class ClientSession {
     return this.closing;
   }
 
+  /** Ends the connection and leaves the session to the server, which lets it expire. */
+  detach(): void {
+    if (!this.isDone) this.finish('CLOSED', 'Closed', ErrorCode.connectionLoss);
+  }
+
   private async closeOnce(): Promise<void> {
     if (this.isDone) return;
     if (this.isConnected) await this.sayGoodbye();
-    if (!this.isDone) this.finish('CLOSED', 'Closed', ErrorCode.connectionLoss);
+    this.detach();
   }
 
   private sayGoodbye(): Promise<void> {

@@ -3,6 +3,7 @@
  * another one. Any other one behaves like `net.Socket`, order and back-pressure included.
  */
 import net from 'node:net';
+import { fillMessage } from '../core/system-error.ts';
 import type { HostPort } from './connect-string.ts';
 
 /** One connection; `net.Socket` is one. */
@@ -19,4 +20,5 @@ export interface Transport {
 /** Begins to connect: `connect`, or `error` and `close`, follow in a later turn. */
 export type Dial = (to: HostPort) => Transport;
 
-export const dialTcp: Dial = ({ host, port }) => net.connect({ host, port, noDelay: true });
+export const dialTcp: Dial = ({ host, port }) =>
+  net.connect({ host, port, noDelay: true }).on('error', fillMessage);

@@ -162,6 +162,11 @@ export class ZooKeeperClient {
     return this.session.close();
   }
 
+  /** Ends this client but not its session: the ephemerals stay until that expires. */
+  detach(): void {
+    this.session.detach();
+  }
+
   /** Resolves to the path, with the suffix of a sequential znode. */
   create(path: string, data: Data | string, options: CreateOptions = {}): Promise<string> {
     const request = createRequest(OpCode.create, this.calls.prepend(path), data, options);

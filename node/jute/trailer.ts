@@ -21,6 +21,8 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     boards: trailer.hearsOfBoards,
     voters: trailer.voters,
     remembers: trailer.remembers,
+    keyProof: trailer.keyProof,
+    keyDiffers: trailer.keyDiffers,
   };
   const said = Object.entries(fields).filter(([, value]) => value !== undefined);
   return said.length === 0 ? NOTHING : codec.encode(Object.fromEntries(said));
@@ -38,6 +40,8 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const hearsOfBoards = fields.get('boards');
   const voters = fields.get('voters');
   const remembers = fields.get('remembers');
+  const keyProof = fields.get('keyProof');
+  const keyDiffers = fields.get('keyDiffers');
   return {
     ...(isHeartbeat(heartbeatMs) ? { heartbeatMs } : {}),
     ...(typeof boot === 'string' && boot.length <= BOOT_CHARS_MAX ? { boot } : {}),
@@ -49,6 +53,8 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(typeof hearsOfBoards === 'boolean' ? { hearsOfBoards } : {}),
     ...(typeof voters === 'string' ? { voters } : {}),
     ...(isListOfTexts(remembers) ? { remembers } : {}),
+    ...(typeof keyProof === 'string' ? { keyProof } : {}),
+    ...(typeof keyDiffers === 'boolean' ? { keyDiffers } : {}),
   };
 }
 

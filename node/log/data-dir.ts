@@ -22,6 +22,8 @@ import {
   ImportUnfinishedError,
   JournalElsewhereError,
 } from './errors.ts';
+import { nearestExisting } from './file-system.ts';
+import { isWitness } from './journal/journal-witness.ts';
 import { segmentSeq } from './journal/segment-header.ts';
 import { type DirectoryLock, type LockOptions, lockDirectories } from './lock/lock-file.ts';
 import { OsDisk } from './os-disk.ts';
@@ -31,6 +33,9 @@ const APACHE_DIRECTORY = 'version-2';
 
 /** An import keeps here what it has not published yet. The first peer that starts removes it. */
 export const UNFINISHED_NAME = 'picket.unfinished';
+
+/** What file systems and desktops put on a medium that is otherwise empty. */
+const OF_MEDIUM = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 const READ_WRITE_ENTER = R_OK | W_OK | X_OK;
@@ -60,29 +65,17 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
     try {
       // Durably: a power cut must not take away the directory that acknowledged writes are in.
       new OsDisk().makeDirectorySync(directory);
-      fs.accessSync(directory, READ_WRITE_ENTER);
-      if (!holdsApacheData(directory) || fs.existsSync(journalDirectory)) continue;
     } catch (error) {
       throw explainDirectoryError(error, directory);
     }
-    throw new ApacheDataError(directory);
+    expectAccess(directory);
+    expectNoApacheData(directory, journalDirectory);
   }
   const snapshotDirectory = path.join(dirs.dataDir, 'snapshots');
   const elsewhere = [journalDirectory, snapshotDirectory].filter(isLink);
   const lock = lockDirectories([...directories, ...elsewhere], options);
   try {
-    for (const directory of [journalDirectory, snapshotDirectory]) {
-      try {
-        // Checked at the start, or the peer would fail later, at its first snapshot.
-        if (fs.existsSync(directory)) fs.accessSync(directory, READ_WRITE_ENTER);
-      } catch (error) {
-        throw explainDirectoryError(error, directory);
-      }
-    }
-    // A denied file may be used again years later, and would then end a peer that serves.
-    const denied = deniedFiles(journalDirectory, new OsDisk().listSync(journalDirectory));
-    if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
-    expectJournal(journalDirectory, snapshotDirectory);
+    expectOwnFiles(journalDirectory, snapshotDirectory);
     // Left by an import that was killed after it had published everything. From here on the data
     // belong to a peer, and no later import may take them for leftovers of its own.
     for (const directory of directories) removeUnfinished(path.join(directory, UNFINISHED_NAME));
@@ -93,20 +86,53 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
   return { journalDirectory, snapshotDirectory, lock };
 }
 
+/** Throws what `openDataDirs` would, apart from the lock, but makes and changes nothing. */
+export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
+  const journalDirectory = path.join(dataLogDir, 'journal');
+  for (const directory of [dataDir, dataLogDir]) expectNoApacheData(directory, journalDirectory);
+  for (const directory of [dataDir, dataLogDir]) {
+    try {
+      fs.accessSync(nearestExisting(directory), READ_WRITE_ENTER);
+    } catch (error) {
+      throw new DirectoryNotWritableError(directory, errorCode(error));
+    }
+  }
+  expectOwnFiles(journalDirectory, path.join(dataDir, 'snapshots'));
+}
+
+function expectOwnFiles(journalDirectory: string, snapshotDirectory: string): void {
+  // Checked at the start, or the peer would fail later, at its first snapshot.
+  for (const directory of [journalDirectory, snapshotDirectory]) {
+    if (fs.existsSync(directory)) expectAccess(directory);
+  }
+  // A denied file may be used again years later, and would then end a peer that serves.
+  const names = new OsDisk().listSync(journalDirectory).filter((name) => !OF_MEDIUM.test(name));
+  const denied = deniedFiles(journalDirectory, names);
+  if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
+  expectJournal(journalDirectory, snapshotDirectory);
+}
+
+function expectAccess(directory: string): void {
+  try {
+    fs.accessSync(directory, READ_WRITE_ENTER);
+  } catch (error) {
+    throw explainDirectoryError(error, directory);
+  }
+}
+
 /**
- * Recovery makes the directory of the snapshots only after the journal has begun. So that directory
- * without a journal means that the journal is lost, and with it what the peer has acknowledged and
- * promised. An interrupted import is the exception: it publishes the journal last. Throws
+ * Snapshots and start marks are written only after the journal has begun. So one of them without a
+ * journal means that the journal is lost, and with it what the peer has acknowledged and promised.
+ * An interrupted import is the exception: it publishes the journal last. Throws
  * JournalElsewhereError.
  */
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
-  const names = new OsDisk().listSync(journalDirectory);
-  if (names.some((name) => segmentSeq(name) !== null)) return;
+  if (holdsJournal(journalDirectory)) return;
   for (const inside of [snapshotDirectory, journalDirectory]) {
     const unfinished = path.join(path.dirname(inside), UNFINISHED_NAME);
     if (fs.existsSync(unfinished)) throw new ImportUnfinishedError(journalDirectory, unfinished);
   }
-  if (!fs.existsSync(snapshotDirectory)) return;
+  if (!new OsDisk().listSync(snapshotDirectory).some(isWitness)) return;
   throw new JournalElsewhereError(journalDirectory, snapshotDirectory);
 }
 
@@ -123,7 +149,17 @@ function removeUnfinished(directory: string): void {
   }
 }
 
-function holdsApacheData(directory: string): boolean {
+function expectNoApacheData(directory: string, journalDirectory: string): void {
   const inside = path.join(directory, APACHE_DIRECTORY);
-  return fs.existsSync(inside) && fs.readdirSync(inside).length > 0;
+  try {
+    if (!fs.existsSync(inside) || holdsJournal(journalDirectory)) return;
+    if (fs.readdirSync(inside).every((name) => OF_MEDIUM.test(name))) return;
+  } catch (error) {
+    throw explainDirectoryError(error, directory);
+  }
+  throw new ApacheDataError(directory);
+}
+
+function holdsJournal(directory: string): boolean {
+  return new OsDisk().listSync(directory).some((name) => segmentSeq(name) !== null);
 }

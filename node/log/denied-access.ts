@@ -10,16 +10,20 @@ import { errorCode } from '../core/system-error.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 
-export function accessRemedy(file: string): string {
+export function accessRemedy(file: string, isToBeDirectory = true): string {
   const full = path.resolve(file);
   const user = thisUser();
   for (const directory of directoriesAbove(full)) {
     const code = codeOfAccess(directory, X_OK);
     if (code === 'EACCES') return `Let ${user} enter ${directory}`;
-    if (code === 'ENOENT') return `Let ${user} write to ${path.dirname(directory)}`;
   }
   if (fs.existsSync(full)) return `Give ${user} full access to ${full}`;
-  return `Let ${user} write to ${path.dirname(full)}`;
+  if (!isToBeDirectory) return `Let ${user} write to ${path.dirname(full)}`;
+  // Opening the folder above it, /var/lib perhaps, would give away far more than the peer needs.
+  const word = /^[\w./-]+$/.test(full) ? full : `'${full.replaceAll("'", "'\\''")}'`;
+  const command = `sudo install -d -o ${process.getuid?.()} ${word}`;
+  const choose = `Choose a directory that ${user} may write to`;
+  return process.getuid === undefined ? choose : `${choose}, or make this one with: ${command}`;
 }
 
 /** The files among `names` in `directory` that this user may not both read and write. */
@@ -35,7 +39,7 @@ export function deniedFilesRemedy(directory: string): string {
 }
 
 function thisUser(): string {
-  return `this user (uid ${process.getuid?.()})`;
+  return process.getuid === undefined ? 'this user' : `this user (uid ${process.getuid()})`;
 }
 
 /** The directories on the way to `file`, from the root on. */

@@ -3,8 +3,10 @@
  * there and the remedy. A peer never repairs damage by itself, because a peer that has lost part of
  * what it acknowledged must not vote as if it had not.
  */
+
 import { errorCode } from '../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy } from './denied-access.ts';
+import { fileSystemOf } from './file-system.ts';
 
 /** Something about the data directories that an operator has to act on. */
 export class StorageError extends Error {
@@ -147,11 +149,11 @@ export class OldJournalError extends StorageError {
 }
 
 export class DirectoryNotWritableError extends StorageError {
-  constructor(file: string, code: string) {
+  constructor(file: string, code: string, isToBeDirectory = true, remedy = remedyFor(code)) {
     super(
       'DirectoryNotWritableError',
       `cannot use ${file} (${code})`,
-      remedyFor(code) ?? accessRemedy(file),
+      remedy ?? accessRemedy(file, isToBeDirectory),
     );
   }
 }
@@ -208,6 +210,9 @@ export class MediumForgetsError extends StorageError {
   }
 }
 
+/** How shared folders and FUSE answer a system call that they do not have. */
+const UNSUPPORTED: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
+
 /**
  * Gives the errors of the operating system that have a remedy their own type. `file` is named where
  * the error itself names none.
@@ -216,7 +221,14 @@ export function explainDiskError(error: unknown, file: string): Error {
   const code = errorCode(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file);
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
-    return new DirectoryNotWritableError(pathOf(error) ?? file, code);
+    const isMkdir = error instanceof Error && 'syscall' in error && error.syscall === 'mkdir';
+    return new DirectoryNotWritableError(pathOf(error) ?? file, code, isMkdir);
+  }
+  if (UNSUPPORTED.has(code) && error instanceof Error && 'syscall' in error) {
+    const remedy =
+      `Its file system (${fileSystemOf(file)}) lacks ${error.syscall} as a peer needs it: ` +
+      'choose a directory on another one, such as ext4';
+    return new DirectoryNotWritableError(file, code, true, remedy);
   }
   return error instanceof Error ? error : new Error(String(error));
 }

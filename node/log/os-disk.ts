@@ -2,6 +2,7 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
+import process from 'node:process';
 import { deflateRaw } from 'node:zlib';
 import { errorCode } from '../core/system-error.ts';
 import type { Disk, DiskFile, Done, OpenMode, ReadDone } from './disk.ts';
@@ -13,6 +14,8 @@ const FLAGS: Readonly<Record<OpenMode, string | number>> = {
   durable: O_RDWR | O_DSYNC,
   read: 'r',
 };
+/** Windows cannot flush a directory. The names of files are left to the journal of NTFS. */
+const FLUSHES_DIRECTORIES = process.platform !== 'win32';
 const WASM_PAGE_BYTES = 65_536;
 /** The smallest chunk that node:zlib accepts. */
 const DEFLATE_CHUNK_BYTES_MIN = 64;
@@ -22,6 +25,12 @@ declare const WebAssembly: {
 };
 
 export class OsDisk implements Disk {
+  private readonly hasDsync: boolean;
+
+  constructor(hasDsync = O_DSYNC !== undefined) {
+    this.hasDsync = hasDsync;
+  }
+
   listSync(directory: string): string[] {
     if (!fs.existsSync(directory)) return [];
     const entries = fs.readdirSync(directory, { withFileTypes: true });
@@ -48,7 +57,7 @@ export class OsDisk implements Disk {
   }
 
   openSync(file: string, mode: OpenMode): DiskFile {
-    return new OsFile(file, fs.openSync(file, FLAGS[mode]));
+    return this.opened(file, fs.openSync(file, FLAGS[mode]), mode);
   }
 
   renameSync(from: string, to: string): void {
@@ -60,6 +69,7 @@ export class OsDisk implements Disk {
   }
 
   syncDirectorySync(directory: string): void {
+    if (!FLUSHES_DIRECTORIES) return;
     const fd = fs.openSync(directory, 'r');
     try {
       fs.fsyncSync(fd);
@@ -85,7 +95,7 @@ export class OsDisk implements Disk {
     done: (error: Error | null, file: DiskFile | null) => void,
   ): void {
     fs.open(file, FLAGS[mode], (error, fd) => {
-      done(error, error === null ? new OsFile(file, fd) : null);
+      done(error, error === null ? this.opened(file, fd, mode) : null);
     });
   }
 
@@ -98,6 +108,7 @@ export class OsDisk implements Disk {
   }
 
   syncDirectory(directory: string, done: Done): void {
+    if (!FLUSHES_DIRECTORIES) return void setImmediate(done, null);
     fs.open(directory, 'r', (openError, fd) => {
       if (openError !== null) return done(openError);
       fs.fsync(fd, (syncError) => {
@@ -134,6 +145,11 @@ export class OsDisk implements Disk {
     // One chunk holds the whole output: each further one costs another round trip to a thread.
     const chunkSize = Math.max(DEFLATE_CHUNK_BYTES_MIN, bytes.length);
     deflateRaw(bytes, { level: 1, chunkSize }, done);
+  }
+
+  private opened(file: string, fd: number, mode: OpenMode): DiskFile {
+    const needsFlushes = mode === 'durable' && !this.hasDsync;
+    return needsFlushes ? new FlushedFile(file, fd) : new OsFile(file, fd);
   }
 }
 
@@ -228,6 +244,18 @@ class OsFile implements DiskFile {
 
   closeSync(): void {
     fs.closeSync(this.fd);
+  }
+}
+
+/** Node.js has no O_DSYNC on Windows, so there a durable write is a write and a flush. */
+class FlushedFile extends OsFile {
+  override write(buffers: readonly Uint8Array[], offset: number, done: Done): void {
+    super.write(buffers, offset, (error) => (error === null ? this.datasync(done) : done(error)));
+  }
+
+  override writeSync(buffers: readonly Uint8Array[], offset: number): void {
+    super.writeSync(buffers, offset);
+    this.syncSync();
   }
 }
 

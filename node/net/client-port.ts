@@ -9,11 +9,12 @@ import { ClientConnection, type ClientConnectionHandlers } from './client-connec
 import { ConnectionStats, PortStats } from './connection-stats.ts';
 import { FlushLine } from './flush-line.ts';
 import { formatJavaAddress, plainAddress } from './java-address.ts';
+import { Listener, type ListenPolicy } from './listener.ts';
 import { LogBurst } from './log-burst.ts';
-import { type Network, type Server, type Socket, systemNetwork } from './network.ts';
+import { type Network, type Socket, systemNetwork } from './network.ts';
 import { OutboundLedger } from './outbound-ledger.ts';
 import { connectWithin } from './socket-pair.ts';
-import { closeServer, listen, tune } from './sockets.ts';
+import { tune } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 import { TurnLine } from './turn-line.ts';
 
@@ -29,6 +30,7 @@ export interface ClientHandlers {
 export interface ClientPortOptions {
   readonly listenHost: string;
   readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
   /** -1 for the platform's default. */
   readonly backlog?: number;
   /** Connections from one address; 0 for no limit. */
@@ -60,10 +62,10 @@ export interface ClientPortOptions {
 export class ClientPort {
   /** Counts all connections since the start or the last reset. */
   readonly stats = new PortStats();
+  readonly listener: Listener;
   private readonly options: ClientPortOptions;
   private readonly timers: Timers;
   private readonly bursts: LogBurst;
-  private readonly server: Server;
   private readonly open = new Map<number, ClientConnection>();
   private readonly ledger: OutboundLedger<ClientConnection>;
   private readonly line: TurnLine;
@@ -72,7 +74,6 @@ export class ClientPort {
   private readonly flushes: FlushLine;
   private lastId = 0;
   private isClosed = false;
-  private listeningOn = 0;
 
   constructor(options: ClientPortOptions) {
     this.options = options;
@@ -82,7 +83,18 @@ export class ClientPort {
     this.line = new TurnLine(this.timers);
     this.flushes = new FlushLine(this.timers);
     const network = options.network ?? systemNetwork;
-    this.server = network.createServer({ allowHalfOpen: true }, (socket) => this.accept(socket));
+    const server = network.createServer({ allowHalfOpen: true }, (socket) => this.accept(socket));
+    this.listener = new Listener(server, {
+      ...options.listenPolicy,
+      host: options.listenHost,
+      port: options.listenPort,
+      backlog: options.backlog ?? -1,
+      purpose: 'client',
+      setting: options.listenHost === '' ? 'clientPort' : 'clientPort or clientPortAddress',
+      log: options.log,
+      timers: this.timers,
+      names: network,
+    });
     const { handlers } = options;
     this.connectionHandlers = {
       onFrame: (connection, frame) => handlers.onFrame(connection, frame),
@@ -96,7 +108,7 @@ export class ClientPort {
 
   /** The port listened on. */
   get port(): number {
-    return this.listeningOn;
+    return this.listener.port;
   }
 
   /** Open connections, oldest first. */
@@ -108,21 +120,16 @@ export class ClientPort {
     return this.open.size;
   }
 
-  /** Rejects, naming the port, when it cannot be listened on. */
-  async start(): Promise<void> {
-    const { listenHost: host, listenPort: port, backlog = -1 } = this.options;
-    const at = { host, port, backlog };
-    this.listeningOn = await listen(this.server, at, 'client', 'clientPort');
-    this.server.on('error', (error) => {
-      this.options.log.error('the client port has trouble', { error: error.message });
-    });
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
   }
 
   /** Ends every connection at once; resolves when the port is free. `onClose` is still called. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const connection of [...this.open.values()]) connection.close('the server stops');
-    await closeServer(this.server);
+    await this.listener.close();
   }
 
   /**

@@ -11,7 +11,7 @@ import { tune } from './sockets.ts';
 
 export interface ElectionGateHandlers {
   /** `rest` came in behind the message. The socket has an error listener and is not flowing. */
-  onInitialMessage(sid: number | null, socket: Socket, rest: Buffer): void;
+  onInitialMessage(message: InitialMessage, socket: Socket, rest: Buffer): void;
   onRefused(socket: Socket, reason: string): void;
 }
 
@@ -61,7 +61,7 @@ export class ElectionGate {
       socket.off('data', onData);
       socket.pause();
       this.forget(socket);
-      this.handlers.onInitialMessage(message.sid, socket, bytes.subarray(message.bytesUsed));
+      this.handlers.onInitialMessage(message, socket, bytes.subarray(message.bytesUsed));
     };
     socket.on('data', onData);
     socket.on('close', () => this.forget(socket));

@@ -30,6 +30,10 @@ export class ElectionLink {
     this.handlers = handlers;
   }
 
+  get localAddress(): string | undefined {
+    return this.socket.localAddress;
+  }
+
   /** Begins to read; `rest` are bytes that came in behind the initial message. */
   start(rest: Buffer): void {
     const { socket } = this;

@@ -8,17 +8,23 @@
  * a pause between dials, so a peer that is away is not flooded with them. The port keeps the last
  * notification for each peer and sends it again over every new connection; notifications are
  * idempotent.
+ *
+ * A guest is a server without a line in this zoo.cfg. It is let in, because it may be an observer.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
+import { MEMBER_SID_MAX } from '../core/tree/session-id-generator.ts';
 import type { Notification } from '../core/zab/election/vote.ts';
-import { encodeInitialMessage } from '../jute/initial-message.ts';
+import { encodeInitialMessage, type InitialMessage } from '../jute/initial-message.ts';
 import { encodeNotification } from '../jute/notification.ts';
 import { ElectionGate } from './election-gate.ts';
 import { ElectionLink } from './election-link.ts';
+import { plainAddress } from './java-address.ts';
+import { Listener, type ListenPolicy } from './listener.ts';
 import { LogBurst } from './log-burst.ts';
-import { type Network, type Server, type Socket, systemNetwork } from './network.ts';
-import { closeServer, type HostPort, listen, remoteOf, tune } from './sockets.ts';
+import { isLoopback } from './names.ts';
+import { type Network, type Socket, systemNetwork } from './network.ts';
+import { formatAddress, type HostPort, remoteOf, tune } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
 export interface ElectionHandlers {
@@ -32,6 +38,7 @@ export interface ElectionPortOptions {
   readonly sid: number;
   readonly listenHost: string;
   readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
   /** `host:port` under which other peers reach this one, IPv6 in brackets. */
   readonly electionAddress: string;
   /** The election addresses of the ensemble. Names are resolved at every dial. */
@@ -47,27 +54,32 @@ export interface ElectionPortOptions {
 const DIAL_PAUSE_MIN_MS = 100;
 const DIAL_PAUSE_MAX_MS = 1000;
 const ANONYMOUS_MAX = 64;
+const GUESTS_MAX = 64;
 const NOTHING = Buffer.alloc(0);
 
 /** What the port knows of one peer. */
 interface Lane {
   readonly sid: number;
+  /** Where a guest is dialled back. */
+  guestAddress?: HostPort | undefined;
   link: ElectionLink | null;
   /** A dial that is not connected yet. */
   dialing: Socket | null;
   last: Buffer | null;
   pauseMs: number;
   nextDialAtMs: number;
+  /** Until then the present connection may still be overtaken by the one that it has replaced. */
+  mayCrossUntilMs: number;
   cancelRetry: Cancel | null;
   hasFailed: boolean;
 }
 
 export class ElectionPort {
+  readonly listener: Listener;
   private readonly options: ElectionPortOptions;
   private readonly timers: Timers;
   private readonly network: Network;
   private readonly bursts: LogBurst;
-  private readonly server: Server;
   private readonly gate: ElectionGate;
   private readonly lanes = new Map<number, Lane>();
   /** Dials that have delivered their initial message and wait for the peer to hang up. */
@@ -75,7 +87,6 @@ export class ElectionPort {
   private nextAnonymousSid = -1;
   private anonymous = 0;
   private isClosed = false;
-  private listeningOn = 0;
 
   constructor(options: ElectionPortOptions) {
     this.options = options;
@@ -83,26 +94,32 @@ export class ElectionPort {
     this.network = options.network ?? systemNetwork;
     this.bursts = new LogBurst(this.timers);
     this.gate = new ElectionGate(options.cnxTimeoutMs, this.timers, {
-      onInitialMessage: (sid, socket, rest) => this.admit(sid, socket, rest),
+      onInitialMessage: (message, socket, rest) => this.admit(message, socket, rest),
       onRefused: (socket, reason) => this.warnRefused(socket, reason),
     });
-    this.server = this.network.createServer({ allowHalfOpen: false }, (socket) => {
+    const server = this.network.createServer({ allowHalfOpen: false }, (socket) => {
       this.gate.add(socket);
+    });
+    this.listener = new Listener(server, {
+      ...options.listenPolicy,
+      host: options.listenHost,
+      port: options.listenPort,
+      purpose: 'election',
+      setting: `server.${options.sid}`,
+      log: options.log,
+      timers: this.timers,
+      names: this.network,
     });
   }
 
   /** The port listened on. */
   get port(): number {
-    return this.listeningOn;
+    return this.listener.port;
   }
 
-  /** Rejects, naming the port, when it cannot be listened on. */
-  async start(): Promise<void> {
-    const { listenHost: host, listenPort: port, sid } = this.options;
-    this.listeningOn = await listen(this.server, { host, port }, 'election', `server.${sid}`);
-    this.server.on('error', (error) => {
-      this.options.log.error('the election port has trouble', { error: error.message });
-    });
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
   }
 
   /** True while there is a connection to the peer. */
@@ -125,7 +142,24 @@ export class ElectionPort {
     }
     lane.last = encodeNotification(notification);
     if (lane.link !== null) lane.link.send(lane.last);
-    else this.dialSoon(lane);
+    else if (this.options.peers.has(sid)) this.dialSoon(lane);
+  }
+
+  /**
+   * Dials those of `sids` that have no connection. A connection from an address that this machine
+   * has lost is replaced, too: the kernel would try it for a quarter of an hour.
+   */
+  redial(sids: Iterable<number>): void {
+    for (const sid of sids) {
+      const lane = this.lanes.get(sid);
+      if (lane?.link === null) this.dialSoon(lane);
+      else if (lane !== undefined) void this.replaceIfStranded(lane);
+    }
+  }
+
+  hangUp(sid: number): void {
+    const lane = this.lanes.get(sid);
+    if (lane !== undefined) this.dropLink(lane);
   }
 
   /** Closes every connection at once, calls no handler any more; resolves when the port is free. */
@@ -139,11 +173,20 @@ export class ElectionPort {
     }
     this.lanes.clear();
     for (const socket of this.farewells) socket.destroy();
-    await closeServer(this.server);
+    await this.listener.close();
+  }
+
+  private async replaceIfStranded(lane: Lane): Promise<void> {
+    const { link } = lane;
+    const address = link?.localAddress;
+    if (address === undefined || (await this.network.isOwn(plainAddress(address)))) return;
+    if (this.isClosed || lane.link !== link) return;
+    this.dropLink(lane);
+    this.dialSoon(lane);
   }
 
   /** A peer has dialled and sent its initial message. */
-  private admit(sid: number | null, socket: Socket, rest: Buffer): void {
+  private admit({ sid, addresses }: InitialMessage, socket: Socket, rest: Buffer): void {
     const self = this.options.sid;
     if (sid === null) {
       this.admitAnonymous(socket, rest);
@@ -153,11 +196,10 @@ export class ElectionPort {
       this.refuse(socket, `it claims this peer's own sid ${sid}; check both myid files`);
       return;
     }
-    const lane = this.laneOf(sid);
-    if (lane === null) {
-      this.refuse(socket, `there is no server.${sid} here; check server.N and myid on both`);
-      return;
-    }
+    const lane = this.options.peers.has(sid)
+      ? this.laneOf(sid)
+      : this.admitGuest(sid, addresses[0], socket);
+    if (lane === null) return;
     if (sid > self) {
       this.adopt(lane, socket, rest);
       return;
@@ -165,8 +207,31 @@ export class ElectionPort {
     // The smaller sid asks to be dialled. The present connection may be dead at its end.
     socket.destroy();
     this.options.log.debug(`server ${sid} asks to be dialled`);
+    if (lane.link !== null) lane.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
     this.dropLink(lane);
     this.dial(lane);
+  }
+
+  /** Null when the guest has been refused. `named` is where it says that it listens. */
+  private admitGuest(sid: number, named: HostPort | undefined, socket: Socket): Lane | null {
+    let guests = 0;
+    for (const lane of this.lanes.values()) {
+      if (!this.isGuest(lane.sid)) continue;
+      if (lane.link === null && lane.dialing === null) this.lanes.delete(lane.sid);
+      else if (lane.sid !== sid) guests += 1;
+    }
+    if (sid < 0 || sid > MEMBER_SID_MAX) {
+      this.refuse(socket, `its sid is not from 0 to ${MEMBER_SID_MAX}; check its myid`);
+      return null;
+    }
+    if (guests >= GUESTS_MAX) {
+      this.refuse(socket, `${GUESTS_MAX} servers without a line in zoo.cfg are connected already`);
+      return null;
+    }
+    const lane = this.lanes.get(sid) ?? newLane(sid);
+    lane.guestAddress = named === undefined ? undefined : dialBackAddress(named, socket);
+    this.lanes.set(sid, lane);
+    return lane;
   }
 
   /** An observer without a sid cannot be dialled back, so its own connection is used. */
@@ -205,7 +270,7 @@ export class ElectionPort {
   }
 
   private dial(lane: Lane): void {
-    const address = this.options.peers.get(lane.sid);
+    const address = this.options.peers.get(lane.sid) ?? lane.guestAddress;
     if (address === undefined) return;
     lane.cancelRetry?.();
     lane.cancelRetry = null;
@@ -215,7 +280,6 @@ export class ElectionPort {
     lane.pauseMs = Math.min(lane.pauseMs * 2, DIAL_PAUSE_MAX_MS);
     const socket = this.network.connect({ host: address.host, port: address.port });
     lane.dialing = socket;
-    tune(socket);
     const cancelDeadline = this.timers.after(this.options.cnxTimeoutMs, () => {
       socket.destroy(new Error(`no answer within ${this.options.cnxTimeoutMs} ms`));
     });
@@ -231,6 +295,7 @@ export class ElectionPort {
       if (lane.dialing !== socket) return;
       lane.dialing = null;
       lane.hasFailed = false;
+      tune(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
       if (lane.sid > this.options.sid) {
         this.farewell(socket);
@@ -259,8 +324,10 @@ export class ElectionPort {
     // This peer's request to be dialled is answered. Arriving later, it would end this connection.
     lane.dialing?.destroy();
     lane.dialing = null;
+    const cancelDeadline = this.isGuest(lane.sid) ? this.awaitVote(lane.sid, socket) : null;
     const link = new ElectionLink(lane.sid, socket, {
       onNotification: (_, notification) => {
+        cancelDeadline?.();
         lane.pauseMs = DIAL_PAUSE_MIN_MS;
         this.options.handlers.onNotification(lane.sid, notification);
       },
@@ -268,6 +335,7 @@ export class ElectionPort {
         this.options.log.info(`election connection to server ${lane.sid} is down`, { reason });
         lane.link = null;
         this.options.handlers.onLinkDown?.(lane.sid);
+        this.dialIfCrossed(lane);
       },
     });
     lane.link = link;
@@ -275,6 +343,29 @@ export class ElectionPort {
     if (lane.last !== null) link.send(lane.last);
     this.options.handlers.onLinkUp?.(lane.sid);
     link.start(rest);
+  }
+
+  /**
+   * A peer that reads two connections in the wrong order keeps the older one, which is closed here.
+   * Without a third, the next election would begin with this link missing, and wait for its timers.
+   */
+  private dialIfCrossed(lane: Lane): void {
+    if (this.isClosed || this.timers.nowMs() >= lane.mayCrossUntilMs) return;
+    lane.mayCrossUntilMs = Number.NEGATIVE_INFINITY;
+    if (lane.dialing === null) this.dial(lane);
+  }
+
+  private isGuest(sid: number): boolean {
+    return sid >= 0 && !this.options.peers.has(sid);
+  }
+
+  /** A silent guest must not keep its place. */
+  private awaitVote(sid: number, socket: Socket): Cancel {
+    const cancel = this.timers.after(this.options.cnxTimeoutMs, () => {
+      this.refuse(socket, `there is no server.${sid} here, and it sends no vote`);
+    });
+    socket.once('close', cancel);
+    return cancel;
   }
 
   private dropLink(lane: Lane): void {
@@ -296,9 +387,15 @@ export class ElectionPort {
 
   private noteFailedDial(lane: Lane, address: HostPort, error: Error): void {
     const { log } = this.options;
-    const text = `cannot reach server ${lane.sid} at ${address.host}:${address.port}`;
-    if (lane.hasFailed) log.debug(text, { error: error.message });
-    else log.warn(`${text}; it is tried again with the next vote`, { error: error.message });
+    const text = `cannot reach server ${lane.sid} at ${formatAddress(address.host, address.port)}`;
+    // A guest gets a new lane with each request, so `hasFailed` alone would not limit its lines.
+    const isKnown =
+      lane.hasFailed || (this.isGuest(lane.sid) && this.bursts.open('guest') === null);
+    if (isKnown) log.debug(text, { error: error.message });
+    else
+      log.warn(`${text}; it is tried again while this peer looks for a leader`, {
+        error: error.message,
+      });
     lane.hasFailed = true;
   }
 
@@ -310,6 +407,12 @@ export class ElectionPort {
   }
 }
 
+/** A remote guest is dialled where it came from, so that it cannot aim this peer at others. */
+function dialBackAddress(named: HostPort, { remoteAddress = '', localAddress }: Socket): HostPort {
+  const host = plainAddress(remoteAddress);
+  return isLoopback(host) || remoteAddress === localAddress ? named : { host, port: named.port };
+}
+
 function newLane(sid: number): Lane {
   return {
     sid,
@@ -318,6 +421,7 @@ function newLane(sid: number): Lane {
     last: null,
     pauseMs: DIAL_PAUSE_MIN_MS,
     nextDialAtMs: 0,
+    mayCrossUntilMs: Number.NEGATIVE_INFINITY,
     cancelRetry: null,
     hasFailed: false,
   };

@@ -9,10 +9,12 @@
  * simulator proves about cut and stalled connections holds for the code that ships.
  */
 import net from 'node:net';
+import { dial, type Names, systemNames } from './names.ts';
 import { bindUdp } from './udp-port.ts';
 
 /** One connection; `net.Socket` is one, and so is each end of a pair (socket-pair.ts). */
 export interface Socket {
+  readonly localAddress?: string | undefined;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   /** Bytes written that the kernel has not taken yet. */
@@ -50,6 +52,7 @@ export interface Server {
   on(event: 'error', listener: (error: Error) => void): unknown;
   once(event: 'error', listener: (error: Error) => void): unknown;
   off(event: 'error', listener: (error: Error) => void): unknown;
+  off(event: 'listening', listener: () => void): unknown;
 }
 
 /** A bound UDP port. */
@@ -60,7 +63,7 @@ export interface DatagramPort {
   close(): void;
 }
 
-export interface Network {
+export interface Network extends Names {
   /** `allowHalfOpen`: a client that shuts its side down may still be answered. */
   createServer(
     options: { readonly allowHalfOpen: boolean },
@@ -77,7 +80,8 @@ export interface Network {
 }
 
 export const systemNetwork: Network = {
+  ...systemNames,
   createServer: (options, onConnection) => net.createServer(options, onConnection),
-  connect: (to) => net.connect(to),
+  connect: dial,
   bindDatagrams: (at, peers, onDatagram) => bindUdp(at, peers, onDatagram),
 };

@@ -12,6 +12,8 @@ import { encodeMessage } from '../jute/quorum-packet.ts';
 import { QuorumStream, type QuorumStreamOptions } from '../jute/quorum-stream.ts';
 import { type SnapshotSource, snapshotChunks } from '../jute/snapshot-stream.ts';
 import { JuteWriter } from '../jute/writer.ts';
+import { formatJavaAddress } from './java-address.ts';
+import { LinkCounts, type LinkStats } from './link-stats.ts';
 import type { Socket } from './network.ts';
 
 export interface QuorumLinkHandlers {
@@ -53,6 +55,8 @@ export class QuorumLink {
   private readonly limits: QuorumLinkLimits;
   private readonly handlers: QuorumLinkHandlers;
   private readonly stream: QuorumStream;
+  private readonly counts = new LinkCounts();
+  private readonly sinceMs: number;
   private writer = new JuteWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
@@ -72,6 +76,7 @@ export class QuorumLink {
     this.socket = socket;
     this.limits = limits;
     this.handlers = handlers;
+    this.sinceMs = handlers.nowMs();
     this.stream = new QuorumStream(stream);
     socket.on('error', (error) => {
       this.downReason = error.message;
@@ -93,9 +98,19 @@ export class QuorumLink {
     return this.socket.writableLength + this.writer.length;
   }
 
+  get stats(): LinkStats {
+    return {
+      remote: formatJavaAddress(this.socket.remoteAddress ?? '', this.socket.remotePort ?? 0),
+      ageMs: this.handlers.nowMs() - this.sinceMs,
+      queuedBytes: this.outboundBytes,
+      counts: this.counts,
+    };
+  }
+
   send(message: ZabMessage): void {
     if (!this.isUsable) return;
     invariant(message.type !== 'snap', 'a snapshot is sent with its tree');
+    this.counts.noteSent(message);
     const before = this.writer.length;
     encodeMessage(this.writer, message);
     const { outboundBytesMax, packetBytesMax } = this.limits;
@@ -184,6 +199,7 @@ export class QuorumLink {
       if (run.length > 0) this.deliver(run);
       if (message === null || !this.isUsable) return;
       run = [];
+      this.counts.noteReceived(message);
       this.handlers.onMessage(this, message);
     }
   }

@@ -13,10 +13,12 @@ import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { SnapshotSink } from '../jute/snapshot-body.ts';
 import type { SnapshotSource } from '../jute/snapshot-stream.ts';
+import type { LinkStats } from './link-stats.ts';
+import { Listener, type ListenPolicy } from './listener.ts';
 import { LogBurst } from './log-burst.ts';
-import { type Network, type Server, type Socket, systemNetwork } from './network.ts';
+import { type Network, type Socket, systemNetwork } from './network.ts';
 import { QuorumLink } from './quorum-link.ts';
-import { closeServer, type HostPort, listen, remoteOf, tune } from './sockets.ts';
+import { formatAddress, type HostPort, remoteOf, tune } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
 export interface QuorumHandlers {
@@ -37,6 +39,7 @@ export interface QuorumPortOptions {
   readonly sid: number;
   readonly listenHost: string;
   readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
   /** The quorum addresses of the ensemble. Names are resolved at every dial. */
   readonly peers: ReadonlyMap<number, HostPort>;
   /** How long a dial may take. */
@@ -66,11 +69,11 @@ const PLACE_MS = 1000;
 export class QuorumPort {
   /** Whether learners are let in. Those that are connected stay when it turns false. */
   accepting = false;
+  readonly listener: Listener;
   private readonly options: QuorumPortOptions;
   private readonly timers: Timers;
   private readonly network: Network;
   private readonly bursts: LogBurst;
-  private readonly server: Server;
   private readonly links = new Map<number, QuorumLink>();
   private readonly learners = new Set<number>();
   /** Learners that have sent nothing yet, oldest first, and since when. */
@@ -80,30 +83,35 @@ export class QuorumPort {
   private dirty: QuorumLink[] = [];
   private lastLink = 0;
   private isClosed = false;
-  private listeningOn = 0;
 
   constructor(options: QuorumPortOptions) {
     this.options = options;
     this.timers = options.timers ?? systemTimers;
     this.network = options.network ?? systemNetwork;
     this.bursts = new LogBurst(this.timers);
-    this.server = this.network.createServer({ allowHalfOpen: false }, (socket) => {
+    const server = this.network.createServer({ allowHalfOpen: false }, (socket) => {
       this.accept(socket);
+    });
+    this.listener = new Listener(server, {
+      ...options.listenPolicy,
+      host: options.listenHost,
+      port: options.listenPort,
+      purpose: 'quorum',
+      setting: `server.${options.sid}`,
+      log: options.log,
+      timers: this.timers,
+      names: this.network,
     });
   }
 
   /** The port listened on. */
   get port(): number {
-    return this.listeningOn;
+    return this.listener.port;
   }
 
-  /** Rejects, naming the port, when it cannot be listened on. */
-  async start(): Promise<void> {
-    const { listenHost: host, listenPort: port, sid } = this.options;
-    this.listeningOn = await listen(this.server, { host, port }, 'quorum', `server.${sid}`);
-    this.server.on('error', (error) => {
-      this.options.log.error('the quorum port has trouble', { error: error.message });
-    });
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
   }
 
   /**
@@ -121,15 +129,17 @@ export class QuorumPort {
     }
     const socket = this.network.connect({ host: address.host, port: address.port });
     const link = this.addLink(socket, 'leader');
-    tune(socket);
     const { cnxTimeoutMs } = this.options;
     const cancelDeadline = this.timers.after(cnxTimeoutMs, () => {
-      link.fail(`no answer from ${address.host}:${address.port} within ${cnxTimeoutMs} ms`);
+      link.fail(
+        `no answer from ${formatAddress(address.host, address.port)} within ${cnxTimeoutMs} ms`,
+      );
     });
     socket.once('close', cancelDeadline);
     socket.once('connect', () => {
       cancelDeadline();
       if (this.links.get(link.id) !== link) return;
+      tune(socket);
       this.remotes.set(link.id, remoteOf(socket));
       this.options.handlers.onUp(link.id);
     });
@@ -139,6 +149,10 @@ export class QuorumPort {
   /** Encodes now, writes at the end of this turn. Does nothing on a link that has ended. */
   send(link: number, message: ZabMessage): void {
     this.links.get(link)?.send(message);
+  }
+
+  linkStats(link: number): LinkStats | undefined {
+    return this.links.get(link)?.stats;
   }
 
   /**
@@ -184,7 +198,7 @@ export class QuorumPort {
     this.isClosed = true;
     this.accepting = false;
     for (const link of [...this.links.keys()]) this.close(link);
-    await closeServer(this.server);
+    await this.listener.close();
   }
 
   private accept(socket: Socket): void {

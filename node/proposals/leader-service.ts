@@ -7,6 +7,7 @@
  * Must never expire a session before it has read what clients may have sent meanwhile, nor propose
  * requests of one client in another order than they came.
  */
+
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { ErrorCode } from '../core/request/error-code.ts';
@@ -29,6 +30,7 @@ import { decodeWrite } from './decode-write.ts';
 import { ExpiryPace } from './expiry-pace.ts';
 import { PrepMeter } from './prep-meter.ts';
 import { type Asker, ProposalWindow, type WindowLimits } from './proposal-window.ts';
+import { quotaWarner } from './quota-warnings.ts';
 import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
 import { TxnMaker } from './txn-maker.ts';
@@ -98,6 +100,7 @@ export class LeaderService implements Upstream {
       skipAcl: options.skipAcl,
       hasTtlNodes: options.hasTtlNodes,
       hasQuotas: options.hasQuotas,
+      onQuotaExcess: quotaWarner(options.clock, options.log),
       isTreeFull: options.isTreeFull,
       sizes: options.sizes,
     });
@@ -147,6 +150,17 @@ export class LeaderService implements Upstream {
   end(): void {
     this.isOver = true;
     this.cancelExpiry?.();
+  }
+
+  /** Gives data to a znode that has none: a write of the service itself, which no ACL hinders. */
+  fillIfEmpty(path: string, data: Uint8Array): void {
+    // The caller may be within a step of the core, where the next zxid is not known.
+    this.options.clock.afterTurn(() => {
+      const node = this.options.replica.tree.get(path);
+      if (node === undefined || (node.data?.length ?? 0) > 0) return;
+      const request: WriteRequest = { type: OpCode.setData, path, data, version: node.version };
+      this.proposeRequest(NO_SESSION, NO_CXID, request, [{ scheme: 'super', id: '' }], UNCHECKED);
+    });
   }
 
   // Upstream: this peer's own clients

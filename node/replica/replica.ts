@@ -24,6 +24,13 @@ export type ChangeKind = 'created' | 'changed' | 'deleted';
 /** Hears every committed change of data, on every peer, in zxid order. */
 export type ChangeListener = (kind: ChangeKind, node: Znode, header: TxnHeader) => void;
 
+/** Hears every committed change while the znode still has the values that the change destroys. */
+export interface ChangeRecorder {
+  record(kind: 'created' | 'data' | 'acl' | 'deleted', node: Znode, header: TxnHeader): void;
+  /** The tree was replaced, so the changes in between are unknown. */
+  clear(): void;
+}
+
 export interface Applied {
   readonly header: TxnHeader;
   readonly txn: Txn;
@@ -33,6 +40,7 @@ export interface Applied {
 export class Replica implements TreeListener {
   readonly metrics: MetricsRegistry;
   readonly digests = new DigestLog();
+  readonly recorders: ChangeRecorder[] = [];
   private dataTree: DataTree;
   private watchTable: WatchTable;
   private readonly onChange: ChangeListener | null;
@@ -74,6 +82,7 @@ export class Replica implements TreeListener {
     this.dataTree = tree;
     this.dataTree.listener = this;
     this.watchTable = this.newWatchTable();
+    for (const recorder of this.recorders) recorder.clear();
     this.digests.clear();
     this.digests.note(tree.lastZxid, tree.digest);
   }
@@ -81,12 +90,14 @@ export class Replica implements TreeListener {
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
     this.metrics.noteWrite(path, node.dataLength);
     this.watchTable.created(path, node, header, parent);
+    for (const recorder of this.recorders) recorder.record('created', node, header);
     this.onChange?.('created', node, header);
   }
 
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void {
     this.metrics.noteWrite(path, 0);
     this.watchTable.deleted(path, node, header, parent);
+    for (const recorder of this.recorders) recorder.record('deleted', node, header);
     this.onChange?.('deleted', node, header);
   }
 
@@ -94,6 +105,10 @@ export class Replica implements TreeListener {
     this.metrics.noteWrite(path, node.dataLength);
     this.watchTable.dataChanged(path, node, header);
     this.onChange?.('changed', node, header);
+  }
+
+  replacing(what: 'data' | 'acl', node: Znode, header: TxnHeader): void {
+    for (const recorder of this.recorders) recorder.record(what, node, header);
   }
 
   aclChanged(): void {

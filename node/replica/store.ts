@@ -40,6 +40,7 @@ export interface StoreOptions {
   /** A snapshot could not be written: the peer must halt, though its journal is whole. */
   readonly onSnapshotFailed: (error: Error) => void;
   readonly metrics: MetricsRegistry;
+  readonly onFlushed?: (flushMs: number) => void;
   readonly newSeed: (() => number) | undefined;
   /** No snapshot is due before so much has been logged; LOG_BYTES_MIN unless given. */
   readonly snapshotLogBytesMin?: number | undefined;
@@ -98,7 +99,10 @@ export class Store {
       ...options.journal,
       onFailed: options.onFailed,
       onFull: options.onFull,
-      onBatch: (report) => noteBatch(options.metrics, report),
+      onBatch: (report) => {
+        noteBatch(options.metrics, report);
+        options.onFlushed?.(report.flushMs);
+      },
     };
     const recovered = recoverJournal(journalOptions, rebuilt);
     const { tree } = rebuilt;

@@ -4,6 +4,7 @@
  */
 
 import type { PeerConfig, ServerSpec } from '../config/peer-config.ts';
+import type { ClusterKey } from '../core/boards/key-forms.ts';
 import type { Timers } from '../core/clock.ts';
 import { LIMITS, limitsFor, packetBytesMaxOf } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -15,11 +16,16 @@ import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Summary } from '../metrics/summary.ts';
 import { ElectionPort } from '../net/election-port.ts';
 import { GaspPort } from '../net/gasp-port.ts';
+import type { LinkStats } from '../net/link-stats.ts';
+import type { Listener, ListenPolicy } from '../net/listener.ts';
 import type { Network } from '../net/network.ts';
 import { QuorumPort } from '../net/quorum-port.ts';
+import { formatAddress } from '../net/sockets.ts';
 import { HASH_KEY } from '../replica/hash-key.ts';
 import { ExitCode } from './exit-codes.ts';
 import { HaltError } from './halt.ts';
+import { KeyCheck } from './key-check.ts';
+import { UnlistedVoters } from './unlisted-voters.ts';
 
 export interface EnsembleNetOptions {
   readonly config: PeerConfig;
@@ -29,18 +35,25 @@ export interface EnsembleNetOptions {
   readonly network: Network;
   /** Names this run of the peer. */
   readonly boot: string;
-  readonly clusterKey: Uint8Array | undefined;
+  readonly clusterKey: ClusterKey | undefined;
   /** How long the end of a link took. */
   readonly socketClosing: Summary;
+  /** `isOpen` or `waitsFor` may have changed. */
+  readonly onPortChange: () => void;
+  /** A port that was waiting cannot be opened. */
+  readonly onPortFailed: (exitCode: ExitCode, error: Error) => void;
 }
 
 export class EnsembleNet {
+  readonly keys: KeyCheck;
   private readonly election: ElectionPort;
   private readonly quorum: QuorumPort;
   private readonly gasps: GaspPort | null;
   private readonly onInput: (input: Input) => void;
   /** Links that this peer has dialled and that are not up yet, with the core's attempt. */
   private readonly dials = new Map<number, number>();
+  /** The election port waits, and the other ports have not been started. */
+  private isElectionLate = false;
 
   constructor(options: EnsembleNetOptions) {
     const { config, log, timers, network } = options;
@@ -49,15 +62,25 @@ export class EnsembleNet {
     this.onInput = options.onInput;
     const others = config.servers.filter((server) => server.sid !== config.sid);
     const listenHost = config.quorumListenOnAllIps ? '' : own.host;
+    const policy = (exitCode: ExitCode, attemptsMax?: number): ListenPolicy => ({
+      others: others.map(({ host }) => host),
+      attemptsMax,
+      onChange: () => this.portChanged(options),
+      onFailed: (error) => options.onPortFailed(exitCode, error),
+    });
+    const electionPolicy = policy(ExitCode.electionPort, config.electionPortBindRetry);
+    this.keys = new KeyCheck({ ...options, sids: new Set(others.map(({ sid }) => sid)) });
     this.election = new ElectionPort({
       sid: config.sid,
       listenHost,
       listenPort: own.electionPort,
+      listenPolicy: electionPolicy,
       electionAddress: formatAddress(own.host, own.electionPort),
       peers: addressesOf(others, (server) => server.electionPort),
       cnxTimeoutMs: config.cnxTimeoutMs,
       handlers: {
         onNotification: (from, notification) => {
+          if (unlisted.turnsAway(from, notification)) return;
           this.onInput({ type: 'notification', from, notification });
         },
         onLinkUp: (sid) => this.onInput({ type: 'electionLink', sid, isUp: true }),
@@ -67,10 +90,12 @@ export class EnsembleNet {
       timers,
       network,
     });
+    const unlisted = new UnlistedVoters(config, log, this.election);
     this.quorum = new QuorumPort({
       sid: config.sid,
       listenHost,
       listenPort: own.quorumPort,
+      listenPolicy: policy(ExitCode.quorumPort),
       peers: addressesOf(others, (server) => server.quorumPort),
       cnxTimeoutMs: config.cnxTimeoutMs,
       packetBytesMax: packetBytesMaxOf(limits, config.juteMaxBufferBytes),
@@ -81,7 +106,10 @@ export class EnsembleNet {
       handlers: {
         onAccept: (link) => this.onInput({ type: 'linkAccepted', link }),
         onUp: (link) => this.dialled(link),
-        onMessage: (link, message) => this.onInput({ type: 'message', link, message }),
+        onMessage: (link, message) => {
+          this.keys.incoming(link, message);
+          this.onInput({ type: 'message', link, message });
+        },
         onActive: (link) => this.onInput({ type: 'linkActive', link }),
         onDown: (link, reason) => this.down(link, reason),
         onClosed: (closingMs) => options.socketClosing.note(closingMs),
@@ -100,6 +128,7 @@ export class EnsembleNet {
             listenHost,
             listenPort: own.electionPort,
             peers: addressesOf(others, (server) => server.electionPort),
+            listenPolicy: electionPolicy,
             key: clusterKey,
             network,
             timers,
@@ -113,12 +142,28 @@ export class EnsembleNet {
     this.gasps?.announce(reason);
   }
 
-  /** Throws HaltError with the exit code of the port that cannot be bound. */
+  get isOpen(): boolean {
+    return this.listeners.every(({ isOpen }) => isOpen);
+  }
+
+  /** Why a port is not open yet; null when none waits. */
+  get waitsFor(): string | null {
+    return this.listeners.find(({ waitsFor }) => waitsFor !== null)?.waitsFor ?? null;
+  }
+
+  /**
+   * Resolves when the ports are open or one of them waits. Throws HaltError with the exit code of
+   * the port that cannot be bound.
+   */
   async start(): Promise<void> {
     await bind(ExitCode.electionPort, this.election.start());
-    if (this.gasps !== null) await bind(ExitCode.electionPort, this.gasps.start());
-    await bind(ExitCode.quorumPort, this.quorum.start());
-    this.quorum.accepting = true;
+    if (this.election.listener.isOpen) await this.startOthers();
+    else this.isElectionLate = true;
+  }
+
+  /** See `ElectionPort.redial`. */
+  redial(sids: Iterable<number>): void {
+    this.election.redial(sids);
   }
 
   notify(to: number, notification: Notification): void {
@@ -126,11 +171,17 @@ export class EnsembleNet {
   }
 
   dial(sid: number, attempt: number): void {
-    this.dials.set(this.quorum.dial(sid), attempt);
+    const link = this.quorum.dial(sid);
+    this.dials.set(link, attempt);
+    this.keys.dialled(link, sid);
   }
 
   send(link: number, message: ZabMessage): void {
-    this.quorum.send(link, message);
+    this.quorum.send(link, this.keys.outgoing(link, message));
+  }
+
+  linkStats(link: number): LinkStats | undefined {
+    return this.quorum.linkStats(link);
   }
 
   /** Hands what was sent in this turn to the sockets now. */
@@ -156,12 +207,33 @@ export class EnsembleNet {
 
   closeLink(link: number, reason: string): void {
     this.dials.delete(link);
+    this.keys.closed(link);
     this.quorum.close(link, reason);
   }
 
   async close(): Promise<void> {
     this.gasps?.close();
     await Promise.all([this.election.close(), this.quorum.closeAll()]);
+  }
+
+  private get listeners(): readonly Listener[] {
+    return [this.election, this.gasps, this.quorum].flatMap((port) => port?.listener ?? []);
+  }
+
+  /** Only after the election port: a process that still holds that one holds these, too. */
+  private async startOthers(): Promise<void> {
+    if (this.gasps !== null) await bind(ExitCode.electionPort, this.gasps.start());
+    await bind(ExitCode.quorumPort, this.quorum.start());
+    this.quorum.accepting = true;
+  }
+
+  private portChanged({ log, onPortChange, onPortFailed }: EnsembleNetOptions): void {
+    if (!this.isElectionLate || !this.election.listener.isOpen) return onPortChange();
+    this.isElectionLate = false;
+    this.startOthers().catch((error: HaltError) => {
+      log.error(error.message);
+      onPortFailed(error.exitCode, error);
+    });
   }
 
   private dialled(link: number): void {
@@ -172,6 +244,7 @@ export class EnsembleNet {
   }
 
   private down(link: number, reason: string): void {
+    this.keys.closed(link);
     const attempt = this.dials.get(link);
     this.dials.delete(link);
     if (attempt === undefined) this.onInput({ type: 'linkDown', link, reason });
@@ -194,10 +267,6 @@ function addressesOf(
   return new Map(
     servers.map((server) => [server.sid, { host: server.host, port: portOf(server) }]),
   );
-}
-
-function formatAddress(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 async function bind(exitCode: ExitCode, listening: Promise<void>): Promise<void> {

@@ -55,6 +55,10 @@ export const ExitCode = {
   boardNeeded: 35,
   /** `picket power`: the power was not switched, or nobody sees that it was. */
   notSwitched: 36,
+  /** `picket lab`: a promise that must hold is broken. */
+  promiseBroken: 37,
+  /** `picket lab`: the scenario could not be tried. */
+  notTried: 38,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
@@ -101,7 +105,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'electionPort',
-    'the election port is taken or not an address of this board',
+    'the election port is taken, or electionPortBindRetry is used up',
     'check the server line of this sid and who else listens there',
   ),
   row(
@@ -126,7 +130,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'quorumPort',
-    'the quorum port is taken or not an address of this board',
+    'the quorum port is taken',
     'check the server line of this sid and who else listens there',
   ),
   row(
@@ -181,6 +185,8 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     'the power was not switched, or no effect of it is seen',
     'see the message; look at the board before you unplug or open anything',
   ),
+  row('promiseBroken', 'a promise of a lab scenario is broken', 'read the evidence in the report'),
+  row('notTried', 'a lab scenario could not be tried', 'the last lines say what it needs'),
 ];
 
 function row(name: keyof typeof ExitCode, meaning: string, remedy: string): ExitCodeEntry {

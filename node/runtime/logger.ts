@@ -7,6 +7,7 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { type DestinationStream, type Logger, pino } from 'pino';
 import type { Log } from '../core/log-sink.ts';
+import { printableLines } from '../core/printable.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -36,7 +37,7 @@ export function createLogger(options: LoggerOptions = {}): Log {
       formatters: { level: (label) => ({ level: label }), log: withPlainErrors },
       redact: { paths: redactedPaths(), censor: '(hidden)' },
     },
-    isPretty ? prettyStream(sink) : sink,
+    isPretty ? prettyStream(sink) : jsonStream(sink),
   );
   return {
     debug: writer(logger, 'debug'),
@@ -72,13 +73,23 @@ function isPrettyByDefault(hasDestination: boolean): boolean {
   return !hasDestination && process.stderr.isTTY === true;
 }
 
+/** JSON leaves 8-bit controls and changes of direction as they are, and viewers obey them. */
+function jsonStream(sink: DestinationStream): DestinationStream {
+  return { write: (line) => sink.write(printableLines(line)) };
+}
+
 /** Loaded only for readable lines: a peer on a board writes JSON and does without this code. */
 function prettyStream(sink: DestinationStream): DestinationStream {
   const require = createRequire(import.meta.url);
   // One file, made by the build beside the folder of every file that this code may be part of.
   const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');
   const format = pretty.prettyFactory({ singleLine: true, translateTime: 'SYS:HH:MM:ss.l' });
-  return { write: (line) => sink.write(format(line)) };
+  return { write: (line) => sink.write(format(JSON.parse(line, shownValue))) };
+}
+
+/** Further lines of a text are indented, so that a client cannot forge a line of the log. */
+function shownValue(_name: string, value: unknown): unknown {
+  return typeof value === 'string' ? printableLines(value).replaceAll('\n', '\n    ') : value;
 }
 
 /** At the top, one level down and two levels down. */

@@ -5,6 +5,7 @@
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { BoardFacts } from '../core/boards/board-facts.ts';
 import type { EnsembleView } from '../core/boards/board-report.ts';
+import type { ClusterKey } from '../core/boards/key-forms.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { WindowLimits } from '../core/zab/history.ts';
@@ -30,6 +31,8 @@ export interface PeerHooks {
   readonly onTreeReplaced?: () => void;
   /** Something has changed in what this peer knows of the boards. */
   readonly onBoards?: (view: EnsembleView) => void;
+  /** What the peer or its client port waits for may have changed. */
+  readonly onWaiting?: () => void;
   /** The peer has halted: the process must end with this code. */
   readonly onHalt: (exitCode: ExitCode, reason: string) => void;
 }
@@ -41,7 +44,7 @@ export interface PeerRuntimeOptions {
   /** TCP unless given: the simulator has its own. */
   readonly network?: Network;
   /** The key of announcements that a peer stops; without it, a peer neither sends nor hears any. */
-  readonly clusterKey?: Uint8Array;
+  readonly clusterKey?: ClusterKey;
   /** A 32-bit random number for each journal segment and for this run's name. */
   readonly newSeed?: () => number;
   /** No snapshot is taken before so much has been logged: LOG_BYTES_MIN unless given. */

@@ -36,6 +36,7 @@ export interface OpenedData extends OpenedStore {
 export interface StoreHandlers {
   /** The append with this token, and all before it, are on the medium. */
   readonly onDurable: (token: number) => void;
+  readonly onFlushed: (flushMs: number) => void;
   readonly onFailed: (exitCode: ExitCode, error: Error) => void;
   /** Leaves the ensemble in good order. */
   readonly stop: () => Promise<void>;
@@ -75,6 +76,7 @@ function recover(
     journal: config.journal,
     log,
     onDurable: handlers.onDurable,
+    onFlushed: handlers.onFlushed,
     onFailed: (error) => handlers.onFailed(ExitCode.journalIo, error),
     onFull,
     onSnapshotFailed: (error) => handlers.onFailed(ExitCode.snapshotIo, error),
@@ -135,11 +137,20 @@ export function newClientPort(
   options: PeerRuntimeOptions,
   limits: Limits,
   clients: ClientService,
+  onFailed: (error: Error) => void,
 ): ClientPort {
   const { config, log, hooks, clock, fourLetterWords } = options;
+  // Under the name of the server line, clients are let in from wherever the other servers are.
+  const isServerName = config.servers.some(
+    ({ sid, host }) => sid === config.sid && host === config.clientPortAddress,
+  );
+  const others = config.servers
+    .filter(({ sid }) => isServerName && sid !== config.sid)
+    .map(({ host }) => host);
   return new ClientPort({
     listenHost: config.clientPortAddress ?? '',
     listenPort: config.clientPort,
+    listenPolicy: { others, onChange: () => hooks.onWaiting?.(), onFailed },
     backlog: config.clientPortListenBacklog,
     maxClientCnxns: config.maxClientCnxns,
     maxCnxns: config.maxCnxns,

@@ -22,6 +22,7 @@ import { DiskFullError } from '../log/errors.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { PeerMetrics } from '../metrics/peer-metrics.ts';
 import type { ClientPort } from '../net/client-port.ts';
+import type { LinkStats } from '../net/link-stats.ts';
 import { systemNetwork } from '../net/network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
@@ -50,6 +51,8 @@ import {
 import { RoleService } from './role-service.ts';
 import { nameOfRun } from './run-name.ts';
 import { SteppingDown } from './stepping-down.ts';
+import { SlowFlushes } from './waiting/slow-flushes.ts';
+import { WaitWatch } from './waiting/wait-watch.ts';
 
 export class PeerRuntime {
   readonly config: PeerConfig;
@@ -72,8 +75,11 @@ export class PeerRuntime {
   private readonly service: RoleService;
   private readonly leaderSnapshot: LeaderSnapshot;
   private readonly ages: TransientAges;
+  private readonly waiting: WaitWatch;
+  readonly slowFlushes: SlowFlushes;
   private readonly inbox: Input[] = [];
   private inner: InnerClients | null = null;
+  private awaitsPorts = false;
   private isStepping = false;
   private isHalted = false;
   private steppingDown: SteppingDown | null = null;
@@ -90,8 +96,10 @@ export class PeerRuntime {
     this.options = options;
     this.observer = new PeerMetrics(this.metrics, clock);
     this.config = config;
+    this.slowFlushes = new SlowFlushes(config.fsyncWarningMs, clock, log);
     const opened = openStore(options, this.metrics, {
       onDurable: (token) => this.step({ type: 'durable', token }),
+      onFlushed: (flushMs) => this.slowFlushes.flushed(flushMs),
       onFailed: (exitCode, error) => this.storageFailed(exitCode, error),
       stop: () => this.stop(),
     });
@@ -141,6 +149,7 @@ export class PeerRuntime {
             log,
             onInput: (input) => {
               this.board.hears(input);
+              this.waiting.hears(input);
               this.step(input);
             },
             timers: clock,
@@ -148,6 +157,8 @@ export class PeerRuntime {
             boot,
             clusterKey: options.clusterKey,
             socketClosing: this.metrics.summaries.socket_closing_time,
+            onPortChange: () => this.takePartIfOpen(),
+            onPortFailed: (exitCode, error) => this.halt(exitCode, error.message),
           });
     const { limits, zab, net, replica, ages, clients } = this;
     const step = (input: Input): void => this.step(input);
@@ -156,7 +167,36 @@ export class PeerRuntime {
     this.readOnlyMode = config.readOnlyMode
       ? newReadOnlyMode(options, this.zab, this.clients)
       : null;
-    this.clientPort = newClientPort(options, this.limits, this.clients);
+    this.clientPort = newClientPort(options, this.limits, this.clients, (error) => {
+      this.halt(ExitCode.clientPort, error.message);
+    });
+    this.waiting = new WaitWatch({
+      config,
+      clock,
+      log,
+      peer: zab,
+      heldBackBy: () => {
+        const address = net?.waitsFor ?? null;
+        return address === null ? this.board.waitsFor : `it waits for its address: ${address}`;
+      },
+      redial: () => net?.redial(zab.verifier.participants),
+      onLooked: () => hooks.onWaiting?.(),
+    });
+  }
+
+  /** Why this peer does not serve, for people; null when it does. */
+  get waitsFor(): string | null {
+    return this.waiting.reason;
+  }
+
+  /** Why a port for peers or clients is not open yet; null when none waits. */
+  get portWaitsFor(): string | null {
+    return this.net?.waitsFor ?? this.clientPort.listener.waitsFor;
+  }
+
+  /** The connected servers that have another cluster key than this one. */
+  get otherKeySids(): readonly number[] {
+    return this.net?.keys.differing ?? [];
   }
 
   get role(): Role {
@@ -177,14 +217,21 @@ export class PeerRuntime {
     return this.options.clock.monotonicMs() - this.roleSinceMs;
   }
 
-  /** How long the journal has waited for its medium, since this was last asked. */
-  longestFlushMs(): number {
-    const sinceMs = this.zab.journalWaitsSinceMs;
-    const waitsMs = sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
-    return Math.max(waitsMs, this.metrics.longest.flush.take());
+  linkStats(link: number): LinkStats | undefined {
+    return this.net?.linkStats(link);
   }
 
-  /** Binds the ports and begins to look for a leader. */
+  /** How long the journal has waited for its medium, since this was last asked. */
+  longestFlushMs(): number {
+    return Math.max(this.journalWaitsMs, this.metrics.longest.flush.take());
+  }
+
+  private get journalWaitsMs(): number {
+    const sinceMs = this.zab.journalWaitsSinceMs;
+    return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
+  }
+
+  /** Opens the ports and begins to look for a leader. Resolves also while an address is awaited. */
   async start(): Promise<void> {
     await this.net?.start();
     try {
@@ -193,7 +240,22 @@ export class PeerRuntime {
       const message = error instanceof Error ? error.message : String(error);
       throw new HaltError(ExitCode.clientPort, message, { cause: error });
     }
-    this.board.start();
+    if (this.isHalted) return;
+    this.slowFlushes.watch(() => this.journalWaitsMs);
+    this.waiting.begin();
+    this.awaitsPorts = true;
+    this.takePartIfOpen();
+  }
+
+  /**
+   * A peer without its address must not vote: nobody could follow it, and a copied card would vote
+   * under another board's sid.
+   */
+  private takePartIfOpen(): void {
+    if (!this.awaitsPorts || this.isHalted) return;
+    this.awaitsPorts = this.net?.isOpen === false;
+    if (!this.awaitsPorts) this.board.start();
+    this.options.hooks.onWaiting?.();
   }
 
   /**
@@ -203,9 +265,12 @@ export class PeerRuntime {
    */
   async openInner(): Promise<InnerClients> {
     const { InnerClients } = await import('../sessions/inner-clients.ts');
-    const { innerClientsMax: clientsMax } = this.limits;
-    const timers = this.options.clock;
-    this.inner ??= new InnerClients({ port: this.clientPort, clientsMax, timers });
+    this.inner ??= new InnerClients({
+      port: this.clientPort,
+      clientsMax: this.limits.innerClientsMax,
+      timers: this.options.clock,
+      isShutOut: (session) => this.clients.isReadOnly && this.replica.tree.sessions.has(session),
+    });
     if (this.isHalted) await this.inner.close();
     return this.inner;
   }
@@ -242,8 +307,7 @@ export class PeerRuntime {
       await this.steppingDown.done;
     }
     this.step({ type: 'stop' });
-    this.guard.stop();
-    this.board.stop();
+    this.stopWatching();
     this.leaveRole();
     this.clients.end('this peer stops');
     this.isHalted = true;
@@ -369,6 +433,8 @@ export class PeerRuntime {
   private enterRole(role: Role, leader: number, epoch: number): void {
     this.leaveRole();
     this.roleSinceMs = this.options.clock.monotonicMs();
+    if (role === 'looking') this.waiting.begin();
+    else this.waiting.end();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
     this.steppingDown?.entered(role);
@@ -399,6 +465,13 @@ export class PeerRuntime {
 
   // The end
 
+  private stopWatching(): void {
+    this.guard.stop();
+    this.board.stop();
+    this.waiting.stop();
+    this.slowFlushes.stop();
+  }
+
   /** A failed write or flush is never retried: it is unknown what is on the medium. */
   private storageFailed(exitCode: ExitCode, error: Error): void {
     this.tellOthers(`its medium has failed: ${error.message}`);
@@ -424,8 +497,7 @@ export class PeerRuntime {
     this.votersFile.close();
     this.ages.abandon();
     this.readOnlyMode?.leave();
-    this.guard.stop();
-    this.board.stop();
+    this.stopWatching();
     this.service.end();
     // The other peers see the connections close before this process has written its last log lines.
     Promise.all([this.net?.close(), this.clientPort.close(), this.inner?.close()]).catch(

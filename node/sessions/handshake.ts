@@ -102,7 +102,8 @@ export class Handshake {
     const { epoch, isReadOnly } = host;
     const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (problem !== null) {
-      host.log.info(`refused ${connection.remote}: ${problem}`);
+      // Inner clients ask every second until the quorum is back, which would fill the log.
+      host.log[connection.isInner ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
       connection.close(problem);
       return;
     }

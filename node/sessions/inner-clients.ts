@@ -15,9 +15,14 @@
 
 import { isIP } from 'node:net';
 import { ZooKeeperError } from '../client/client-error.ts';
+import {
+  SESSION_TIMEOUT_MS_DEFAULT,
+  type ZooKeeperClientOptions,
+} from '../client/client-options.ts';
 import { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
+import { SessionId } from '../core/session-id.ts';
 import type { ClientPort } from '../net/client-port.ts';
 import { plainAddress } from '../net/java-address.ts';
 
@@ -38,12 +43,14 @@ export interface Identity {
 }
 
 /** Without the calls that change for whom the client acts, or how long it lasts. */
-export type InnerClient = Omit<ZooKeeperClient, 'connect' | 'close' | 'addAuth'>;
+export type InnerClient = Omit<ZooKeeperClient, 'connect' | 'close' | 'detach' | 'addAuth'>;
 
 export interface InnerClientsOptions {
   readonly port: Pick<ClientPort, 'connectFor' | 'refusalOf'>;
   readonly clientsMax: number;
   readonly timers: Timers;
+  /** True for a global session while the peer is read-only: the port refuses it then. */
+  readonly isShutOut: (session: SessionId) => boolean;
 }
 
 interface Entry {
@@ -64,6 +71,7 @@ export class InnerClients {
   private readonly options: InnerClientsOptions;
   /** By identity; the entry that nobody has asked for the longest comes first. */
   private readonly entries = new Map<string, Entry>();
+  private readonly separate = new Set<ZooKeeperClient>();
   private cancelSweep: Cancel | null = null;
   private isClosed = false;
 
@@ -78,23 +86,44 @@ export class InnerClients {
   /**
    * The client of this identity. Throws ZooKeeperError: BadArguments for an address that is none,
    * ThrottledOp where a limit has no room for a further client, ConnectionLoss when the peer stops.
+   *
+   * A read waits for the earlier writes of its session, and so for the leader. Reads that must not
+   * wait take the identity's second client, `reading`.
    */
-  clientFor({ address, auth }: Identity): InnerClient {
-    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this peer stops');
-    if (isIP(address) === 0) {
-      const reason = `'${address}' is no IP address: name the one that the request came from`;
-      throw refusal(ErrorCode.badArguments, reason);
-    }
-    const plain = plainAddress(address);
-    const key = JSON.stringify([plain, ...auth.map((each) => [each.scheme, each.auth])]);
+  clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InnerClient {
+    const plain = this.admitted(address);
+    const key = JSON.stringify([plain, use, ...auth.map((each) => [each.scheme, each.auth])]);
     const known = this.entries.get(key);
     this.entries.delete(key);
+    // An identity that has written needs a new, local session to read without a quorum.
+    if (
+      known !== undefined &&
+      this.options.isShutOut(SessionId.fromBigInt(known.client.sessionId))
+    ) {
+      known.client.detach();
+    }
     const entry =
       known === undefined || hasEnded(known.client) ? this.newEntry(plain, auth) : known;
     entry.askedAtMs = this.options.timers.nowMs();
     this.entries.set(key, entry);
     if (this.cancelSweep === null) this.scheduleSweep(IDLE_MS);
     return entry.client;
+  }
+
+  /**
+   * A client whose session is shared with nobody, and which needs a quorum. The caller ends it, and
+   * limits how many there are. Throws as `clientFor` does.
+   */
+  separateClient(
+    { address, auth }: Identity,
+    sessionTimeoutMs = SESSION_TIMEOUT_MS_DEFAULT,
+  ): ZooKeeperClient {
+    const onState = (): void => {
+      if (hasEnded(client)) this.separate.delete(client);
+    };
+    const client = this.newClient(this.admitted(address), auth, { sessionTimeoutMs, onState });
+    this.separate.add(client);
+    return client;
   }
 
   /**
@@ -105,6 +134,7 @@ export class InnerClients {
     this.isClosed = true;
     this.cancelSweep?.();
     this.cancelSweep = null;
+    for (const client of this.separate) client.detach();
     const clients = Array.from(this.entries.values(), ({ client }) => client);
     this.entries.clear();
     if (clients.length === 0) return;
@@ -117,20 +147,41 @@ export class InnerClients {
     });
   }
 
+  private admitted(address: string): string {
+    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this peer stops');
+    if (isIP(address) === 0) {
+      const reason = `'${address}' is no IP address: name the one that the request came from`;
+      throw refusal(ErrorCode.badArguments, reason);
+    }
+    return plainAddress(address);
+  }
+
   private newEntry(address: string, auth: readonly Credentials[]): Entry {
-    const { port, clientsMax } = this.options;
-    if (this.entries.size >= clientsMax) this.makeRoom();
+    if (this.entries.size >= this.options.clientsMax) this.makeRoom();
+    return {
+      address,
+      client: this.newClient(address, auth, { canBeReadOnly: true }),
+      askedAtMs: 0,
+    };
+  }
+
+  private newClient(
+    address: string,
+    auth: readonly Credentials[],
+    options: Partial<ZooKeeperClientOptions>,
+  ): ZooKeeperClient {
+    const { port } = this.options;
     const problem = port.refusalOf(address);
     if (problem !== null) throw refusal(ErrorCode.throttledOp, `${address}: ${problem}`);
     const client = new ZooKeeperClient({
       connectString: CONNECT_STRING,
       dial: () => port.connectFor(address),
-      canBeReadOnly: true,
+      ...options,
     });
     // The next request of the caller fails with the same error.
     for (const { scheme, auth: secret } of auth) client.addAuth(scheme, secret).catch(ignore);
     client.connect().catch(ignore);
-    return { address, client, askedAtMs: 0 };
+    return client;
   }
 
   /** Ends the client that has been idle the longest, of the address that has the most clients. */

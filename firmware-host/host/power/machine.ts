@@ -1,7 +1,7 @@
 /** Whether a board still runs: its kernel answers for as long, also when no program does. */
-import { lookup } from 'node:dns/promises';
 import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
+import { systemNames } from '../../../node/net/names.ts';
 import type { HostPort } from '../../../node/net/sockets.ts';
 
 export interface Machine {
@@ -14,11 +14,12 @@ const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
 /** Its name is looked up now: a board that shuts down stops answering for its name early. */
 export async function findMachine({ host, port }: HostPort): Promise<Machine> {
-  const address = await lookup(host).then(
-    (found) => found.address,
-    () => host,
-  );
-  return { answers: () => isAnswered({ host: address, port }) };
+  const addresses = await systemNames.lookUp(host).catch(() => [host]);
+  const answers = async (): Promise<boolean> => {
+    const replies = addresses.map((address) => isAnswered({ host: address, port }));
+    return (await Promise.all(replies)).includes(true);
+  };
+  return { answers };
 }
 
 function isAnswered(place: HostPort): Promise<boolean> {

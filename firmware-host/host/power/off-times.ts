@@ -156,7 +156,7 @@ function timeOf(item: unknown): OffTime[] {
   const [sid, sinceMs, forMs] = ['sid', 'sinceMs', 'forMs'].map((name) => fields.get(name));
   if (typeof sid !== 'number' || typeof sinceMs !== 'number' || typeof forMs !== 'number')
     return [];
-  if (!Number.isInteger(sid) || sid < 1 || sid > SID_MAX) return [];
+  if (!Number.isInteger(sid) || sid < 0 || sid > SID_MAX) return [];
   return [{ sid, sinceMs, forMs, hasTimer: fields.get('hasTimer') === true }];
 }
 

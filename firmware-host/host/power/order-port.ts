@@ -5,8 +5,8 @@
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
-import { closeServer, listen } from '../../../node/net/sockets.ts';
 import { BEAT_MS, type Order, type Outcome, outcome, type Say, type Word } from './orders.ts';
 import { FrameCutter, newChallenge, ORDER_BYTES_MAX, openOrder, sealWord } from './sealed.ts';
 
@@ -16,6 +16,7 @@ export interface OrderPortOptions {
   /** Empty: every address. */
   readonly listenHost: string;
   readonly listenPort: number;
+  readonly listenPolicy?: ListenPolicy;
   readonly timers: Timers;
   readonly log: Log;
   readonly carryOut: (order: Order, say: Say) => Promise<Outcome>;
@@ -29,7 +30,7 @@ const ORDERS_MAX = 8;
 export class OrderPort {
   private readonly options: OrderPortOptions;
   private readonly bursts: LogBurst;
-  private readonly server: net.Server;
+  private readonly listener: Listener;
   /** Connections without a valid order, oldest first. */
   private readonly strangers = new Set<net.Socket>();
   private readonly known = new Set<net.Socket>();
@@ -37,18 +38,26 @@ export class OrderPort {
   constructor(options: OrderPortOptions) {
     this.options = options;
     this.bursts = new LogBurst(options.timers);
-    this.server = net.createServer((socket) => this.accept(socket));
+    const server = net.createServer((socket) => this.accept(socket));
+    this.listener = new Listener(server, {
+      ...options.listenPolicy,
+      host: options.listenHost,
+      port: options.listenPort,
+      purpose: 'host',
+      setting: `picket.host.port or server.${options.sid}`,
+      log: options.log,
+      timers: options.timers,
+    });
   }
 
-  /** Rejects, naming the port, when it cannot be listened on. */
-  async start(): Promise<void> {
-    const { listenHost: host, listenPort: port } = this.options;
-    await listen(this.server, { host, port }, 'host', 'picket.host.port');
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
   }
 
   async stop(): Promise<void> {
     for (const socket of [...this.strangers, ...this.known]) socket.destroy();
-    await closeServer(this.server);
+    await this.listener.close();
   }
 
   private accept(socket: net.Socket): void {

@@ -22,7 +22,7 @@ export const OFF_MS_MIN = 5000;
 
 export interface Order {
   readonly deed: Deed;
-  /** The number of the board's server; 0 where it is about all. */
+  /** The number of the board's server. `status` and `busy` are about all, and ignore it. */
   readonly sid: number;
   /** After how long the power returns. */
   readonly forMs: number;
@@ -78,7 +78,6 @@ export const BEAT_MS = 1000;
 export const SILENCE_MS = 5000;
 
 const TEXT_MAX = 600;
-const ABOUT_ALL: ReadonlySet<Deed> = new Set(['status', 'busy']);
 
 /** One that needs nothing said but its board. */
 export function plainOrder(deed: Deed, sid = 0): Order {
@@ -98,7 +97,7 @@ export function decodeOrder(fields: Fields): Order | null {
   if (deed === undefined || sid === null || forMs === null || typeof isNow !== 'boolean')
     return null;
   const isCut = deed === 'off' || deed === 'cycle';
-  if ((isCut && forMs < OFF_MS_MIN) || (sid === 0 && !ABOUT_ALL.has(deed))) return null;
+  if (isCut && forMs < OFF_MS_MIN) return null;
   return { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
 }
 
@@ -114,7 +113,7 @@ export function decodeWord(fields: Fields): Word | null {
       const end = ENDS.find((known) => known === said);
       if (end === undefined) return null;
       const { number, boards, switching } = rest;
-      const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX) : [];
+      const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];
       const more = {
         number: countOf(number),
         boards: states.flatMap(stateOf),

@@ -1,6 +1,7 @@
 /** Gives orders to the hosts of other boards. Only a host with the cluster key has any. */
-import net from 'node:net';
+
 import type { Timers } from '../../../node/core/clock.ts';
+import { dial } from '../../../node/net/names.ts';
 import type { HostPort } from '../../../node/net/sockets.ts';
 import { type Order, type Outcome, type Say, SILENCE_MS } from './orders.ts';
 import { CHALLENGE_BYTES, FrameCutter, openWord, sealOrder, WORD_BYTES_MAX } from './sealed.ts';
@@ -62,7 +63,7 @@ export class OtherHosts {
       return Promise.reject(new HostSilentError(`The host of board ${sid} is not known.`));
     }
     return new Promise((resolve, reject) => {
-      const socket = net.connect(place);
+      const socket = dial(place);
       let hasBegun = false;
       let isGivenUp = false;
       const giveUp = (): void => {

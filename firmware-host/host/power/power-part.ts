@@ -74,6 +74,7 @@ export class PowerPart implements HostPart {
             key,
             listenHost: config.quorumListenOnAllIps ? '' : ownHost,
             listenPort: port,
+            listenPolicy: { others: [...others.values()].map(({ host }) => host) },
             timers: clock,
             log,
             carryOut: (order, say) => desk.carryOut(order, 'host', say),

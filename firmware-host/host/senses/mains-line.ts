@@ -4,10 +4,10 @@
  * started again.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { printable } from '../../../node/config/config-error.ts';
 import type { LineConfig } from '../../../node/config/peer-config.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { printable } from '../../../node/core/printable.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
 import type { Reading } from '../../signals/signal.ts';
 import { known, unknown } from '../../signals/sources/source.ts';

@@ -3,10 +3,11 @@
  * Network UPS Tools, from a GPIO line, or from both. Then the line speaks for the mains, because it
  * is the quicker of the two.
  */
-import { printable } from '../../../node/config/config-error.ts';
+
 import type { SupplyConfig } from '../../../node/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { printable } from '../../../node/core/printable.ts';
 import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 import { MainsLine } from './mains-line.ts';

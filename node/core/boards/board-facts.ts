@@ -1,9 +1,9 @@
 /**
- * What a board is, in short texts for people: found out by its host, shown by `picket status`.
- * Nothing in a peer depends on them.
+ * What a board is, in short texts for people: shown by `picket status` and the page. Its host finds
+ * them out, and its peer adds the supply. Nothing in a peer depends on them.
  */
 
-export const FACTS = ['model', 'memory', 'disk', 'network'] as const;
+export const FACTS = ['model', 'memory', 'disk', 'network', 'supply'] as const;
 export type FactName = (typeof FACTS)[number];
 
 /** What is not known is missing. */

@@ -1,10 +1,12 @@
 /** What a preparation is told and what it works with. */
+
 import { invariant } from '../invariant.ts';
 import { LIMITS, type Limits } from '../limits.ts';
 import type { SessionId } from '../session-id.ts';
 import { aclBytes, checkAcl, fixupAcl } from '../tree/access.ts';
 import type { AclList } from '../tree/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
+import type { QuotaExcess } from '../tree/quota.ts';
 import type { ErrorTxn } from '../tree/txn.ts';
 import type { Zxid } from '../zxid.ts';
 import { ErrorCode } from './error-code.ts';
@@ -35,6 +37,8 @@ export interface PrepareOptions {
   readonly hasTtlNodes?: boolean;
   /** ZooKeeper's `enforceQuota`, on unless said. */
   readonly hasQuotas?: boolean;
+  /** Hears of each exceeded quota, enforced or not. */
+  readonly onQuotaExcess?: (excess: QuotaExcess) => void;
   /** True when there is no memory for more; never, unless said. */
   readonly isTreeFull?: (tree: DataTree) => boolean;
   /** `LIMITS`, unless said: what bounds the size of a transaction. */
@@ -99,9 +103,9 @@ export class PrepareScope {
   growthError(path: string, bytesDiff: number, countDiff: number): ErrorCode {
     const isMore = bytesDiff > 0 || countDiff > 0;
     if (isMore && this.options.isTreeFull?.(this.tree) === true) return ErrorCode.systemError;
-    if (this.options.hasQuotas === false) return ErrorCode.ok;
-    const isExceeded = this.tree.quotas.check(path, bytesDiff, countDiff) === 'hardExceeded';
-    return isExceeded ? ErrorCode.quotaExceeded : ErrorCode.ok;
+    const { hasQuotas = true, onQuotaExcess } = this.options;
+    const verdict = this.tree.quotas.check(path, bytesDiff, countDiff, onQuotaExcess);
+    return hasQuotas && verdict === 'hardExceeded' ? ErrorCode.quotaExceeded : ErrorCode.ok;
   }
 
   private get sizes(): TxnSizes {

@@ -60,7 +60,7 @@ export function maskDigest(acl: AclList): AclList {
 /** Ids of these schemes do not say who somebody is, only where he is or what he may do. */
 const UNPROVEN_SCHEMES: ReadonlySet<string> = new Set(['ip', 'world', 'auth', 'super']);
 
-function isValidId({ scheme, id }: Id): boolean {
+export function isValidId({ scheme, id }: Id): boolean {
   switch (scheme) {
     case 'world':
       return id === 'anyone';

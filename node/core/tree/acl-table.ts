@@ -21,6 +21,8 @@ export class AclTable {
   /** By number; null where a number is free. */
   private readonly entries: (Entry | null)[] = [null];
   private readonly free: number[] = [];
+  /** How often the lists in use name each id of scheme `digest`. */
+  private readonly digests = new TextMap<number>();
 
   get size(): number {
     return this.entries.length - 1 - this.free.length;
@@ -32,6 +34,10 @@ export class AclTable {
     return [OPEN_ACL_UNSAFE, ...inUse.map(({ acl }) => acl)];
   }
 
+  namesDigest(id: string): boolean {
+    return this.digests.get(id) !== undefined;
+  }
+
   /** The number of the shared list equal to `acl`, with one more use. */
   acquire(acl: AclList): number {
     if (isOpen(acl)) return OPEN;
@@ -41,6 +47,7 @@ export class AclTable {
     if (known === undefined) {
       this.byKey.set(key, number);
       this.entries[number] = { key, acl, uses: 0 };
+      this.countDigests(acl, 1);
     }
     this.entryOf(number).uses += 1;
     return number;
@@ -60,6 +67,16 @@ export class AclTable {
     this.byKey.delete(entry.key);
     this.entries[number] = null;
     this.free.push(number);
+    this.countDigests(entry.acl, -1);
+  }
+
+  private countDigests(acl: AclList, step: number): void {
+    for (const { id } of acl) {
+      if (id.scheme !== 'digest') continue;
+      const count = (this.digests.get(id.id) ?? 0) + step;
+      if (count > 0) this.digests.set(id.id, count);
+      else this.digests.delete(id.id);
+    }
   }
 
   private entryOf(number: number): Entry {

@@ -17,7 +17,7 @@ import type { AclList } from './acl.ts';
 import { ChildRows, NameWalk, OwnedRows, type RowSource } from './name-walk.ts';
 import { OwnedZnodes } from './owned-znodes.ts';
 import { CONTAINER_OWNER, ttlOwner } from './owner.ts';
-import { parentOf } from './path.ts';
+import { childPath, parentOf } from './path.ts';
 import { type HashKey, PUBLIC_KEY } from './path-hash.ts';
 import { Quotas } from './quota.ts';
 import { RunningDigest } from './running-digest.ts';
@@ -40,6 +40,8 @@ export interface TreeListener {
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   dataChanged(path: string, node: Znode, header: TxnHeader): void;
   aclChanged(path: string, node: Znode, header: TxnHeader): void;
+  /** Before `dataChanged` or `aclChanged`, while `node` still has its old values. */
+  replacing?(what: 'data' | 'acl', node: Znode, header: TxnHeader): void;
 }
 
 export class DataTree {
@@ -199,6 +201,11 @@ export class DataTree {
     return this.table.acls.lists();
   }
 
+  /** Whether the ACL of some znode names this `user:hash`. */
+  namesDigest(id: string): boolean {
+    return this.table.acls.namesDigest(id);
+  }
+
   /** For `FuzzyReplay`: one operation, whatever the tree's zxid is. */
   applyPart(header: TxnHeader, txn: SingleTxn): TxnResult {
     return this.applyOne(header, txn);
@@ -332,6 +339,7 @@ export class DataTree {
 
   private setData(header: TxnHeader, txn: { path: string; data: Data; version: number }): Znode {
     const node = this.mustGet(txn.path);
+    this.listener?.replacing?.('data', node, header);
     this.beforeChange(node);
     const bytesBefore = node.dataLength;
     this.replaceData(node, txn.data);
@@ -346,6 +354,7 @@ export class DataTree {
 
   private setAcl(header: TxnHeader, txn: { path: string; acl: AclList; aversion: number }): Znode {
     const node = this.mustGet(txn.path);
+    this.listener?.replacing?.('acl', node, header);
     this.beforeChange(node);
     this.table.setAcl(node.row, txn.acl);
     node.aversion = txn.aversion;
@@ -428,8 +437,4 @@ function applyFailedMulti(multi: MultiTxn): TxnResult | null {
     return failed(own);
   });
   return { type: multi.type, err, path: null, stat: null, results };
-}
-
-function childPath(parent: string, name: string): string {
-  return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }

@@ -41,6 +41,10 @@ export function parentOf(path: string): string {
   return slash <= 0 ? '/' : path.slice(0, slash);
 }
 
+export function childPath(parent: string, name: string): string {
+  return parent === '/' ? `/${name}` : `${parent}/${name}`;
+}
+
 /** The path that a read means: in ZooKeeper the empty path is another name of the root. */
 export function pathToRead(path: string): string {
   return path === '' ? '/' : path;

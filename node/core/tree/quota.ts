@@ -31,6 +31,15 @@ export interface QuotaTree {
 
 export type QuotaVerdict = 'within' | 'softExceeded' | 'hardExceeded';
 
+/** A write would take the subtree at `path` to `value`, which is above `limit`. */
+export interface QuotaExcess {
+  readonly path: string;
+  readonly unit: 'count' | 'bytes';
+  readonly value: number;
+  readonly limit: number;
+  readonly isHard: boolean;
+}
+
 export class Quotas {
   private readonly tree: QuotaTree;
   /** Paths that have a limits znode. */
@@ -77,7 +86,12 @@ export class Quotas {
   }
 
   /** Whether the nearest quota above `path` allows so much more. */
-  check(path: string, bytesDiff: number, countDiff: number): QuotaVerdict {
+  check(
+    path: string,
+    bytesDiff: number,
+    countDiff: number,
+    onExcess?: (excess: QuotaExcess) => void,
+  ): QuotaVerdict {
     const prefix = this.limited.size === 0 ? null : this.limited.longestAbove(path);
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
@@ -85,9 +99,18 @@ export class Quotas {
     // A quota comes as two znodes, one after the other: without the second nothing is counted yet.
     if (counted === undefined) return 'within';
     const stats = parseQuota(counted.data);
+    const verdict = (unit: QuotaExcess['unit'], diff: number, hard: number): QuotaVerdict => {
+      // The hard limit counts where there are both.
+      const isHard = hard > -1;
+      const limit = isHard ? hard : limits[unit];
+      const value = stats[unit] + diff;
+      if (diff === 0 || limit === -1 || value <= limit) return 'within';
+      onExcess?.({ path: prefix, unit, value, limit, isHard });
+      return isHard ? 'hardExceeded' : 'softExceeded';
+    };
     return worst(
-      verdict(stats.count, countDiff, limits.count, limits.countHardLimit),
-      verdict(stats.bytes, bytesDiff, limits.bytes, limits.byteHardLimit),
+      verdict('count', countDiff, limits.countHardLimit),
+      verdict('bytes', bytesDiff, limits.byteHardLimit),
     );
   }
 
@@ -146,13 +169,6 @@ export function parseQuota(data: Uint8Array | null): QuotaNumbers {
   };
   parsed.set(key, quota);
   return quota;
-}
-
-/** The hard limit counts where there are both. */
-function verdict(now: number, diff: number, soft: number, hard: number): QuotaVerdict {
-  const limit = hard > -1 ? hard : soft;
-  if (diff === 0 || limit === -1 || now + diff <= limit) return 'within';
-  return hard > -1 ? 'hardExceeded' : 'softExceeded';
 }
 
 function worst(a: QuotaVerdict, b: QuotaVerdict): QuotaVerdict {

@@ -10,6 +10,8 @@ import { ownerKind } from './owner.ts';
 
 /** A larger sid would put the mark of the extended znode types into its session ids. */
 export const SID_MAX = 254;
+/** An Apache server of the ensemble may have one id more than a Picket peer may. */
+export const MEMBER_SID_MAX = SID_MAX + 1;
 
 const CLOCK_BITS = 40;
 const COUNT_SPAN = 2 ** 16;

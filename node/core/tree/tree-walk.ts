@@ -21,6 +21,9 @@ export interface WalkedSession {
   readonly timeoutMs: number;
 }
 
+/** A slice of large znodes ends early, so that whoever holds it holds little. */
+const SLICE_BYTES = 1024 * 1024;
+
 export class TreeWalk {
   readonly zxid: Zxid;
   readonly sessions: readonly WalkedSession[];
@@ -32,6 +35,7 @@ export class TreeWalk {
   /** A bit for each row that was yielded, is in line, or is younger than the walk. */
   private readonly covered: Uint8Array;
   private line: ZnodeRecord[] = [];
+  private lineBytes = 0;
 
   constructor(
     table: ZnodeTable,
@@ -52,17 +56,30 @@ export class TreeWalk {
     return this.line.length;
   }
 
+  /** About how much memory those take. */
+  get backlogBytes(): number {
+    return this.lineBytes;
+  }
+
   /** Up to `limit` znodes, parents always before their children; empty when there are no more. */
   next(limit: number): readonly WalkedNode[] {
     invariant(limit > 0, 'a walk is asked for at least one znode', { limit });
     if (!this.isOpen) return [];
     const { rows } = this.table;
-    while (this.line.length < limit && this.cursor < this.endRow) {
+    while (this.line.length < limit && this.lineBytes < SLICE_BYTES && this.cursor < this.endRow) {
       const row = this.cursor;
       this.cursor += 1;
       if (rows.isUsed(row)) this.beforeChange(row);
     }
-    const out = this.line.splice(0, limit);
+    let count = 0;
+    let bytes = 0;
+    for (const record of this.line) {
+      if (count === limit || bytes >= SLICE_BYTES) break;
+      count += 1;
+      bytes += bytesOf(record);
+    }
+    this.lineBytes -= bytes;
+    const out = this.line.splice(0, count);
     if (out.length === 0) this.close();
     return out;
   }
@@ -72,6 +89,7 @@ export class TreeWalk {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.line = [];
+    this.lineBytes = 0;
     this.onClose(this);
   }
 
@@ -93,7 +111,9 @@ export class TreeWalk {
     }
     for (const image of images.reverse()) {
       this.cover(image);
-      this.line.push(recordOf(new Znode(this.table, image, null)));
+      const record = recordOf(new Znode(this.table, image, null));
+      this.line.push(record);
+      this.lineBytes += bytesOf(record);
     }
   }
 
@@ -105,4 +125,11 @@ export class TreeWalk {
     if (row < this.endRow)
       this.covered[row >> 3] = (this.covered[row >> 3] ?? 0) | (1 << (row & 7));
   }
+}
+
+/** The object of a record with its numbers, and the heads of its path and data. */
+const RECORD_BYTES = 350;
+
+function bytesOf({ path, data }: ZnodeRecord): number {
+  return RECORD_BYTES + path.length + (data?.length ?? 0);
 }

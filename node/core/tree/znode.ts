@@ -66,6 +66,18 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.table.nameOf(this.row);
   }
 
+  writeName(sink: NameSink): void {
+    this.table.writeName(this.row, sink);
+  }
+
+  /** The root is its own parent. */
+  get parent(): Znode {
+    return new Znode(this.table, this.parentRow, null);
+  }
+  get parentRow(): number {
+    return this.int(Field.parent);
+  }
+
   /** The data of many znodes may share the memory of one array: copy what is kept for long. */
   get data(): Data {
     return this.table.dataOf(this.row);

@@ -37,6 +37,8 @@ export const WITHOUT_VOTE =
   'this peer has no vote: its medium is new, or has lost what was acknowledged. The vote ' +
   'comes back once the others work without it. If they cannot: docs/failures.md, "A new card"';
 
+export const AWAITS_ALL = 'a new ensemble waits for all its servers';
+
 /** Who takes part in founding an epoch, and whether that is enough. */
 export class Attendance {
   private readonly ctx: ZabContext;

@@ -71,13 +71,15 @@ export class MembershipMemory {
     // counts on the other former voters as well, or each would wait for the other to join first.
     const isChanging = this.lists.some((list) => list !== this.own);
     const others = configured.isParticipant(this.sid) ? [] : former.keys();
-    const joining = isChanging ? [this.sid, ...others] : [];
+    const changing = isChanging ? [this.sid, ...others] : [];
+    // A leader with a shorter list may have too few followers for a majority of this peer's list.
+    const joining = (): number[] => (this.differing.size > 0 ? [this.sid, ...changing] : changing);
     return {
       version: configured.version,
       participants,
       observers: new Set([...configured.observers].filter((sid) => !former.has(sid))),
       groups: configured.groups,
-      containsQuorum: (sids) => this.areSatisfied(new Set([...joining, ...sids])),
+      containsQuorum: (sids) => this.areSatisfied(new Set([...joining(), ...sids])),
       weightOf: (sid) => former.get(sid) ?? configured.weightOf(sid),
       isParticipant: (sid) => participants.has(sid),
     };
@@ -97,6 +99,21 @@ export class MembershipMemory {
   /** Whether the server counts in a remembered list, though it is an observer by now. */
   wasVoter(sid: number): boolean {
     return this.former.has(sid);
+  }
+
+  /** This peer votes by its own file, but not by the list with which it last served. */
+  get isNewVoter(): boolean {
+    const [served = this.own] = this.lists;
+    return this.configured.isParticipant(this.sid) && this.leavesThisPeerOut(served);
+  }
+
+  /** Whether a quorum, without the `lost` servers, is known to have this peer as a voter. */
+  isElectable(lost: ReadonlySet<number>): boolean {
+    const willing = new Set([this.sid]);
+    for (const [sid, list] of this.heard) {
+      if (!lost.has(sid) && !this.leavesThisPeerOut(list)) willing.add(sid);
+    }
+    return this.areSatisfied(willing);
   }
 
   get remembered(): readonly VoterList[] {
@@ -172,6 +189,10 @@ export class MembershipMemory {
   /** By sid, the lists of those that have another one than this peer. */
   get differing(): ReadonlyMap<number, VoterList> {
     return new Map([...this.heard].filter(([, list]) => list !== this.own));
+  }
+
+  private leavesThisPeerOut(list: VoterList): boolean {
+    return this.ruleOf(list)?.isParticipant(this.sid) === false;
   }
 
   private weightsIn(list: VoterList): [number, number][] {

@@ -49,6 +49,10 @@ export interface SessionTouch {
 
 /** What Picket peers say behind the fields of FOLLOWERINFO and LEADERINFO. */
 export interface Trailer {
+  /** From a learner: derived from its cluster key, empty without one (runtime/key-check.ts). */
+  readonly keyProof?: string;
+  /** From a leader: the learner's `keyProof` does not match its own key. */
+  readonly keyDiffers?: boolean;
   /** The peer takes part in heartbeats of this interval. */
   readonly heartbeatMs?: number;
   /** The name of the peer's present run; its announcement that it stops has the same name. */

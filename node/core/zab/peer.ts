@@ -80,7 +80,7 @@ export class ZabPeer {
     const history = new History(state, config.historyWindow);
     this.ctx = new ZabContext(config, history, mustResync, remembered);
     this.vote = this.ownVote();
-    this.candidacy = new Candidacy(this.ctx);
+    this.candidacy = new Candidacy(this.ctx, this.lost);
     this.runs = new Runs(config);
     this.earlyVotes = new EarlyVotes(config);
     this.dialPause = new DialPause(config.tickTimeMs);
@@ -101,6 +101,15 @@ export class ZabPeer {
 
   get members(): MembershipMemory {
     return this.ctx.members;
+  }
+
+  /** This peer is empty, and knows of no other that is not: see amnesia.ts. */
+  get believesNew(): boolean {
+    return this.ctx.believesNew;
+  }
+
+  get mayVote(): boolean {
+    return this.ctx.mayVote;
   }
 
   get state(): PeerState {

@@ -12,6 +12,11 @@ import { segmentName } from './segment-header.ts';
 
 const START = /^[0-9a-f]{16}\.start$/;
 
+/** Whether a file among the snapshots proves that there has been a journal. */
+export function isWitness(name: string): boolean {
+  return START.test(name) || snapshotZxid(name) !== null;
+}
+
 /** The places that the journal had reached, by the path of the file that names each. */
 export function journalEnds(disk: Disk, directory: string): Map<string, JournalEnd> {
   const ends = new Map<string, JournalEnd>();

@@ -49,7 +49,7 @@ export function recoverJournal(
     removeTemporaryFiles(disk, snapshotDirectory);
     const reading = readJournal(options, sink);
     const recovered = reading === null ? beginJournal(options) : continueJournal(options, reading);
-    // Made last: this directory shows that there has been a journal (see expectJournal).
+    // Made last: the start mark shows that there has been a journal (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
     noteStart(disk, snapshotDirectory, recovered.journal.end.seq);
     return recovered;

@@ -69,7 +69,10 @@ export function seesWholeBoard(): boolean {
   return !hasProc() || fs.readlinkSync('/proc/self/ns/pid') === WHOLE_BOARD;
 }
 
-/** Also true of a process whose files may not be looked at. */
+/**
+ * Also true of a process whose files may not be looked at. False without /proc, as on Windows,
+ * where the pid may be another program's by now.
+ */
 export function hasOpen(pid: number, file: string): boolean {
   const directory = `/proc/${pid}/fd`;
   const { dev, ino } = fs.statSync(file);
@@ -79,7 +82,7 @@ export function hasOpen(pid: number, file: string): boolean {
       return open?.dev === dev && open.ino === ino;
     });
   } catch {
-    return true;
+    return hasProc();
   }
 }
 

@@ -4,6 +4,7 @@
  * cause lasts.
  */
 import type { Finding } from '../../../firmware-host/signals/signal.ts';
+import { supplyFact } from '../../../firmware-host/signals/supply-words.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { nearness } from '../../core/boards/nearness.ts';
 import type { Clock } from '../../core/clock.ts';
@@ -55,7 +56,7 @@ export class BoardDuty {
       clock,
       lastZxid: () => replica.tree.lastZxid,
       card: options.card ?? (() => ''),
-      facts: options.facts ?? (() => ({})),
+      facts: () => ({ ...options.facts?.(), ...supplyFact(this.watch.state) }),
       nearness: (sid) => nearness(config.domains, sids, config.sid, sid),
       toLeader: (message) => step({ type: 'toLeader', message }),
       send,
@@ -80,6 +81,11 @@ export class BoardDuty {
 
   get view(): EnsembleView {
     return this.boards.view();
+  }
+
+  /** Why the board holds its peer back; null when it does not. */
+  get waitsFor(): string | null {
+    return this.boards.waitsFor?.reason ?? null;
   }
 
   /** The name of each peer's last run. */

@@ -50,8 +50,9 @@ export interface BoardWatchOptions {
 }
 
 export class BoardWatch {
+  /** What the last look has found. */
+  state: BoardState | null = null;
   private readonly options: BoardWatchOptions;
-  private state: BoardState | null = null;
   private readonly actions = new Map<SignalName, FaultAction>();
   private isDegraded = false;
   private degradedSinceMs = 0;

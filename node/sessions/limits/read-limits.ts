@@ -38,13 +38,14 @@ export class ReadLimits {
     const hidden = this.bursts.open(`${what} ${bytes === null}`);
     if (hidden === null) return;
     const { frameBytesMax, limits } = this.options;
+    const facts = 'path' in request ? { path: request.path, hidden } : { hidden };
     if (bytes === null) {
       const text = `${what} for ${remote} takes more than ${limits.replyBytesMax} bytes`;
-      this.log.error(`${text}: it got an error; ${REMEDY}`, { hidden });
+      this.log.error(`${text}: it got an error; ${REMEDY}`, facts);
       return;
     }
     const text = `${what} for ${remote} takes ${bytes} bytes, more than jute.maxbuffer`;
-    this.log.warn(`${text} (${frameBytesMax}): many clients hang up on it; ${REMEDY}`, { hidden });
+    this.log.warn(`${text} (${frameBytesMax}): many clients hang up on it; ${REMEDY}`, facts);
   }
 
   /**

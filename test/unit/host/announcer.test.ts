@@ -62,6 +62,12 @@ describe('the announcer of a host', () => {
     );
   });
 
+  it('is believed by peers that read the key file with its byte-order mark', async () => {
+    await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
+    announcer.processDied('p1', 'it hung');
+    await eventually('the last words', () => heard.includes('2 hears run of 1: it hung'));
+  });
+
   it('tells its own peer, too, that another board has lost its power', async () => {
     await start(KEY);
     timers.advance(10_000);

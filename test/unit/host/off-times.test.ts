@@ -50,15 +50,15 @@ describe('the times of boards that are off', () => {
   });
 
   it('go on after a new start, on a clock that has gone on', async () => {
-    timesAt(new VirtualClock()).note(2, 10 * MINUTE_MS, false);
+    timesAt(new VirtualClock()).note(0, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(7 * MINUTE_MS);
     const times = timesAt(clock);
     times.start();
-    assert.equal(times.of(2)?.returnsInMs, 3 * MINUTE_MS);
+    assert.equal(times.of(0)?.returnsInMs, 3 * MINUTE_MS);
     const later = new VirtualClock(11 * MINUTE_MS);
     timesAt(later).start();
     await pass(later, 0);
-    assert.deepEqual(restored, [2]);
+    assert.deepEqual(restored, [0]);
   });
 
   it('never grow where a clock has lost the time', async () => {

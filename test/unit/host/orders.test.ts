@@ -19,14 +19,14 @@ describe('an order', () => {
   it('is read as it was given', () => {
     assert.deepEqual(order(OFF), OFF);
     assert.deepEqual(order(plainOrder('status')), plainOrder('status'));
-    assert.deepEqual(order(plainOrder('on', 2)), plainOrder('on', 2));
+    assert.deepEqual(order(plainOrder('on', 0)), plainOrder('on', 0));
   });
 
   it('is none without a board, without an end, or with an unknown deed', () => {
     for (const wrong of [
       { deed: 'toggle' },
       { deed: undefined },
-      { sid: 0 },
+      { sid: -1 },
       { sid: 2.5 },
       { sid: 999 },
       { sid: '2' },

@@ -1,9 +1,10 @@
 /** The checks on a peer's directories; `directory-lock.test.ts` has the lock itself. */
+
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { verifyData } from '../../../node/cli/log/verify.ts';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
 import {
@@ -14,6 +15,7 @@ import {
 import { recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/lock/lock-file.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
+import { exitCodeOf } from '../../../node/runtime/halt.ts';
 
 /** A lock that is taken stays so here. */
 const AT_ONCE = { patienceMs: 0 };
@@ -130,7 +132,40 @@ test(
       () => openDataDirs(dirs),
       (error) => error instanceof ApacheDataError && /empty directory/.test(error.message),
     );
-    fs.mkdirSync(path.join(directory, 'journal'));
+    fs.mkdirSync(path.join(directory, 'journal/lost+found'), { recursive: true });
+    assert.throws(() => openDataDirs(dirs), ApacheDataError, 'an empty medium is no journal');
+    fs.writeFileSync(path.join(directory, 'journal/0000000000000001.seg'), '');
     openDataDirs(dirs).lock.release();
+  }),
+);
+
+for (const folder of ['snapshots', 'version-2']) {
+  test(
+    `an empty medium at ${folder} is not taken for data`,
+    inDirectory((directory) => {
+      fs.mkdirSync(path.join(directory, folder, 'lost+found'), { recursive: true });
+      fs.writeFileSync(path.join(directory, folder, '.DS_Store'), '');
+      assert.doesNotThrow(() =>
+        openDataDirs({ dataDir: directory, dataLogDir: directory }).lock.release(),
+      );
+    }),
+  );
+}
+
+test(
+  'a file system that cannot flush a directory is named, with exit code 3',
+  inDirectory((directory) => {
+    const fsync = mock.method(fs, 'fsyncSync', () => {
+      throw Object.assign(new Error('invalid argument'), { code: 'EINVAL', syscall: 'fsync' });
+    });
+    const dataDir = path.join(directory, 'new');
+    try {
+      assert.throws(
+        () => openDataDirs({ dataDir, dataLogDir: dataDir }),
+        (error) => exitCodeOf(error) === 3 && /file system \(\S+\) lacks fsync/.test(String(error)),
+      );
+    } finally {
+      fsync.mock.restore();
+    }
   }),
 );

@@ -106,6 +106,18 @@ describe('the gasp port', () => {
     ]);
   });
 
+  test('does not warn of the copies for older peers, in whichever order they arrive', async () => {
+    const lan = new Lan();
+    await lan.port(1);
+    await lan.port(2);
+    const verbatim = Buffer.from(KEY.toString(), 'utf16le');
+    const dying = await lan.port(3, Object.assign(Buffer.from(KEY), { verbatim }));
+    dying.announce('hot');
+    lan.time.runFor(100);
+    assert.ok(lan.heard.length >= 2);
+    assert.deepEqual(lan.log.lines, []);
+  });
+
   test('hears nothing once it is closed', async () => {
     const lan = new Lan();
     const closed = await lan.port(1);

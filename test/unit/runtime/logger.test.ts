@@ -31,6 +31,19 @@ describe('a log line', () => {
     });
   });
 
+  it("shows a stranger's text without obeying it", () => {
+    const hostile = '\u001b]0;x\u0007\u009b2J\u202e\nforged';
+    for (const isPretty of [false, true]) {
+      const { log, lines } = collect('info', isPretty);
+      log.warn(hostile, { scheme: hostile, error: new Error(hostile) });
+      const [line = ''] = lines;
+      for (const part of ['\u001b]', '\u009b', '\u202e', '\nforged']) {
+        assert.ok(!line.includes(part), JSON.stringify(line));
+      }
+      if (!isPretty) assert.equal(JSON.parse(line).msg, hostile);
+    }
+  });
+
   it('is written from the chosen level on', () => {
     const { log, lines } = collect('warn');
     log.debug('a');

@@ -260,7 +260,7 @@ test('an idle client pings; a server that stays silent is left', async () => {
   const connecting = client.connect();
   const connection = await server.connection();
   await connection.greeting();
-  connection.accept(240);
+  connection.accept(3000);
   await connecting;
   const ping = await connection.next();
   assert.deepEqual(ping, { xid: Xid.ping, request: { type: OpCode.ping } });

@@ -46,7 +46,7 @@ let inner: InnerClients;
 
 beforeEach(() => {
   port = new SilentPort();
-  inner = new InnerClients({ port, clientsMax: MAX, timers: port.timers });
+  inner = new InnerClients({ port, clientsMax: MAX, timers: port.timers, isShutOut: () => false });
 });
 afterEach(() => inner.close());
 

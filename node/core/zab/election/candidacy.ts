@@ -1,7 +1,7 @@
 /**
  * Whether this peer stands in elections. It only votes for others while its tree is suspect, while
- * its journal hangs, while its board is degraded, and for a while after it has handed leadership
- * over. Where a quorum refuses to lead, its board and the hand-over do not count.
+ * its journal hangs, while its board is degraded, while it is a new voter, and for a while after it
+ * has handed leadership over. Where a quorum refuses to lead, the last three do not count.
  */
 import type { ZabContext } from '../context.ts';
 import { Refusals } from './refusals.ts';
@@ -9,6 +9,7 @@ import type { Notification } from './vote.ts';
 
 export class Candidacy {
   private readonly ctx: ZabContext;
+  private readonly lost: ReadonlySet<number>;
   private refusesUntilMs = 0;
   private isBoardDegraded = false;
   /** Nobody else can lead: the state of the board does not count until there is a leader. */
@@ -17,8 +18,9 @@ export class Candidacy {
   /** The present election was begun without a vote for this peer itself. */
   isRefusing = false;
 
-  constructor(ctx: ZabContext) {
+  constructor(ctx: ZabContext, lost: ReadonlySet<number>) {
     this.ctx = ctx;
+    this.lost = lost;
     this.refusals = new Refusals(ctx.config);
   }
 
@@ -67,8 +69,14 @@ export class Candidacy {
   }
 
   private get mayLead(): boolean {
-    const { nowMs, stalledAtMs, mustResync } = this.ctx;
+    const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
     if (mustResync || nowMs < this.refusesUntilMs || nowMs >= stalledAtMs) return false;
-    return !this.isBoardDegraded || this.isNeeded;
+    // Servers with the old file ignore votes for a new voter. If the others voted for it, neither
+    // side might have a quorum.
+    if (members.isNewVoter && !(this.isNeeded && members.isElectable(this.lost))) return false;
+    if (!this.isBoardDegraded || this.isNeeded) return true;
+    // A peer that is a quorum by itself may hear from nobody that it is needed.
+    const { sid, verifier } = this.ctx.config;
+    return verifier.containsQuorum(new Set([sid]));
   }
 }

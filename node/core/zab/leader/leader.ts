@@ -244,7 +244,7 @@ export class Leader {
 
   private learnerInfo(handler: LearnerHandler, info: LearnerInfoMessage): void {
     if (handler.phase !== 'connected') return this.drop(handler, 'a second FOLLOWERINFO');
-    const refusal = refusalOf(info, this.ctx.config);
+    const refusal = refusalOf(info, this.ctx.config, this.handlers.values());
     handler.sid = info.sid;
     if (refusal !== null) return this.drop(handler, refusal);
     for (const other of this.handlers.values()) {

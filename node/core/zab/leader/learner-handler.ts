@@ -3,6 +3,7 @@
  * acknowledged and when it was last heard. One connection, one handler: a learner that dials again
  * gets a new one, so nothing from an old connection is ever counted.
  */
+import { MEMBER_SID_MAX } from '../../tree/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { ZabConfig, ZabContext } from '../context.ts';
 import type { HistoryEntry } from '../history.ts';
@@ -158,12 +159,29 @@ export function sendCommits(
   }
 }
 
+/** Observers that only their own zoo.cfg names. The other places on the quorum port stay free. */
+const GUESTS_MAX = 32;
+
 /** Why a leader refuses the learner that says this of itself, or null. */
-export function refusalOf(info: LearnerInfoMessage, config: ZabConfig): string | null {
+export function refusalOf(
+  info: LearnerInfoMessage,
+  config: ZabConfig,
+  learners: Iterable<LearnerHandler>,
+): string | null {
   const { verifier, sid } = config;
   if (info.sid === sid) return `it claims to be ${sid}, which is this peer`;
-  if (!verifier.participants.has(info.sid) && !verifier.observers.has(info.sid)) {
-    return `sid ${info.sid} stands in no server line of this configuration`;
+  const isGuest = (id: number): boolean =>
+    !verifier.isParticipant(id) && !verifier.observers.has(id);
+  if (isGuest(info.sid)) {
+    if (!info.isObserver) return `sid ${info.sid} stands in no server line of this configuration`;
+    if (info.sid < 0 || info.sid > MEMBER_SID_MAX)
+      return `its sid is not from 0 to ${MEMBER_SID_MAX}`;
+    const guests = [...learners].filter(
+      (it) => it.isObserver && it.sid !== info.sid && isGuest(it.sid),
+    );
+    if (guests.length >= GUESTS_MAX) {
+      return `${GUESTS_MAX} observers without a server line have joined; add one for it to zoo.cfg`;
+    }
   }
   if (info.configVersion > verifier.version)
     return 'its configuration is newer than the leader has';

@@ -63,6 +63,16 @@ describe('a learner is refused', () => {
     assert.deepEqual(elected().learner(70, 7, 1), close(70, reason));
   });
 
+  it('that is the 33rd observer without a server line; the others count for nothing', () => {
+    const driver = elected();
+    for (let sid = 100; sid < 132; sid += 1)
+      assert.deepEqual(driver.learner(sid, sid, 9, true), []);
+    assert.match(String(driver.learner(70, 7, 1, true)), /^close 70: 32 observers without/);
+    assert.deepEqual(driver.learner(71, 100, 1, true), close(100, 'it has connected again'));
+    assert.deepEqual(driver.learner(72, 256, 1, true), close(72, 'its sid is not from 0 to 255'));
+    assert.deepEqual(driver.learner(20, 2, 1), ['append #1: promise 2 (known committed: 0.0)']);
+  });
+
   it('that claims to be the leader', () => {
     const reason = 'it claims to be 1, which is this peer';
     assert.deepEqual(elected().learner(70, 1, 1), close(70, reason));

@@ -159,6 +159,15 @@ describe('lists of voters', () => {
     }
   });
 
+  test('a voter with the longer list of before joins the two that serve without it', () => {
+    const ensemble = new Ensemble(1, [1, 2, 3, 4]);
+    ensemble.crash(3);
+    for (const sid of [1, 2, 4]) ensemble.restart(sid, [1, 3, 4]);
+    ensemble.untilServed([1, 4]);
+    ensemble.start(3);
+    ensemble.untilServed([1, 3, 4]);
+  });
+
   test('two boards with the list of three cannot decide against the other three of five', () => {
     const ensemble = new Ensemble(1, [1, 2, 3]);
     ensemble.change([1, 2, 3, 4]);
@@ -213,5 +222,37 @@ describe('lists of voters', () => {
     ensemble.runFor(10_000);
     ensemble.restart(3, [1, 2, 3]);
     ensemble.untilServed();
+  });
+});
+
+describe('a new voter with the highest sid does not hold up an election', () => {
+  test('two become three, and one file is still the old one', () => {
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
+      const ensemble = new Ensemble(seed, [1, 2]);
+      ensemble.restart(3, [1, 2, 3]);
+      ensemble.untilServed();
+      ensemble.runFor(1000);
+      // Server 1 hears the new voter first.
+      ensemble.partition(1, 2);
+      ensemble.restart(1, [1, 2, 3]);
+      ensemble.runFor(ensemble.prng.below(20_000));
+      ensemble.heal();
+      ensemble.untilServed([1, 2, 3]);
+    }
+  });
+
+  test('three become four, and the leader is lost halfway', () => {
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
+      const ensemble = new Ensemble(seed, [1, 2, 3]);
+      const leader = ensemble.leaderNode()?.sid ?? 0;
+      for (const sid of [4, ensemble.prng.pick(without([1, 2, 3], leader))]) {
+        ensemble.restart(sid, [1, 2, 3, 4]);
+        ensemble.untilServed();
+      }
+      ensemble.write();
+      ensemble.runFor(ensemble.prng.pick([1, 3, 10, 1000]));
+      ensemble.crash(leader);
+      ensemble.untilServed(without([1, 2, 3, 4], leader));
+    }
   });
 });

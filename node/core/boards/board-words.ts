@@ -1,0 +1,15 @@
+/** Words about boards that `picket status` and the page have in common. */
+
+/** `40 s`, `12 min`, `3 h`, `2 days`. */
+export function durationText(ms: number): string {
+  const seconds = Math.floor(ms / 1000);
+  if (seconds < 60) return `${seconds} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
+  const hours = Math.floor(seconds / 3600);
+  return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
+}
+
+export function sparesText(mayFail: number): string {
+  if (mayFail === 0) return 'no further board may fail';
+  return mayFail === 1 ? 'any one more board may fail' : `any ${mayFail} more boards may fail`;
+}

@@ -1,0 +1,24 @@
+/** Finds the file system that a path is on, or will be on when somebody makes it. */
+import fs from 'node:fs';
+import path from 'node:path';
+
+/** As `mount` calls it, like `exfat`; `unknown` on a system without /proc. */
+export function fileSystemOf(file: string): string {
+  try {
+    const real = path.join(fs.realpathSync(nearestExisting(path.resolve(file))), '/');
+    const mounts = fs.readFileSync('/proc/self/mounts', 'utf8').trim().split('\n');
+    const above = mounts
+      .map((line) => line.split(' '))
+      .map(([, point = '', type]) => ({ point: point.replaceAll('\\040', ' '), type }))
+      .filter(({ point }) => real.startsWith(path.join(point, '/')));
+    return above.sort((a, b) => a.point.length - b.point.length).at(-1)?.type ?? 'unknown';
+  } catch {
+    return 'unknown';
+  }
+}
+
+/** `file` itself, or the nearest thing above it that this user can see. */
+export function nearestExisting(file: string): string {
+  const parent = path.dirname(file);
+  return fs.existsSync(file) || parent === file ? file : nearestExisting(parent);
+}

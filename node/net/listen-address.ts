@@ -1,0 +1,65 @@
+/** Chooses the address on which a port listens, from the host that the configuration names. */
+import net from 'node:net';
+import { errorCode } from '../core/system-error.ts';
+import { isLoopback, type Names, systemNames } from './names.ts';
+
+export type ListenAddress =
+  | {
+      readonly isThere: true;
+      /** Empty: every address. */
+      readonly address: string;
+      /** For the operator, where the address is not what the name suggests. */
+      readonly warning?: string;
+    }
+  | { readonly isThere: false; readonly reason: string };
+
+/**
+ * Never rejects. An empty `host` means every address. `others` are the hosts of the servers that
+ * must reach the port. `present`, where the port listens now, wins among equally good addresses.
+ */
+export async function findListenAddress(
+  host: string,
+  others: readonly string[] = [],
+  names: Names = systemNames,
+  present: string | null = null,
+): Promise<ListenAddress> {
+  if (host === '') return { isThere: true, address: '' };
+  let all: readonly string[];
+  try {
+    all = await names.lookUp(host);
+  } catch (error) {
+    return { isThere: false, reason: `the name ${host} is not known (${errorCode(error)})` };
+  }
+  const areOwn = await Promise.all(all.map((address) => names.isOwn(address)));
+  const own = all.filter((_, index) => areOwn[index]);
+  const [best] = own;
+  if (best === undefined) {
+    const what = isName(host) ? `${host} (${all.join(', ')})` : host;
+    return { isThere: false, reason: `${what} is not an address of this machine` };
+  }
+  if (!isLoopback(best) || !isName(host) || LOCALHOST.test(host)) {
+    const kept = own.find((address) => address === present && net.isIP(address) === net.isIP(best));
+    return { isThere: true, address: kept ?? best };
+  }
+  // Debian's /etc/hosts gives the machine's own name the address 127.0.1.1.
+  const trap = `${host} leads to ${best} here (see /etc/hosts), which other machines cannot reach`;
+  if (others.length === 0) return { isThere: true, address: best, warning: trap };
+  if (await areAllHere(others, names)) return { isThere: true, address: best };
+  return { isThere: true, address: '', warning: `${trap}: listening on every address instead` };
+}
+
+export function isName(host: string): boolean {
+  return host !== '' && net.isIP(host) === 0;
+}
+
+/** Names by which people ask for loopback on purpose. */
+const LOCALHOST = /(^|[.-])(localhost[46]?|loopback)(\.|$)/i;
+
+/** A name that is not known yet counts as another machine's. */
+async function areAllHere(hosts: readonly string[], names: Names): Promise<boolean> {
+  for (const host of hosts) {
+    const addresses = await names.lookUp(host).catch(() => []);
+    if (!addresses.some(isLoopback)) return false;
+  }
+  return true;
+}

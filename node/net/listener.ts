@@ -1,0 +1,231 @@
+/**
+ * Keeps one port listening. A board may boot before its network, so an address or name that is not
+ * there yet is waited for in the background. A name is looked up again from time to time, and the
+ * port moves when the name leads to another address of this machine; open connections stay.
+ */
+import type { Cancel, Timers } from '../core/clock.ts';
+import type { Log } from '../core/log-sink.ts';
+import { errorCode, errorMessage } from '../core/system-error.ts';
+import { findListenAddress, isName } from './listen-address.ts';
+import { LOOK_AGAIN_MS, type Names } from './names.ts';
+import type { ListenAt, Server } from './network.ts';
+import { closeServer } from './sockets.ts';
+import { systemTimers } from './system-clock.ts';
+
+/** What the owner of a port may decide about its listening. */
+export interface ListenPolicy {
+  /** The hosts of the servers that must reach this port: see `findListenAddress`. */
+  readonly others?: readonly string[];
+  /**
+   * How often opening is tried, a second apart, whether the address is missing or the port taken; 0
+   * for no limit. Unless given, an address is waited for without limit and a taken port not at all.
+   */
+  readonly attemptsMax?: number | undefined;
+  /** The port has opened, or `waitsFor` has changed. */
+  readonly onChange?: () => void;
+  /** The port could not be opened after `start` had resolved. The error has been logged. */
+  readonly onFailed?: (error: Error) => void;
+}
+
+export interface ListenerOptions extends ListenAt, ListenPolicy {
+  /** For messages: "the `purpose` port", "change `setting`". */
+  readonly purpose: string;
+  readonly setting: string;
+  readonly log: Log;
+  readonly timers?: Timers | undefined;
+  readonly names?: Names | undefined;
+}
+
+/** A port that is no TCP server. It may be opened again as soon as `close` has been called. */
+export interface Bindable {
+  /** Resolves to the port number. */
+  open(at: ListenAt): Promise<number>;
+  close(): Promise<void>;
+}
+
+const RETRY_MS = 1000;
+/** How long `start` waits for a name server. */
+const START_MS = 2000;
+
+/** What each log has been told about each host, so that ports which share a host warn once. */
+const lastWarnings = new WeakMap<Log, Map<string, string>>();
+
+export class Listener {
+  private readonly target: Bindable;
+  private readonly options: ListenerOptions;
+  private readonly timers: Timers;
+  private address: string | null = null;
+  private boundPort = 0;
+  private obstacle: string | null = null;
+  private attempts = 0;
+  private cancel: Cancel = () => undefined;
+  private isClosed = false;
+
+  /** `server` may be any `net.Server` or `http.Server`. An empty host means every address. */
+  constructor(server: Server | Bindable, options: ListenerOptions) {
+    this.target = 'listen' in server ? bindableOf(server, options) : server;
+    this.options = options;
+    this.timers = options.timers ?? systemTimers;
+  }
+
+  get isOpen(): boolean {
+    return this.address !== null;
+  }
+
+  /** The port listened on, or waited for. */
+  get port(): number {
+    return this.boundPort || this.options.port;
+  }
+
+  /** Why the port is not open yet, for people; null unless it waits. */
+  get waitsFor(): string | null {
+    return this.obstacle;
+  }
+
+  /**
+   * Resolves when the port is open or has begun to wait. Rejects when it is taken or forbidden,
+   * with a message for people and the system's error as `cause`.
+   */
+  start(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const { host } = this.options;
+      let onError: (error: Error) => void = reject;
+      if (isName(host)) {
+        this.cancel = this.timers.after(START_MS, () => {
+          this.wait(`the name server has not answered for ${host}`);
+          onError = (error) => this.fail(error);
+          resolve();
+        });
+      }
+      this.attempt().then(resolve, (error: Error) => onError(error));
+    });
+  }
+
+  /** Also ends the waiting. Resolves when the connections are gone: the caller has to end them. */
+  close(): Promise<void> {
+    this.isClosed = true;
+    this.cancel();
+    return this.target.close();
+  }
+
+  private async attempt(): Promise<void> {
+    const { host, others, names } = this.options;
+    const found = await findListenAddress(host, others, names, this.address);
+    this.cancel();
+    if (this.isClosed) return;
+    if (found.isThere && found.address !== this.address) {
+      await this.open(found.address, found.warning);
+    } else if (!found.isThere && !this.isOpen) {
+      this.missed(found.reason);
+    }
+    if (this.isClosed || (this.isOpen && !isName(host))) return;
+    this.cancel = this.timers.after(this.isOpen ? LOOK_AGAIN_MS : RETRY_MS, () => {
+      this.attempt().catch((error: Error) => this.fail(error));
+    });
+  }
+
+  private async open(address: string, warning: string | undefined): Promise<void> {
+    const { port, backlog = 0, purpose, attemptsMax, log, onChange } = this.options;
+    const isNews = this.isOpen || this.obstacle !== null;
+    if (this.isOpen) void this.target.close();
+    this.address = null;
+    try {
+      const at = { host: address, port: this.port, ...(backlog > 0 ? { backlog } : {}) };
+      this.boundPort = await this.target.open(at);
+    } catch (error) {
+      const code = errorCode(error);
+      if (code === 'EADDRNOTAVAIL') return this.missed(`${address} has just gone`);
+      if (code === 'EADDRINUSE' && attemptsMax !== undefined) {
+        return this.missed(`port ${port} is taken`);
+      }
+      throw new Error(explain(error, this.options), { cause: error });
+    }
+    if (this.isClosed) return await this.target.close();
+    this.address = address;
+    this.obstacle = null;
+    this.attempts = 0;
+    if (warning !== undefined) this.warnOnce(warning, warning);
+    if (isNews) log.info(`the ${purpose} port ${this.port} now listens on ${shown(address)}`);
+    onChange?.();
+  }
+
+  private missed(reason: string): void {
+    const { attemptsMax, setting } = this.options;
+    this.attempts += 1;
+    if (this.attempts === attemptsMax) {
+      const what = `${nameOf(this.options)} is given up after attempt ${attemptsMax}`;
+      throw new Error(`${what}: ${reason}; see ${setting}`);
+    }
+    this.wait(reason);
+  }
+
+  private wait(reason: string): void {
+    const { port, purpose, setting, onChange } = this.options;
+    if (reason === this.obstacle) return;
+    if (this.obstacle === null) {
+      const remedy = `it is tried again every second; if this lasts, check ${setting}`;
+      this.warnOnce(reason, `the ${purpose} port ${port} is waiting: ${reason}; ${remedy}`);
+    }
+    this.obstacle = reason;
+    onChange?.();
+  }
+
+  private warnOnce(subject: string, text: string): void {
+    const { host, log } = this.options;
+    const byHost = lastWarnings.get(log) ?? new Map<string, string>();
+    if (byHost.get(host) !== subject) log.warn(text);
+    lastWarnings.set(log, byHost.set(host, subject));
+  }
+
+  private fail(error: Error): void {
+    if (this.isClosed) return;
+    this.options.log.error(error.message);
+    this.options.onFailed?.(error);
+  }
+}
+
+function bindableOf(server: Server, { purpose, log }: ListenerOptions): Bindable {
+  let refuse: ((error: Error) => void) | null = null;
+  server.on('error', (error) => {
+    if (refuse !== null) refuse(error);
+    else log.error(`the ${purpose} port has trouble`, { error: error.message });
+  });
+  return {
+    open: (at) =>
+      new Promise((resolve, reject) => {
+        const ready = (): void => {
+          refuse = null;
+          const address = server.address();
+          resolve(address !== null && typeof address === 'object' ? address.port : at.port);
+        };
+        refuse = (error) => {
+          // Node keeps the callback of a failed attempt.
+          server.off('listening', ready);
+          reject(error);
+        };
+        server.listen(at, ready);
+      }),
+    close: () => closeServer(server),
+  };
+}
+
+function explain(error: unknown, options: ListenerOptions): string {
+  const { setting } = options;
+  const where = nameOf(options);
+  switch (errorCode(error)) {
+    case 'EADDRINUSE':
+      return `${where} is taken: end the process that listens there, or change ${setting}`;
+    case 'EACCES':
+      return `${where} may not be opened: use a port above 1023, or change ${setting}`;
+    default:
+      return `${where} cannot be opened (${errorMessage(error)}); see ${setting}`;
+  }
+}
+
+function nameOf({ purpose, port, host }: ListenerOptions): string {
+  return `the ${purpose} port ${port} on ${shown(host)}`;
+}
+
+function shown(host: string): string {
+  return host === '' ? 'every address' : host;
+}

@@ -1,0 +1,90 @@
+/**
+ * Host names and their addresses. A name is always looked up whole, and IPv4 comes first: Java
+ * listens on and dials only that address, so Apache's servers and ours meet there.
+ */
+import dns from 'node:dns/promises';
+import net from 'node:net';
+import { setTimeout } from 'node:timers/promises';
+import { fillMessage } from '../core/system-error.ts';
+
+export interface Names {
+  /** All addresses of a name, IPv4 first; an address stands for itself. Rejects if it has none. */
+  lookUp(host: string): Promise<readonly string[]>;
+  /** Whether this machine can listen on the address now. */
+  isOwn(address: string): Promise<boolean>;
+}
+
+export const systemNames: Names = { lookUp, isOwn };
+
+/** How often a name in use is looked up again, since DHCP may change its address. */
+export const LOOK_AGAIN_MS = 10_000;
+
+/** Node's default of 250 ms would give up on a slow wireless link that works. */
+const NEXT_ADDRESS_AFTER_MS = 1000;
+/** How long a dial waits for the name server when it has the name's last addresses. */
+const RECALL_AFTER_MS = 250;
+
+/** Connects to the first address of `host` that answers. */
+export function dial({ host, port }: { readonly host: string; readonly port: number }): net.Socket {
+  const socket = net.connect({
+    host,
+    port,
+    autoSelectFamily: true,
+    autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_AFTER_MS,
+    lookup: (name, _options, answer) => {
+      lookUpOrRecall(name).then(
+        (found) => answer(null, found.map(withFamily)),
+        (error: Error) => answer(error, []),
+      );
+    },
+  });
+  return socket.on('error', fillMessage);
+}
+
+export function isLoopback(address: string): boolean {
+  return address === '::1' || (net.isIPv4(address) && address.startsWith('127.'));
+}
+
+/** A silent name server takes seconds for each look-up. Callers share one, so none pile up. */
+const pending = new Map<string, Promise<readonly string[]>>();
+const lastKnown = new Map<string, readonly string[]>();
+
+/**
+ * An election must not wait for a router that is off, nor behind look-ups of dead boards' names:
+ * Node runs only two at a time.
+ */
+function lookUpOrRecall(name: string): Promise<readonly string[]> {
+  const known = lastKnown.get(name);
+  if (known === undefined) return lookUp(name);
+  const late = setTimeout(RECALL_AFTER_MS, known, { ref: false });
+  return Promise.race([lookUp(name).catch(() => known), late]);
+}
+
+function lookUp(host: string): Promise<readonly string[]> {
+  if (net.isIP(host) !== 0) return Promise.resolve([host]);
+  const answer = pending.get(host) ?? askSystem(host).finally(() => pending.delete(host));
+  pending.set(host, answer);
+  return answer;
+}
+
+async function askSystem(name: string): Promise<readonly string[]> {
+  const found = await dns.lookup(name, { all: true });
+  found.sort((a, b) => a.family - b.family);
+  const addresses = [...new Set(found.map(({ address }) => address))];
+  lastKnown.set(name, addresses);
+  return addresses;
+}
+
+/** By trying: the list of interfaces lacks 127.0.1.1, and addresses whose cable is unplugged. */
+function isOwn(address: string): Promise<boolean> {
+  if (address === '127.0.0.1' || address === '0.0.0.0') return Promise.resolve(true);
+  return new Promise((resolve) => {
+    const probe = net.createServer((socket) => socket.destroy());
+    probe.once('error', () => resolve(false));
+    probe.listen({ host: address, port: 0 }, () => probe.close(() => resolve(true)));
+  });
+}
+
+function withFamily(address: string): { address: string; family: number } {
+  return { address, family: net.isIP(address) };
+}

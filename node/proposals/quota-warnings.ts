@@ -1,0 +1,23 @@
+/** Logs exceeded quotas in ZooKeeper's words, for which people have alerts. */
+import type { Timers } from '../core/clock.ts';
+import type { Log } from '../core/log-sink.ts';
+import type { QuotaExcess } from '../core/tree/quota.ts';
+
+/** In this time each limit is logged once, and no more than so many limits. */
+const PERIOD_MS = 60_000;
+const WARNINGS_MAX = 20;
+
+export function quotaWarner(timers: Timers, log: Log): (excess: QuotaExcess) => void {
+  const warned = new Set<string>();
+  let periodEndsMs = Number.NEGATIVE_INFINITY;
+  return ({ path, unit, value, limit, isHard }) => {
+    if (timers.nowMs() >= periodEndsMs) {
+      warned.clear();
+      periodEndsMs = timers.nowMs() + PERIOD_MS;
+    }
+    const name = `${isHard ? 'hard' : 'soft'}${unit === 'count' ? 'Count' : 'Byte'}Limit`;
+    if (warned.size >= WARNINGS_MAX || warned.has(name + path)) return;
+    warned.add(name + path);
+    log.warn(`Quota exceeded: ${path} [current ${unit}=${value}, ${name}=${limit}]`, { path });
+  };
+}

@@ -1,0 +1,91 @@
+/**
+ * A learner and its leader compare their cluster keys as they meet. Otherwise a wrong key would
+ * show only on the day when a board fails and nobody believes its last words.
+ *
+ * The learner sends a short HMAC over the name of its run; the leader answers only with a verdict.
+ * So whoever connects to a peer gets nothing derived from the key, and an eavesdropper gets less
+ * than from one dying gasp. Apache's servers and earlier versions send and read neither field.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { Timers } from '../core/clock.ts';
+import type { Log } from '../core/log-sink.ts';
+import type { ZabMessage } from '../core/zab/messages.ts';
+import { LogBurst } from '../net/log-burst.ts';
+
+export interface KeyCheckOptions {
+  readonly clusterKey: Uint8Array | undefined;
+  /** The other servers of zoo.cfg. The key of any other learner does not matter. */
+  readonly sids: ReadonlySet<number>;
+  readonly timers: Timers;
+  readonly log: Log;
+}
+
+const PROOF_CHARS = 8;
+const NO_KEY = '';
+
+export class KeyCheck {
+  private readonly options: KeyCheckOptions;
+  private readonly bursts: LogBurst;
+  private readonly links = new Map<number, { readonly sid: number; readonly differs: boolean }>();
+
+  constructor(options: KeyCheckOptions) {
+    this.options = options;
+    this.bursts = new LogBurst(options.timers);
+  }
+
+  /** The connected servers whose key is not this peer's. */
+  get differing(): readonly number[] {
+    const links = [...this.links.values()].filter(({ differs }) => differs);
+    return [...new Set(links.map(({ sid }) => sid))].sort((a, b) => a - b);
+  }
+
+  dialled(link: number, sid: number): void {
+    this.links.set(link, { sid, differs: false });
+  }
+
+  closed(link: number): void {
+    this.links.delete(link);
+  }
+
+  /** The message as it is to be sent. */
+  outgoing(link: number, message: ZabMessage): ZabMessage {
+    if (message.type === 'learnerInfo') return { ...message, keyProof: this.proof(message.boot) };
+    if (message.type !== 'leaderInfo' || this.links.get(link)?.differs !== true) return message;
+    return { ...message, keyDiffers: true };
+  }
+
+  incoming(link: number, message: ZabMessage): void {
+    if (message.type === 'leaderInfo' && message.keyDiffers === true) {
+      const sid = this.links.get(link)?.sid;
+      if (sid !== undefined) this.noteDifference(link, sid, false);
+    } else if (message.type === 'learnerInfo' && message.keyProof !== undefined) {
+      const { sid, boot, keyProof } = message;
+      if (!this.options.sids.has(sid) || areEqual(keyProof, this.proof(boot))) return;
+      this.noteDifference(link, sid, keyProof === NO_KEY);
+    }
+  }
+
+  private proof(boot = ''): string {
+    const { clusterKey } = this.options;
+    if (clusterKey === undefined) return NO_KEY;
+    const mac = createHmac('sha256', clusterKey).update(`picket key check ${boot}`);
+    return mac.digest('hex').slice(0, PROOF_CHARS);
+  }
+
+  private noteDifference(link: number, sid: number, lacksKey: boolean): void {
+    const { clusterKey, log } = this.options;
+    this.links.set(link, { sid, differs: true });
+    if (this.bursts.open(String(sid)) === null) return;
+    const there = lacksKey ? ` (server ${sid} has none)` : '';
+    const detail = clusterKey === undefined ? ' (this server has none)' : there;
+    log.warn(
+      `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` +
+        "each other's last words and power orders: give all the same picket.cluster.keyFile",
+    );
+  }
+}
+
+function areEqual(a: string, b: string): boolean {
+  const [left, right] = [Buffer.from(a), Buffer.from(b)];
+  return left.length === right.length && timingSafeEqual(left, right);
+}

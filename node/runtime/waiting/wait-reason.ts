@@ -1,0 +1,60 @@
+/** Says in one line why a peer that takes part in elections does not serve, and who is missing. */
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { serversText } from '../../core/boards/domains.ts';
+import { AWAITS_ALL, FORGETFUL_ZXID } from '../../core/zab/amnesia.ts';
+import type { Notification } from '../../core/zab/election/vote.ts';
+import type { ZabPeer } from '../../core/zab/peer.ts';
+import { listed, verifierOf } from '../../core/zab/voter-list.ts';
+
+export type WaitingPeer = Pick<
+  ZabPeer,
+  'verifier' | 'members' | 'leaderSid' | 'believesNew' | 'mayVote'
+>;
+/** The last notification of each other server that can be reached. */
+type Heard = ReadonlyMap<number, Pick<Notification, 'zxid'>>;
+
+export function waitReason(
+  { sid, servers }: Pick<PeerConfig, 'sid' | 'servers'>,
+  peer: WaitingPeer,
+  heard: Heard,
+): string {
+  const { participants } = peer.verifier;
+  const present = [...participants].filter((voter) => voter === sid || heard.has(voter));
+  const missing = servers
+    .filter((server) => participants.has(server.sid) && !present.includes(server.sid))
+    .map((server) => `server ${server.sid} (${server.host})`);
+  const kind = servers.length > participants.size ? 'voting servers' : 'servers';
+  return [
+    `${present.length} of ${participants.size} ${kind} reachable`,
+    obstacle(sid, peer, heard, present),
+    ...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]),
+  ].join('; ');
+}
+
+function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[]): string {
+  const { verifier, members, leaderSid } = peer;
+  const isVoter = verifier.isParticipant(sid);
+  for (const [other, list] of members.differing) {
+    if (!isVoter || !heard.has(other) || verifierOf(list)?.isParticipant(sid) !== false) continue;
+    return `the zoo.cfg of server ${other} has the voters ${listed(list)}, without server ${sid}`;
+  }
+  if (isVoter && peer.believesNew && present.length < verifier.participants.size) {
+    return AWAITS_ALL;
+  }
+  if (!verifier.containsQuorum(new Set(present))) return 'that is no quorum';
+  const lacksVote = (voter: number): boolean =>
+    voter === sid ? !peer.mayVote : heard.get(voter)?.zxid === FORGETFUL_ZXID;
+  if (!verifier.containsQuorum(new Set(present.filter((voter) => !lacksVote(voter))))) {
+    const who = serversText(present.filter(lacksVote));
+    return `${who} cannot vote with a new or emptied dataDir (docs/failures.md, "A new card")`;
+  }
+  const reachable = new Set([sid, ...heard.keys()]);
+  const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));
+  if (former !== undefined) {
+    return `it also needs a majority of its former voters ${listed(former)} (see picket members)`;
+  }
+  if (leaderSid === -1) return 'they have not agreed on a leader yet';
+  return leaderSid === sid
+    ? 'it was elected, and waits for followers on its quorum port'
+    : `it is connecting to the quorum port of leader ${leaderSid}, or loading its data`;
+}

@@ -1,0 +1,113 @@
+/**
+ * Watches a peer for as long as it does not serve. It knows what the peer waits for, logs that once
+ * and then rarely, and has missing servers dialled again: votes are repeated up to a minute apart,
+ * which would leave the peer waiting long after the network has come.
+ */
+import type { PeerConfig } from '../../config/peer-config.ts';
+import type { Cancel } from '../../core/clock.ts';
+import type { Input } from '../../core/zab/inputs.ts';
+import type { PeerRuntimeOptions } from '../peer-options.ts';
+import { type WaitingPeer, waitReason } from './wait-reason.ts';
+
+export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
+  readonly config: Pick<
+    PeerConfig,
+    'sid' | 'servers' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
+  >;
+  readonly peer: WaitingPeer;
+  /** What keeps the peer out of elections and has been logged already: its address, its board. */
+  readonly heldBackBy: () => string | null;
+  readonly redial: () => void;
+  /** `reason` may have changed. */
+  readonly onLooked: () => void;
+}
+
+const LOOK_MS = 1000;
+/** An election usually ends before that, and then nothing has to be said. */
+const QUIET_MS = 3000;
+const REMINDER_MS = 600_000;
+
+export class WaitWatch {
+  private readonly options: WaitWatchOptions;
+  private readonly heard = new Map<number, { readonly zxid: number; readonly atMs: number }>();
+  /** Null while the peer serves. */
+  private sinceMs: number | null = null;
+  private logged = '';
+  private loggedAtMs = 0;
+  /** Before a changed reason is logged. It doubles, so that a flapping link cannot fill the log. */
+  private pauseMs = QUIET_MS;
+  private newsAtMs = 0;
+  private cancel: Cancel = () => undefined;
+
+  constructor(options: WaitWatchOptions) {
+    this.options = options;
+  }
+
+  /** Null while the peer serves. */
+  get reason(): string | null {
+    const { config, clock, peer, heldBackBy } = this.options;
+    if (this.sinceMs === null) return null;
+    // A connection outlives a pulled cable by minutes, so only a recent vote shows a living server.
+    const silenceMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
+    const recentMs = Math.max(this.sinceMs - LOOK_MS, clock.nowMs() - silenceMs);
+    const recent = [...this.heard].filter(([, { atMs }]) => atMs >= recentMs);
+    return heldBackBy() ?? waitReason(config, peer, new Map(recent));
+  }
+
+  hears(input: Input): void {
+    if (input.type === 'notification') {
+      const { zxid } = input.notification;
+      this.heard.set(input.from, { zxid, atMs: this.options.clock.nowMs() });
+    } else if (input.type === 'electionLink' && !input.isUp) this.heard.delete(input.sid);
+  }
+
+  /** The peer does not serve. Does nothing when that is known already. */
+  begin(): void {
+    const { clock } = this.options;
+    if (this.sinceMs !== null) return;
+    this.sinceMs = clock.nowMs();
+    this.logged = '';
+    this.loggedAtMs = this.sinceMs;
+    this.pauseMs = QUIET_MS;
+    this.newsAtMs = this.sinceMs + QUIET_MS;
+    this.lookLater(this.sinceMs);
+  }
+
+  /** The peer serves. */
+  end(): void {
+    const { clock, log } = this.options;
+    if (this.sinceMs !== null && this.logged !== '') {
+      log.info(`serving after a wait of ${Math.round((clock.nowMs() - this.sinceMs) / 1000)} s`);
+    }
+    this.stop();
+  }
+
+  stop(): void {
+    this.cancel();
+    this.sinceMs = null;
+  }
+
+  private lookLater(sinceMs: number): void {
+    const { clock, redial, onLooked } = this.options;
+    this.cancel = clock.after(LOOK_MS, () => {
+      this.lookLater(sinceMs);
+      this.logIfDue();
+      if (clock.nowMs() - sinceMs >= QUIET_MS) redial();
+      onLooked();
+    });
+  }
+
+  private logIfDue(): void {
+    const { clock, log, heldBackBy } = this.options;
+    const nowMs = clock.nowMs();
+    if (heldBackBy() !== null) this.newsAtMs = nowMs + QUIET_MS;
+    const text = `not serving: ${this.reason}`;
+    const isNews = text !== this.logged && nowMs >= this.newsAtMs;
+    if (!isNews && nowMs - this.loggedAtMs < REMINDER_MS) return;
+    log.warn(text);
+    this.logged = text;
+    this.loggedAtMs = nowMs;
+    this.pauseMs = Math.min(2 * this.pauseMs, REMINDER_MS);
+    this.newsAtMs = nowMs + this.pauseMs;
+  }
+}

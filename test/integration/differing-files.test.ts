@@ -1,0 +1,126 @@
+/** Peers whose zoo.cfg or cluster key is not that of the others, and warnings of a lone peer. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { type ServerLine, serverLines } from '../helpers/ensemble.ts';
+import { fourLetter } from '../helpers/four-letter.ts';
+import { LocalPeer } from '../helpers/local-peers.ts';
+import { claimMembers } from '../helpers/picket.ts';
+import { eventually } from '../helpers/ports.ts';
+import { claimPorts, Program } from '../helpers/processes.ts';
+import { MAIN, ServerHome } from '../helpers/server-home.ts';
+import { picketStatus } from '../helpers/status-command.ts';
+
+async function start(
+  t: TestContext,
+  sid: number,
+  lines: readonly string[],
+  key?: string,
+  port?: number,
+): Promise<LocalPeer> {
+  const home = new ServerHome();
+  home.configure(port ?? String(await claimPorts(1)), ['initLimit=20', 'syncLimit=10', ...lines]);
+  fs.mkdirSync(home.dataDir);
+  fs.writeFileSync(path.join(home.dataDir, 'myid'), String(sid));
+  const text = fs.readFileSync(home.configFile, 'utf8');
+  const peer = new LocalPeer(sid, text, key === undefined ? {} : { clusterKey: Buffer.from(key) });
+  t.after(() => peer.stop().then(() => home.remove()));
+  await peer.start();
+  return peer;
+}
+
+function serving(...peers: readonly LocalPeer[]): Promise<void> {
+  return eventually('the peers to serve', () =>
+    peers.every(({ runtime }) => runtime.waitsFor === null),
+  );
+}
+
+async function cli({ clientPort }: LocalPeer, ...commands: readonly string[]): Promise<void> {
+  const program = new Program(process.execPath, [
+    MAIN,
+    'cli',
+    '-server',
+    `127.0.0.1:${clientPort}`,
+  ]);
+  program.write(`${commands.join('\n')}\n`);
+  program.closeInput();
+  await program.ended;
+}
+
+async function statusAt({ clientPort }: LocalPeer): Promise<string> {
+  const { code, text } = await picketStatus(clientPort);
+  return `${text.replace(/\s+/g, ' ')}exit ${code}`;
+}
+
+test('observers that only their own zoo.cfg names join, and make no quorum', async (t) => {
+  const members = await claimMembers(4);
+  const voters = serverLines(members.slice(1, 3));
+  const [two, three] = [await start(t, 2, voters), await start(t, 3, voters)];
+  const guest = (sid: number): Promise<LocalPeer> => {
+    const own = members.filter((it) => it.sid === sid).map((it) => ({ ...it, observer: true }));
+    return start(t, sid, [...voters, ...serverLines(own)]);
+  };
+  // The voters have to dial the smaller sid back.
+  const [low, high] = [await guest(1), await guest(4)];
+  await serving(two, three, low, high);
+  await cli(low, 'create /guest');
+  await eventually('the write', () => high.runtime.replica.tree.get('/guest') !== undefined);
+  await two.stop();
+  await eventually('the quorum to be lost', () => /^1 of 2/.test(three.runtime.waitsFor ?? ''));
+  assert.equal(
+    await fourLetter(three.clientPort, 'srvr'),
+    'This ZooKeeper instance is not currently serving requests\n' +
+      'Reason: 1 of 2 servers reachable; that is no quorum; missing: server 2 (127.0.0.1)\n',
+  );
+});
+
+for (const canAsk of [true, false]) {
+  test(`a voter that an older list lacks says so; client ports known: ${canAsk}`, async (t) => {
+    const ports = await claimPorts(3);
+    const members = (await claimMembers(3)).map(
+      (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),
+    );
+    const lines = serverLines(members, canAsk);
+    const old = (sid: number) => start(t, sid, lines.slice(0, 2), undefined, ports[sid - 1]);
+    const one = await old(1);
+    await serving(one, await old(2));
+    const newcomer = await start(t, 3, lines, undefined, ports[2]);
+    await eventually('both to answer', () => newcomer.runtime.peer.members.differing.size === 2);
+    const status = await statusAt(newcomer);
+    assert.match(status, /Server 3 is not serving: .* has the voters 1, 2, without server 3/);
+    assert.match(status, /server 1 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
+    assert.doesNotMatch(status, /earlier versions|All is well|No server leads/);
+    assert.ok(status.endsWith(`exit ${canAsk ? ExitCode.impaired : ExitCode.noQuorum}`), status);
+    assert.equal(one.log.count(/warn: server 3 wants to vote, but there is no server\.3 here/), 1);
+  });
+}
+
+test('a cluster key that differs or is missing is named on both sides', async (t) => {
+  const lines = serverLines(await claimMembers(4, 1, 2));
+  const [same, leader] = [await start(t, 1, lines, 'key'), await start(t, 2, lines, 'key')];
+  const [other, none] = [await start(t, 3, lines, 'other'), await start(t, 4, lines)];
+  await serving(same, leader, other, none);
+  assert.equal(same.log.count(/key differs/), 0);
+  assert.equal(other.log.count(/warn: the cluster key differs .* and server 2, so/), 1);
+  assert.equal(none.log.count(/server 2 \(this server has none\)/), 1);
+  assert.equal(leader.log.count(/key differs .* server (3,|4 \(server 4 has none\))/), 2);
+  assert.match(await statusAt(leader), /key differs between server 2 and servers 3 and 4/);
+  await other.stop();
+  await eventually('server 3 to be forgotten', () => String(leader.runtime.otherKeySids) === '4');
+});
+
+test('exceeded quotas and slow flushes reach the log', async (t) => {
+  const peer = await start(t, 1, ['fsync.warningthresholdms=0', 'enforceQuota=false']);
+  const soft = ['create /a', 'setquota -n 1 /a', 'create /a/x', 'create /a/y'];
+  await cli(peer, ...soft, 'create /b', 'setquota -B 2 /b', 'set /b 12345');
+  assert.deepEqual(
+    peer.log.lines.filter((line) => line.includes('Quota')),
+    [
+      'warn: Quota exceeded: /a [current count=2, softCountLimit=1]',
+      'warn: Quota exceeded: /b [current bytes=5, hardByteLimit=2]',
+    ],
+  );
+  assert.notEqual(peer.log.count(/warn: a flush of the journal took \d+ ms/), 0);
+});

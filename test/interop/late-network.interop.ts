@@ -1,0 +1,203 @@
+/**
+ * Boards that start before their network, with names of both families. The network comes when each
+ * has said that it waits; PICKET_LATE_SECONDS makes it later, and moves a second board.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, describe, it } from 'node:test';
+import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { apacheClassPath, apacheMissing } from '../helpers/apache.ts';
+import { hostLines, LateBoard, lateBoardsMissing } from '../helpers/late-boards.ts';
+import { NotifySocket, notifyMissing } from '../helpers/notify-socket.ts';
+import { type Program, until } from '../helpers/processes.ts';
+import { endOf } from '../helpers/server-home.ts';
+
+const { PICKET_REQUIRE_INTEROP, PICKET_LATE_SECONDS = '0' } = process.env;
+const LATE_MS = Number(PICKET_LATE_SECONDS) * 1000;
+const WAIT_MS = 60_000;
+const MOSQUITTO = '/usr/sbin/mosquitto';
+const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:2888:3888`);
+const noBroker = fs.existsSync(MOSQUITTO) ? undefined : 'needs mosquitto';
+const missing = lateBoardsMissing() ?? apacheMissing() ?? notifyMissing() ?? noBroker;
+const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (missing ?? false);
+
+describe('a network that comes late', { skip, concurrency: true }, () => {
+  const made: LateBoard[] = [];
+  after(() => Promise.all(made.map((board) => board.remove())));
+
+  async function newBoard(first?: LateBoard): Promise<LateBoard> {
+    const board = await LateBoard.make(first);
+    made.push(board);
+    return board;
+  }
+
+  /** Board 1 has Debian's line for its own name, board 2 lacks its address, board 3 all names. */
+  async function threeBoards(): Promise<Three> {
+    const one = await newBoard();
+    const boards = [one, await newBoard(one), await newBoard(one)] as const;
+    publish(boards, [1, 2, 3]);
+    boards[2].knows([]);
+    return boards;
+  }
+
+  it('three boards with a broker serve, hear last words and find a new address', async (t) => {
+    const boards = await threeBoards();
+    const [one, two, three] = boards;
+    const shared = [...SERVERS, keyLine(one), 'picket.mqtt.url=mqtt://board2'];
+    one.configure(1, [...shared, 'clientPortAddress=board1']);
+    two.configure(2, [...shared, 'clientPortAddress=board2', ...metricsAt('board2')]);
+    three.configure(3, [...shared, 'clientPortAddress=localhost']);
+    const [first, second, third] = [
+      serve(one),
+      two.picket(['host', two.home.configFile]),
+      serve(three),
+    ];
+    await first.waitFor(/board1 leads to 127\.0\.1\.1 .* listening on every address/);
+    await first.waitFor(/not serving: 1 of 3 servers reachable; a new ensemble waits for all/);
+    await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address[\s\S]*picket is up/);
+    await third.waitFor(/the name board3 is not known[\s\S]*picket is up/);
+    assert.match(await three.ask('srvr'), /requests\nReason: it waits for its address: the name/);
+
+    t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
+    assert.equal(third.output.match(/is waiting/g)?.length, 1, third.output);
+    // One of the host, and one for all the ports of its peer.
+    assert.equal(second.output.match(/is waiting/g)?.length, 2, second.output);
+    await until('the ports of host and metrics', WAIT_MS, async () => {
+      return (
+        second.output.match(/(host|metrics) port \d+ now listens on 10\.99\.0\.2/g)?.length === 2
+      );
+    });
+    const settings = path.join(two.home.dir, 'mosquitto.conf');
+    fs.writeFileSync(settings, 'listener 1883 10.99.0.2\nallow_anonymous true\n');
+    await two.start([MOSQUITTO, '-c', settings]).waitFor(/running/);
+    await three.picket(['cli', '-server', 'board1', 'create', '/late', 'tea']).succeeded();
+    const heard = one.sh('mosquitto_sub -h 10.99.0.2 -t picket/state/late -C 1 -F %t');
+
+    const numbers = LATE_MS > 0 ? [11, 2, 13] : [11, 2, 3];
+    publish(boards, numbers);
+    assert.match(await heard, /state\/late/);
+    await one.plug(11);
+    if (LATE_MS > 0) await three.plug(13);
+    await until(
+      'board 1 to lose the others',
+      WAIT_MS,
+      async () => !/Mode/.test(await one.ask('srvr')),
+    );
+    await serving(boards);
+
+    // A leader logs the last words of anybody, a follower only those of its leader.
+    const [dying, hearer] = /leader/.test(await three.ask('srvr'))
+      ? [third, first]
+      : [first, third];
+    assert.doesNotMatch(first.output + second.output + third.output, /key differs/);
+    await dying.stop('SIGPWR');
+    await until('the last words', WAIT_MS, async () =>
+      /\d stops: SIGPWR/.test(hearer.output + second.output),
+    );
+  });
+
+  it('an Apache server among them finds ours', async (t) => {
+    const boards = await threeBoards();
+    const [one, two, three] = boards;
+    const key = keyLine(one);
+    one.configure(1, [...SERVERS, key]);
+    two.configure(2, [...SERVERS, 'admin.enableServer=false']);
+    three.configure(3, [...SERVERS, key]);
+    two.start([
+      ...['java', '-Xmx64m', '-XX:TieredStopAtLevel=1', '-Dzookeeper.electionPortBindRetry=0'],
+      ...[`-Dzookeeper.log.dir=${two.home.dir}`, '-cp', apacheClassPath()],
+      ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', two.home.configFile],
+    ]);
+    const peers = [serve(three), serve(one)];
+    for (const peer of peers) await peer.waitFor(/picket is up/);
+    await until('Apache to wait', WAIT_MS, async () => /not currently/.test(await two.ask('srvr')));
+    t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
+    await one.picket(['cli', '-server', 'board2', 'create', '/mixed']).succeeded();
+    assert.match(peers[0]?.output ?? '', /election port 3888 now listens on 10\.99\.0\.3/);
+    for (const peer of peers) assert.doesNotMatch(peer.output, /key differs/);
+  });
+
+  it('a waiting peer is ready for systemd, feeds its watchdog and ends on SIGTERM', async (t) => {
+    const [board, systemd] = [await newBoard(), await NotifySocket.listen()];
+    t.after(() => systemd.close());
+    board.configure(1, SERVERS);
+    const peer = board.picket(['server', board.home.configFile], systemd.environment(900));
+    await systemd.heard.waitFor(/STATUS=Waits for its address: the name board1 is not known/);
+    await systemd.heard.waitFor(/READY=1[\s\S]*WATCHDOG=1[\s\S]*WATCHDOG=1/);
+    assert.equal((await peer.stop('SIGTERM')).code, ExitCode.ok);
+    assert.doesNotMatch(peer.output, /looking for a leader/);
+  });
+
+  it('a client that all addresses of a name refuse says so', async () => {
+    const board = await newBoard();
+    board.knows(hostLines('board1', 1));
+    await board.plug(1);
+    const client = board.picket(['cli', '-server', 'board1', 'ls', '/']);
+    const [line] = await client.waitFor(/Cannot connect.*\n/);
+    assert.match(line, /board1:2181: connect ECONNREFUSED .*, connect ECONNREFUSED/);
+  });
+
+  for (const [port, lines, code] of [
+    [2888, SERVERS, ExitCode.quorumPort],
+    [2181, ['clientPortAddress=board1'], ExitCode.clientPort],
+    [7000, metricsAt('board1'), ExitCode.adminPort],
+  ] as const) {
+    it(`port ${port}, found taken when the address comes, ends the peer with ${code}`, async () => {
+      const board = await newBoard();
+      board.knows(hostLines('board1', 1));
+      board.configure(1, lines);
+      const squat = `net.createServer().listen(${port}, () => console.log('there'))`;
+      await board.start([process.execPath, '-e', squat]).waitFor(/there/);
+      const peer = serve(board);
+      await peer.waitFor(/picket is up/);
+      await board.plug(1);
+      assert.equal((await endOf(peer)).code, code, peer.output);
+      assert.match(peer.output, new RegExp(`port ${port} on board1 is taken`));
+    });
+  }
+});
+
+type Three = readonly [LateBoard, LateBoard, LateBoard];
+
+function serve(board: LateBoard): Program {
+  return board.picket(['server', board.home.configFile]);
+}
+
+/** Tells each board the addresses of all. */
+function publish([one, ...others]: Three, numbers: readonly number[]): void {
+  const lines = numbers.map((number, index) => hostLines(`board${index + 1}`, number));
+  one.knows(['127.0.1.1 board1', ...lines.slice(1).flat()]);
+  for (const board of others) board.knows(lines.flat());
+}
+
+/** Resolves to the milliseconds from the last plug until all serve. */
+async function plugAll(boards: Three): Promise<number> {
+  const dueMs = Date.now() + LATE_MS;
+  await until('the network', LATE_MS + WAIT_MS, async () => Date.now() >= dueMs);
+  await Promise.all(boards.map((board, index) => board.plug(index + 1)));
+  publish(boards, [1, 2, 3]);
+  const pluggedMs = Date.now();
+  await serving(boards);
+  return Date.now() - pluggedMs;
+}
+
+async function serving(boards: Three): Promise<void> {
+  for (const [index, board] of boards.entries()) {
+    const host = index === 1 ? '10.99.0.2' : '127.0.0.1';
+    await until(`board ${index + 1} to serve`, WAIT_MS, async () =>
+      /Mode/.test(await board.ask('srvr', host)),
+    );
+  }
+}
+
+function keyLine({ home }: LateBoard): string {
+  const file = path.join(home.dir, 'key');
+  fs.writeFileSync(file, 'one key for all three boards', { mode: 0o600 });
+  return `picket.cluster.keyFile=${file}`;
+}
+
+function metricsAt(host: string): string[] {
+  const provider = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
+  return [`metricsProvider.className=${provider}`, `metricsProvider.httpHost=${host}`];
+}

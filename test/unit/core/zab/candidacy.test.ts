@@ -1,0 +1,26 @@
+/** Whether a peer on a degraded board stands in an election. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PeerState } from '../../../../node/core/zab/election/vote.ts';
+import { PeerDriver } from '../../../helpers/zab-driver.ts';
+
+test('a lone peer on a degraded board leads again', () => {
+  const driver = new PeerDriver({ participants: 1 });
+  driver.elect();
+  driver.step({ type: 'boardDegraded', isDegraded: true });
+  driver.step({ type: 'resign', reason: 'a flush took too long' });
+  driver.after(1000);
+  assert.equal(driver.peer.state, PeerState.leading);
+});
+
+test('one of three on a degraded board does not vote for itself', () => {
+  const driver = new PeerDriver();
+  driver.step({ type: 'boardDegraded', isDegraded: true });
+  const candidates = driver.peer
+    .step(driver.nowMs, { type: 'start' })
+    .flatMap((output) => ('notification' in output ? output.notification.leader : []));
+  assert.deepEqual(
+    candidates.map((sid) => sid === driver.sid),
+    [false, false],
+  );
+});

@@ -1,0 +1,28 @@
+/** Durable writes where the system has no O_DSYNC, as on Windows. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+import type { Done } from '../../../node/log/disk.ts';
+import { OsDisk } from '../../../node/log/os-disk.ts';
+
+test('without O_DSYNC a durable write succeeds only when its flush has', async (t) => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-flush-'));
+  t.after(() => fs.rmSync(dir, { recursive: true }));
+  const name = path.join(dir, 'segment');
+  fs.writeFileSync(name, '');
+  const file = new OsDisk(false).openSync(name, 'durable');
+  const write = () => new Promise((resolve) => file.write([Buffer.from('abc')], 0, resolve));
+  assert.equal(await write(), null);
+  assert.equal(fs.readFileSync(name, 'utf8'), 'abc');
+
+  const failure = new Error('EIO');
+  t.mock.method(fs, 'fdatasync', (_fd: number, done: Done) => done(failure));
+  t.mock.method(fs, 'fsyncSync', () => {
+    throw failure;
+  });
+  assert.equal(await write(), failure);
+  assert.throws(() => file.writeSync([Buffer.from('abc')], 0), failure);
+  file.closeSync();
+});

@@ -1,0 +1,187 @@
+/** Real ports on loopback, under names whose addresses the test decides. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
+import { once } from 'node:events';
+import net from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { findListenAddress } from '../../../node/net/listen-address.ts';
+import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
+import { dial, LOOK_AGAIN_MS, type Names, systemNames } from '../../../node/net/names.ts';
+import { bindUdp } from '../../../node/net/udp-port.ts';
+import {
+  eventually,
+  ManualTimers,
+  RawServer,
+  RawSocket,
+  RecordingLog,
+} from '../../helpers/ports.ts';
+import { claimPorts } from '../../helpers/processes.ts';
+
+const HOST = 'pi.localhost';
+const noIpv6 = (await systemNames.isOwn('::1')) ? false : 'needs ::1';
+
+/** Addresses that end in 9 are another machine's. */
+function namesOf(table: Record<string, string[]>): Names {
+  return {
+    lookUp: async (host) =>
+      net.isIP(host) ? [host] : (table[host] ?? Promise.reject(new Error())),
+    isOwn: async (address) => !address.endsWith('9'),
+  };
+}
+
+function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
+  const table: Record<string, string[]> = {};
+  const [timers, log, failures] = [new ManualTimers(), new RecordingLog(), [] as Error[]];
+  const server = net.createServer((socket) => socket.pipe(socket));
+  const listener = new Listener(server, {
+    ...{ host: HOST, port: 0, purpose: 'test', setting: 'key', log, timers, names: namesOf(table) },
+    onFailed: (error) => failures.push(error),
+    ...more,
+  });
+  t.after(() => void listener.close());
+  const nextAttempt = async (): Promise<void> => {
+    timers.advance(LOOK_AGAIN_MS);
+    await eventually('the attempt to end', () => timers.pendingCount + failures.length > 0);
+  };
+  const address = (): unknown => Object(server.address()).address;
+  return { table, timers, log, failures, server, listener, nextAttempt, address };
+}
+
+test('a name, then its address, is waited for with one warning', async (t) => {
+  const { table, log, listener, nextAttempt, address } = bench(t);
+  await listener.start();
+  assert.match(listener.waitsFor ?? '', /is not known/);
+  table[HOST] = ['127.0.0.9'];
+  for (let count = 0; count < 5; count += 1) await nextAttempt();
+  assert.match(listener.waitsFor ?? '', /\(127\.0\.0\.9\) is not an address of this machine/);
+  table[HOST] = ['127.0.0.9', '127.0.0.1'];
+  await nextAttempt();
+  assert.deepEqual([address(), listener.waitsFor, log.count(/^warn/)], ['127.0.0.1', null, 1]);
+});
+
+test('a port follows its name, keeps its connections, and outlasts a failed look-up', async (t) => {
+  const { table, listener, nextAttempt, address } = bench(t);
+  table[HOST] = ['127.0.0.1'];
+  await listener.start();
+  const client = await RawSocket.connect(listener.port);
+  t.after(() => client.socket.destroy());
+  client.write('a');
+  await eventually('the first echo', () => client.received.length === 1);
+  delete table[HOST];
+  await nextAttempt();
+  assert.deepEqual([address(), listener.waitsFor], ['127.0.0.1', null]);
+  table[HOST] = ['127.0.0.2'];
+  await nextAttempt();
+  assert.equal(address(), '127.0.0.2');
+  client.write('b');
+  await eventually('the second echo', () => client.received.length === 2);
+});
+
+test('a silent name server holds up no start, and a closed port stays closed', async (t) => {
+  let answer = (_: string[]): void => undefined;
+  const slow = new Promise<string[]>((resolve) => {
+    answer = resolve;
+  });
+  const { timers, listener, server } = bench(t, { names: { ...namesOf({}), lookUp: () => slow } });
+  const started = listener.start();
+  timers.advance(2000);
+  await started;
+  assert.match(listener.waitsFor ?? '', /name server has not answered/);
+  await listener.close();
+  answer(['127.0.0.1']);
+  await new Promise(setImmediate);
+  assert.deepEqual([server.listening, timers.pendingCount], [false, 0]);
+});
+
+test('a taken port is tried as often as asked, and otherwise not again', async (t) => {
+  const squatter = await RawServer.listen();
+  t.after(() => squatter.close());
+  const at = { host: '127.0.0.1', port: squatter.port };
+  await assert.rejects(bench(t, at).listener.start(), /is taken: .* change key/);
+  const [twice, endless] = [
+    bench(t, { ...at, attemptsMax: 2 }),
+    bench(t, { ...at, attemptsMax: 0 }),
+  ];
+  for (const { listener, nextAttempt } of [twice, endless])
+    await listener.start().then(nextAttempt);
+  assert.match(String(twice.failures), /given up after attempt 2: port \d+ is taken/);
+  assert.equal(endless.server.listenerCount('listening'), 0);
+  await squatter.close();
+  endless.timers.advance(1000);
+  await eventually('the port to open', () => endless.listener.isOpen);
+});
+
+test('which address a name is listened on', async () => {
+  const names = namesOf({
+    debian: ['127.0.1.1'],
+    localhost: ['127.0.0.1'],
+    far: ['10.0.0.9'],
+    half: ['10.0.0.9', 'fd00::1'],
+    many: ['10.0.0.1', '10.0.0.2', 'fd00::1'],
+  });
+  for (const [host, others, present, expected] of [
+    ['debian', ['localhost', 'far'], null, ''],
+    ['debian', ['unknown'], null, ''],
+    ['debian', ['debian', 'localhost'], null, '127.0.1.1'],
+    ['debian', [], null, '127.0.1.1'],
+    ['localhost', ['far'], null, '127.0.0.1'],
+    ['127.0.1.1', ['far'], null, '127.0.1.1'],
+    ['half', [], null, 'fd00::1'],
+    ['many', [], 'fd00::1', '10.0.0.1'],
+    ['many', [], '10.0.0.2', '10.0.0.2'],
+  ] as const) {
+    const found = await findListenAddress(host, others, names, present);
+    assert.equal(found.isThere && found.address, expected, `${host} beside ${others}`);
+  }
+});
+
+test('datagrams follow a name, also into the other family', { skip: noIpv6 }, async (t) => {
+  const [port = 0] = await claimPorts(1);
+  const [table, timers, to] = [
+    { pi: ['::1', '127.0.0.1'] },
+    new ManualTimers(),
+    { host: 'pi', port },
+  ];
+  const heard = new Set<string>();
+  const sender = await bindUdp(
+    { host: '127.0.0.1', port: 0 },
+    [to],
+    () => {},
+    namesOf(table),
+    timers,
+  );
+  t.after(() => sender.close());
+  for (const host of ['127.0.0.1', '::1', '127.0.0.2']) {
+    const receiver = await bindUdp({ host, port }, [], () => heard.add(host));
+    t.after(() => receiver.close());
+    if (!table.pi.includes(host)) table.pi = [host];
+    await eventually(`a datagram at ${host}`, () => {
+      timers.advance(LOOK_AGAIN_MS);
+      sender.send(Buffer.from('x'), to);
+      return heard.has(host);
+    });
+  }
+});
+
+test('a dial tries IPv4 first, and the last addresses while the name server fails', async (t) => {
+  const both = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const answers = [
+    async () => both,
+    () => Promise.reject(new Error()),
+    () => new Promise(() => {}),
+  ];
+  t.mock.method(dns, 'lookup', () => answers.shift()?.());
+  const server = await RawServer.listen();
+  t.after(() => server.close());
+  const [closed = 0] = await claimPorts(1);
+  const [error] = await once(dial({ host: HOST, port: closed }), 'error');
+  assert.match(error.message, /ECONNREFUSED 127\.0\.0\.1:\d+, .* ::1/);
+  while (answers.length > 0) {
+    const socket = dial({ host: HOST, port: server.port });
+    await once(socket, 'connect');
+    socket.destroy();
+  }
+});

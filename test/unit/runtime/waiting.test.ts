@@ -1,0 +1,112 @@
+/** What a peer says while it, or a write, has to wait; and how rarely. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ServerSpec } from '../../../node/config/peer-config.ts';
+import { FORGETFUL_ZXID } from '../../../node/core/zab/amnesia.ts';
+import { NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
+import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
+import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
+import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
+import { SlowFlushes } from '../../../node/runtime/waiting/slow-flushes.ts';
+import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
+import { WaitWatch } from '../../../node/runtime/waiting/wait-watch.ts';
+import { RecordingLog } from '../../helpers/ports.ts';
+import { VirtualClock } from '../../helpers/virtual-time.ts';
+
+const verifier = new MajorityVerifier({ version: 0, participants: [1, 2, 3], observers: [] });
+const servers = [1, 2, 3].map((sid): ServerSpec => {
+  return { sid, host: `pi${sid}`, quorumPort: 1, electionPort: 2, role: 'participant' };
+});
+
+/** Server 1 of three, which has just begun to wait. */
+function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3') {
+  const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
+  const members = new MembershipMemory(1, verifier, [remembered], () => 0);
+  const watch = new WaitWatch({
+    config: {
+      sid: 1,
+      servers,
+      maxNotificationIntervalMs: 60_000,
+      initLimitTicks: 10,
+      tickTimeMs: 2000,
+    },
+    clock,
+    log,
+    peer: { verifier, members, leaderSid: -1, believesNew: false, mayVote: true, ...more },
+    heldBackBy: () => null,
+    redial: () => counts.redials++,
+    onLooked: () => undefined,
+  });
+  watch.begin();
+  const hear = (from: number, zxid = 1): string => {
+    const vote = { ...NO_VOTE, zxid, state: PeerState.looking, electionEpoch: 1 };
+    watch.hears({ type: 'notification', from, notification: { ...vote, version: 2, config: '' } });
+    return watch.reason ?? '';
+  };
+  return { watch, time: clock.time, log, counts, hear };
+}
+
+test('a lone server says so after three seconds, then every ten minutes, and dials on', () => {
+  const { watch, time, log, counts } = waiting();
+  time.runFor(2999);
+  assert.deepEqual([log.lines.length, counts.redials], [0, 0]);
+  time.runFor(600_000);
+  const line = 'warn: not serving: 1 of 3 servers reachable; that is no quorum';
+  assert.deepEqual(log.lines, [`${line}; missing: server 2 (pi2), server 3 (pi3)`]);
+  time.runFor(1);
+  watch.end();
+  time.runFor(3_600_000);
+  assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after a wait of 603 s']);
+  assert.deepEqual([watch.reason, counts.redials], [null, 601]);
+});
+
+test('a link that flaps for an hour costs a dozen lines', () => {
+  const { watch, time, log, hear } = waiting();
+  for (let count = 0; count < 1800; count += 1) {
+    hear(2);
+    time.runFor(1000);
+    watch.hears({ type: 'electionLink', sid: 2, isUp: false });
+    time.runFor(1000);
+  }
+  assert.equal(log.lines.length, 12);
+});
+
+test('a server whose cable was pulled is missing, although its connection is open', () => {
+  const { watch, time, hear } = waiting();
+  hear(2);
+  watch.end();
+  time.runFor(5000);
+  watch.begin();
+  assert.match(hear(3), /^2 of 3 .*missing: server 2 \(pi2\)$/);
+  time.runFor(90_000);
+  assert.match(watch.reason ?? '', /^1 of 3/);
+});
+
+test('a majority that is not enough says why', () => {
+  assert.match(waiting({ believesNew: true }).hear(2), /new ensemble waits for all.*server 3/);
+  assert.match(waiting().hear(2, FORGETFUL_ZXID), /server 2 cannot vote/);
+  assert.match(waiting({ mayVote: false }).hear(2), /server 1 cannot vote/);
+  assert.match(waiting({}, '1:2:3:4:5').hear(2), /majority of its former voters 1, 2, 3, 4, 5/);
+  assert.match(waiting({ leaderSid: 2 }).hear(2), /quorum port of leader 2/);
+});
+
+test('slow flushes are logged once a minute, much slower ones at once, a hanging one once', () => {
+  const [clock, log] = [new VirtualClock(), new RecordingLog()];
+  const flushes = new SlowFlushes(1000, clock, log);
+  for (const flushMs of [1000, 1200, 1300, 5000, 5100]) flushes.flushed(flushMs);
+  flushes.watch(() => clock.nowMs());
+  clock.time.runFor(60_000);
+  flushes.flushed(1100);
+  const times = log.lines.map((line) => /\w+ \d+ m?s/.exec(line)?.[0]);
+  assert.deepEqual(times, ['took 1200 ms', 'took 5000 ms', 'after 10 s', 'took 1100 ms']);
+});
+
+test('a thousand exceeded quotas cost twenty lines a minute', () => {
+  const [clock, log] = [new VirtualClock(), new RecordingLog()];
+  const warn = quotaWarner(clock, log);
+  for (let index = 0; index < 1000; index += 1) {
+    warn({ path: `/${index}`, unit: 'count', value: 2, limit: 1, isHard: false });
+    clock.time.runFor(100);
+  }
+  assert.equal(log.lines.length, 40);
+});

@@ -1,0 +1,25 @@
+/** The numbers by which a host tells the supervisor's answers from its unasked reports. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
+import { encodeHello } from '../../../firmware-host/serial/messages.ts';
+import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
+import { eventually, ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+
+test('the host of server 0 leaves out sequence number 0, which marks a report', async () => {
+  const sent: Uint8Array[] = [];
+  const port = { send: (bytes: Uint8Array) => sent.push(bytes) > 0, close: async () => undefined };
+  const link = new SupervisorLink({
+    path: '/dev/not-wired',
+    sid: 0,
+    timers: new ManualTimers(),
+    log: new RecordingLog(),
+    ports: { open: async () => port, random: () => 65_535 / 65_536 },
+    onFell: () => undefined,
+    onState: () => undefined,
+  });
+  link.start();
+  await eventually('the greeting', () => sent.length > 0);
+  await link.close();
+  assert.deepEqual(sent, [encodeFrame(encodeHello(0, 1))]);
+});
