@@ -6,8 +6,8 @@
  */
 import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
-import type { BrokerLink } from './broker-link.ts';
 import { encodeBoard, isOwnBoardWord } from './envelope.ts';
+import type { Outbox } from './outbox.ts';
 import { peerBoardTopic } from './topics.ts';
 
 /** For so long a board may be missing before the leader says so: after an election all are. */
@@ -24,17 +24,18 @@ interface Word {
 export class BoardTopics {
   private readonly base: string;
   private readonly sid: number;
-  private readonly link: BrokerLink;
+  private readonly outbox: Outbox;
   private readonly clock: Clock;
+  private maySpeak = false;
   private view: EnsembleView | null = null;
   /** By sid: what is to be said, since when, and whether it has been said on this connection. */
   private readonly words = new Map<number, { gist: string; sinceMs: number; isSaid: boolean }>();
   private cancel: Cancel | null = null;
 
-  constructor(base: string, sid: number, link: BrokerLink, clock: Clock) {
+  constructor(base: string, sid: number, outbox: Outbox, clock: Clock) {
     this.base = base;
     this.sid = sid;
-    this.link = link;
+    this.outbox = outbox;
     this.clock = clock;
   }
 
@@ -46,13 +47,15 @@ export class BoardTopics {
   show(view: EnsembleView): void {
     const isFirst = this.view === null;
     this.view = view;
-    if (isFirst) this.linkUp();
+    if (isFirst && this.maySpeak) this.resume();
     else this.speak();
   }
 
-  linkUp(): void {
+  /** The link is up, and the topic is this ensemble's. */
+  resume(): void {
+    this.maySpeak = true;
     if (this.view === null) return;
-    this.link.subscribe(this.ownTopic, 1);
+    this.outbox.subscribe(this.ownTopic, 1);
     for (const word of this.words.values()) word.isSaid = false;
     this.speak();
   }
@@ -65,14 +68,14 @@ export class BoardTopics {
     this.speak();
   }
 
-  stop(): void {
+  pause(): void {
     this.cancel?.();
-    this.view = null;
+    this.maySpeak = false;
   }
 
   private speak(): void {
     this.cancel?.();
-    if (this.view === null || !this.link.isUp) return;
+    if (this.view === null || !this.maySpeak) return;
     const nowMs = this.clock.monotonicMs();
     let dueMs = Number.POSITIVE_INFINITY;
     for (const board of this.view.boards) {
@@ -111,7 +114,7 @@ export class BoardTopics {
     this.words.set(sid, word);
     if (word.isSaid) return Number.POSITIVE_INFINITY;
     if (nowMs < word.sinceMs + delayMs) return word.sinceMs + delayMs;
-    this.link.publish(peerBoardTopic(this.base, sid), payload, true, () => {});
+    this.outbox.publish(peerBoardTopic(this.base, sid), payload, true);
     word.isSaid = true;
     return Number.POSITIVE_INFINITY;
   }

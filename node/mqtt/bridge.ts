@@ -6,26 +6,33 @@
  * than the ring of changes reaches back, the whole tree is published afresh.
  *
  * Must never hold up or end a peer because of the broker: all calls return at once, do not throw
- * because of it, and keep a bounded number of changes.
+ * because of it, and keep a bounded number of changes. Must never publish under a topic that
+ * belongs to another ensemble.
  *
  * Call `observe` for all changes of a transaction in one turn of the event loop.
  */
 
+import { DEFAULT_BASE } from '../config/mqtt-base.ts';
 import type { EnsembleView } from '../core/boards/board-report.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { BoardTopics } from './board-topics.ts';
-import type { BrokerLink, LinkEvents } from './broker-link.ts';
+import { type BrokerLink, isBrokerUrl, type LinkEvents, type Retained } from './broker-link.ts';
 import { ChangeRing } from './change-ring.ts';
+import { ClientId } from './client-id.ts';
 import { type CommittedChange, isPublishedPath, type TreeSource } from './committed-change.ts';
+import { DeletedPaths } from './deleted-paths.ts';
+import { ENSEMBLE_ID_PATH } from './ensemble-id.ts';
 import { encodePeerState, type PeerRole, stateOfPeer } from './envelope.ts';
 import { BRIDGE_LIMITS, type BridgeLimits } from './limits.ts';
 import { MqttLink } from './link.ts';
+import { Outbox } from './outbox.ts';
 import { type Leadership, Publisher } from './publisher.ts';
-import { Suspects } from './suspects.ts';
-import { checkBase, DEFAULT_BASE, peerStateTopic } from './topics.ts';
+import { Refusals } from './refusals.ts';
+import { type Ownership, TopicOwner } from './topic-owner.ts';
+import { checkBase, cursorTopic, enclosingBase, peerStateTopic } from './topics.ts';
 
 export interface MqttBridgeOptions {
   /** picket.mqtt.url: mqtt://, mqtts://, ws:// or wss://, host and port; no credentials. */
@@ -34,9 +41,9 @@ export interface MqttBridgeOptions {
   readonly base?: string | undefined;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
+  /** Tried where the broker refuses `password`. */
+  readonly verbatimPassword?: string | undefined;
   readonly sid: number;
-  /** Makes the client ids of several ensembles on one broker differ; by default the base. */
-  readonly clusterName?: string | undefined;
   readonly log: Log;
   readonly source: TreeSource;
   readonly limits?: Partial<BridgeLimits> | undefined;
@@ -48,13 +55,14 @@ export interface MqttBridgeOptions {
 /** What it does at this moment. */
 export interface BridgeStatus {
   readonly isConnected: boolean;
+  readonly ownership: Ownership;
   readonly isPublishing: boolean;
   /** Everything up to here has been acknowledged; 0 while this peer has published nothing. */
   readonly publishedTo: Zxid;
   readonly ringCount: number;
   readonly ringBytes: number;
   readonly resyncs: number;
-  /** Items given up because the broker closes the connection on them. */
+  /** Messages shortened or given up because the broker has closed connections on them. */
   readonly refused: number;
 }
 
@@ -65,7 +73,11 @@ export class MqttBridge {
   private readonly source: TreeSource;
   private readonly limits: BridgeLimits;
   private readonly ring: ChangeRing;
-  private readonly suspects = new Suspects();
+  private readonly deleted = new DeletedPaths();
+  private readonly refusals: Refusals;
+  private readonly outbox: Outbox;
+  private readonly owner: TopicOwner;
+  private readonly clientId: ClientId;
   private readonly link: BrokerLink;
   private readonly clock: Clock;
   private readonly stateTopic: string;
@@ -79,11 +91,12 @@ export class MqttBridge {
   private former: Publisher | undefined;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
-  private refused = 0;
+  /** What was known of the topic when client id and last will were chosen. */
+  private connectsAs: Ownership = 'own';
 
   /** Throws an Error that names the configuration key and the remedy. */
   constructor(options: MqttBridgeOptions) {
-    const { url, sid, log, base = DEFAULT_BASE, clusterName } = options;
+    const { url, sid, log, base = DEFAULT_BASE } = options;
     checkBase(base);
     checkUrl(url);
     this.base = base;
@@ -95,33 +108,51 @@ export class MqttBridge {
     this.stateTopic = peerStateTopic(base, sid);
     this.clock = options.clock ?? systemClock;
     const events: LinkEvents = {
-      onUp: () => this.linkUp(),
+      onUp: () => this.owner.linkUp(),
       onDown: () => this.linkDown(),
+      onUnreachable: () => this.unreachable(),
       onMessage: (topic, payload, isRetained) => this.heard(topic, payload, isRetained),
     };
     this.link =
       options.newLink?.(events) ??
       new MqttLink({
         url,
-        clientId: `${(clusterName ?? base).replaceAll('/', '-')}-${sid}`,
+        clientId: () => this.clientId.text,
         username: options.username,
         password: options.password,
-        will: { topic: this.stateTopic, payload: encodePeerState('offline', sid) },
+        verbatimPassword: options.verbatimPassword,
+        will: () => (this.connectsAs === 'own' ? this.offline() : undefined),
         limits: this.limits,
         log,
         ...events,
       });
-    this.boardTopics = new BoardTopics(base, sid, this.link, this.clock);
+    const { link, clock, source, limits } = this;
+    this.clientId = new ClientId(base, sid, clock, limits, log);
+    this.refusals = new Refusals(clock, log);
+    this.outbox = new Outbox(link, this.refusals, clock, () => this.publisher?.wake());
+    const onChange = (ownership: Ownership): void => this.ownershipChanged(ownership);
+    this.owner = new TopicOwner({ base, link, clock, source, limits, log, onChange });
+    this.boardTopics = new BoardTopics(base, sid, this.outbox, clock);
   }
 
   /** Begins to connect, in the background. */
   start(): void {
+    const other = enclosingBase(this.base);
+    if (other !== undefined) {
+      this.log.warn(
+        'MQTT bridge: picket.mqtt.topic has a level "state". If an ensemble uses the topic above ' +
+          'it, znodes of both can meet in one topic',
+        { topic: this.base, above: other },
+      );
+    }
     this.link.start();
   }
 
   /** A change was committed and applied to this peer's tree; in zxid order, on every peer. */
   observe(change: CommittedChange): void {
+    if (change.path === ENSEMBLE_ID_PATH) this.clock.afterTurn(() => this.idMayHaveChanged());
     if (!isPublishedPath(change.path)) return;
+    if (change.kind === 'deleted') this.deleted.add(change.path);
     this.ring.push(this.kept(change));
     this.publisher?.wake();
   }
@@ -132,7 +163,7 @@ export class MqttBridge {
    */
   restart(zxid: Zxid): void {
     this.ring.reset(zxid);
-    this.publisher?.wake();
+    this.idMayHaveChanged();
   }
 
   /** This peer leads `epoch` from now on; `zxid` is the last transaction in its tree. */
@@ -166,55 +197,101 @@ export class MqttBridge {
   status(): BridgeStatus {
     return {
       isConnected: this.link.isUp,
+      ownership: this.owner.ownership,
       isPublishing: this.publisher?.hasEnded === false,
       publishedTo: this.publishedTo,
       ringCount: this.ring.end - this.ring.first,
       ringBytes: this.ring.byteCount,
       resyncs: this.resyncs,
-      refused: this.refused,
+      refused: this.refusals.count,
     };
   }
 
   /** Says `offline` with a reason and disconnects, within a few seconds at most. */
   async stop(reason = 'stopped'): Promise<void> {
+    const last = this.mayPublish ? this.offline(reason) : undefined;
     this.hasStopped = true;
-    this.unlead();
-    this.boardTopics.stop();
-    await this.link.stop(this.stateTopic, encodePeerState('offline', this.sid, reason));
+    this.fallSilent();
+    this.outbox.clear();
+    this.owner.linkDown();
+    await this.link.stop(last);
   }
 
-  private linkUp(): void {
-    // Hears its own state, because the last will of an earlier connection may still overwrite it.
-    this.link.subscribe(this.stateTopic, 1);
-    this.publishRole();
-    this.boardTopics.linkUp();
-    this.publish();
+  private get mayPublish(): boolean {
+    return this.owner.ownership === 'own' && !this.hasStopped;
+  }
+
+  private offline(reason?: string): Retained {
+    return { topic: this.stateTopic, payload: encodePeerState('offline', this.sid, reason) };
+  }
+
+  private idMayHaveChanged(): void {
+    this.owner.decide();
+    this.publisher?.claim();
+  }
+
+  private ownershipChanged(ownership: Ownership): void {
+    if (ownership !== this.connectsAs) this.reconnectAs(ownership);
+    else if (this.mayPublish) {
+      // Hears its own state, because the last will of an earlier connection may still overwrite it.
+      this.outbox.subscribe(this.stateTopic, 1);
+      this.publishRole();
+      this.boardTopics.resume();
+      this.publish();
+    }
+  }
+
+  /** Under a foreign topic, the usual client id and the last will's topic are another peer's. */
+  private reconnectAs(ownership: Ownership): void {
+    this.connectsAs = ownership;
+    this.outbox.clear();
+    this.link.reconnect();
+    this.chooseClientId();
+  }
+
+  private chooseClientId(): void {
+    if (this.connectsAs === 'foreign') this.clientId.makeUnique();
+    else this.clientId.makeUsual();
   }
 
   private linkDown(): void {
-    const inFlight = this.publisher?.end() ?? [];
+    const isExplained = this.outbox.linkDown();
+    this.fallSilent();
+    this.owner.linkDown();
+    this.clientId.lost(isExplained);
+    if (isExplained) this.link.reconnect();
+  }
+
+  /** The broker may admit only the usual client id, or be restarting with other limits. */
+  private unreachable(): void {
+    this.chooseClientId();
+    this.refusals.forget();
+  }
+
+  private fallSilent(): void {
+    this.publisher?.end();
     this.publisher = undefined;
     this.former = undefined;
-    const refused = this.suspects.lost(inFlight);
-    if (refused === undefined) return;
-    this.refused += 1;
-    this.log.error('MQTT broker disconnects on this message; it is skipped', { item: refused });
+    this.boardTopics.pause();
   }
 
   private heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
+    if (this.hasStopped) return;
+    if (topic === cursorTopic(this.base)) this.owner.heard(payload);
     if (topic === this.boardTopics.ownTopic) this.boardTopics.heard(payload);
     else if (topic !== this.stateTopic) {
       this.former?.heard(topic, payload, isRetained);
       this.publisher?.heard(topic, payload, isRetained);
-    } else if (stateOfPeer(payload) === 'offline' && !this.hasStopped) this.publishRole();
+    } else if (stateOfPeer(payload) === 'offline') this.publishRole();
   }
 
   private publishRole(): void {
-    this.link.publish(this.stateTopic, encodePeerState(this.role, this.sid), true, () => {});
+    if (!this.mayPublish) return;
+    this.outbox.publish(this.stateTopic, encodePeerState(this.role, this.sid), true);
   }
 
   private publish(): void {
-    if (this.leadership === undefined || !this.link.isUp) return;
+    if (this.leadership === undefined || !this.mayPublish) return;
     this.publisher = new Publisher({
       base: this.base,
       sid: this.sid,
@@ -224,7 +301,9 @@ export class MqttBridge {
       clock: this.clock,
       ring: this.ring,
       source: this.source,
-      suspects: this.suspects,
+      outbox: this.outbox,
+      deleted: this.deleted,
+      lastCursor: () => this.owner.cursor,
       limits: this.limits,
       log: this.log,
       onPublished: (zxid) => {
@@ -251,10 +330,7 @@ export class MqttBridge {
  * The configuration has been checked already; this guards other callers, and never echoes a secret.
  */
 function checkUrl(text: string): void {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  const isBroker =
-    url !== undefined && url.hostname !== '' && /^(mqtts?|wss?):$/.test(url.protocol);
-  if (isBroker && url.username === '' && url.password === '') return;
+  if (isBrokerUrl(text)) return;
   throw new Error(
     'picket.mqtt.url must be mqtt://, mqtts://, ws:// or wss:// with host and port and without ' +
       'credentials, for example mqtt://127.0.0.1:1883',

@@ -15,12 +15,28 @@ export interface BrokerLink {
   unsubscribe(filter: string, onDone?: () => void): void;
   /** Gives the present connection up; another attempt follows. */
   drop(why: string): void;
-  /** Says goodbye with a last retained message. */
-  stop(topic: string, payload: string): Promise<void>;
+  /** Connects anew without the backoff. A connection that is up ends without its last will. */
+  reconnect(): void;
+  /** Says goodbye after a last retained message, if there is one. */
+  stop(last?: Retained): Promise<void>;
+}
+
+export interface Retained {
+  readonly topic: string;
+  readonly payload: string;
 }
 
 export interface LinkEvents {
   readonly onUp: () => void;
   readonly onDown: () => void;
+  /** An attempt to connect has failed. */
+  readonly onUnreachable: (reason: string) => void;
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;
+}
+
+/** A protocol of MQTT and a host, without credentials. */
+export function isBrokerUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const { protocol, hostname, username, password } = new URL(text);
+  return /^(mqtts?|wss?):$/.test(protocol) && hostname !== '' && username + password === '';
 }

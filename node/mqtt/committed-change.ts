@@ -38,6 +38,10 @@ export interface ZnodeState {
 export interface TreeSource {
   nodes(): Iterable<ZnodeState>;
   has(path: string): boolean;
+  /** How many znodes are published, at most. */
+  count(): number;
+  /** Undefined until a leader has given the ensemble an id. */
+  ensembleId(): string | undefined;
 }
 
 /** /zookeeper holds the service's own znodes (config, quota); they are not published. */

@@ -11,6 +11,7 @@ import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
 import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
 import type { CommittedChange, ZnodeState } from './committed-change.ts';
+import { isEnsembleId } from './ensemble-id.ts';
 
 export interface Cursor {
   /** Every event up to this transaction has been published, or can no longer be. */
@@ -20,6 +21,8 @@ export interface Cursor {
   /** The epoch of the leader that wrote the cursor. */
   readonly epoch: number;
   readonly sid: number;
+  /** The id of the ensemble that has the topic; version 0.1.0 wrote none. */
+  readonly ensemble?: string | undefined;
 }
 
 export type PeerRole = 'leading' | 'following' | 'observing' | 'looking' | 'offline';
@@ -105,18 +108,28 @@ export function encodeCursor(cursor: Cursor): string {
     epoch: cursor.epoch,
     sid: cursor.sid,
     ...(cursor.isResyncing ? { resync: true } : {}),
+    ensemble: cursor.ensemble,
   });
+}
+
+/** The cursor that gives a topic to `ensemble`. No leader has the epoch 0. */
+export function takeOverCursor(ensemble: string): Cursor {
+  return { zxid: 0, epoch: 0, sid: 0, isResyncing: true, ensemble };
+}
+
+export function isTakeOver({ epoch }: Cursor): boolean {
+  return epoch === 0;
 }
 
 /** Undefined when it is not a cursor that a bridge can have written. */
 export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   const value = parseObject(payload);
-  const { zxid: text, epoch, sid, resync = false } = value ?? {};
+  const { zxid: text, epoch, sid, resync = false, ensemble } = value ?? {};
   if (typeof text !== 'string' || !/^0x[0-9a-f]{1,14}$/.test(text)) return undefined;
   const zxid = Number.parseInt(text.slice(2), 16);
   if (!Number.isSafeInteger(zxid) || !isCount(epoch) || !isCount(sid)) return undefined;
   if (epochOf(zxid) > epoch || typeof resync !== 'boolean') return undefined;
-  return { zxid, epoch, sid, isResyncing: resync };
+  return { zxid, epoch, sid, isResyncing: resync, ...(isEnsembleId(ensemble) ? { ensemble } : {}) };
 }
 
 /** The `path` that an envelope names; undefined when the payload is no envelope. */

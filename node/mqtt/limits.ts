@@ -13,12 +13,14 @@ export interface BridgeLimits {
   readonly inFlightBytesMax: number;
   /** While the stream never pauses, the cursor is published once in so many changes. */
   readonly cursorEveryChanges: number;
-  /** How long a new leader waits for the retained cursor before it takes it as absent. */
+  /** How long a peer waits for the retained cursor before it takes it as absent. */
   readonly cursorWaitMs: number;
   /** The sweep for orphans ends when the broker has sent no retained state for so long. */
   readonly sweepQuietMs: number;
   /** Orphans remembered at a time; with more, the sweep runs again. */
   readonly sweepOrphansMax: number;
+  /** A listing of so many retained messages may have been cut short, as by mosquitto's queue. */
+  readonly sweepPortionMax: number;
   readonly connectTimeoutMs: number;
   /** No PUBACK for so long with packets in flight: the connection is given up. */
   readonly ackTimeoutMs: number;
@@ -42,6 +44,7 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   cursorWaitMs: 1000,
   sweepQuietMs: 1000,
   sweepOrphansMax: 10_000,
+  sweepPortionMax: 1000,
   connectTimeoutMs: 10_000,
   ackTimeoutMs: 30_000,
   keepaliveS: 10,

@@ -5,21 +5,32 @@
  * backoff nor jitter. Here a dead connection is forgotten with all that was in flight; the
  * publisher learns of it from `onDown` and starts again from what the broker retains.
  *
- * Nothing is queued: what is published while the link is down is dropped.
+ * Nothing is queued: what is published while the link is down is dropped. Whatever the library
+ * throws, or the bridge in one of its callbacks, costs the connection and never the peer.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
+import { withIpv6Brackets } from '../core/broker-url.ts';
 import type { Log } from '../core/log-sink.ts';
-import type { BrokerLink, LinkEvents } from './broker-link.ts';
+import { errorMessage } from '../core/system-error.ts';
+import type { BrokerLink, LinkEvents, Retained } from './broker-link.ts';
 import type { BridgeLimits } from './limits.ts';
+
+/** The pause before a connection that is wanted at once. */
+const RECONNECT_MS = 20;
+/** Return codes of CONNACK: bad user name or password, not authorised. */
+const LOGIN_REFUSED: readonly unknown[] = [4, 5];
 
 export interface LinkOptions extends LinkEvents {
   /** mqtt://, mqtts://, ws:// or wss://; without credentials. */
   readonly url: string;
-  readonly clientId: string;
+  /** Asked for each connection, as is the will. */
+  readonly clientId: () => string;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
+  /** The password with the blanks that its file has around it: they may belong to it. */
+  readonly verbatimPassword?: string | undefined;
   /** What the broker publishes, retained, when this peer vanishes. */
-  readonly will: { readonly topic: string; readonly payload: string };
+  readonly will: () => Retained | undefined;
   readonly limits: BridgeLimits;
   readonly log: Log;
 }
@@ -31,6 +42,7 @@ export class MqttLink implements BrokerLink {
   private isConnected = false;
   private isStopped = false;
   private isOutageLogged = false;
+  private usesVerbatim = false;
   private packets = 0;
   private bytes = 0;
   private delayMs: number;
@@ -77,41 +89,43 @@ export class MqttLink implements BrokerLink {
     this.packets += 1;
     this.bytes += bytes;
     if (this.packets === 1) this.lastProgressMs = performance.now();
-    try {
+    this.guarded(() => {
       client.publish(topic, payload, { qos: 1, retain: isRetained }, (error) => {
         if (error || this.client !== client) return;
         this.packets -= 1;
         this.bytes -= bytes;
         this.lastProgressMs = performance.now();
-        onAck();
+        this.guarded(onAck);
       });
-    } catch (error) {
-      // MQTT.js throws at once for what it cannot encode.
-      this.drop(`publish to ${topic.slice(0, 200)} failed: ${String(error)}`);
-    }
+    });
   }
 
   /** `onDone` runs when the broker has answered; a refusal is logged and counts as an answer. */
   subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
-    client.subscribe(filter, { qos }, (error) => {
-      if (this.client !== client) return;
-      if (error) {
-        this.options.log.warn('MQTT broker refuses to subscribe', {
-          filter,
-          reason: error.message,
-        });
-      }
-      onDone();
+    this.guarded(() => {
+      client.subscribe(filter, { qos }, (error) => {
+        // The library fails what is pending before it reports that the connection has closed.
+        if (this.client !== client || !client.connected) return;
+        if (error) {
+          this.options.log.warn('MQTT broker refuses to subscribe', {
+            filter,
+            reason: error.message,
+          });
+        }
+        this.guarded(onDone);
+      });
     });
   }
 
   unsubscribe(filter: string, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
-    client.unsubscribe(filter, () => {
-      if (this.client === client) onDone();
+    this.guarded(() => {
+      client.unsubscribe(filter, () => {
+        if (this.client === client && client.connected) this.guarded(onDone);
+      });
     });
   }
 
@@ -121,29 +135,65 @@ export class MqttLink implements BrokerLink {
     if (client !== undefined) this.lost(client, why);
   }
 
-  /** Says goodbye with a last retained message, within three times `closeTimeoutMs`. */
-  async stop(topic: string, payload: string): Promise<void> {
+  reconnect(): void {
+    const { client } = this;
+    this.delayMs = this.options.limits.backoffMinMs;
+    if (client === undefined) this.connectAfter(RECONNECT_MS);
+    else if (this.isConnected) {
+      void this.close(client).then(() => this.connectAfter(RECONNECT_MS));
+      this.options.onDown();
+    }
+  }
+
+  /** Ends within twice `closeTimeoutMs`. */
+  async stop(last?: Retained): Promise<void> {
     this.isStopped = true;
     clearTimeout(this.retryTimer);
     const { client } = this;
     if (client === undefined) return;
+    if (this.isConnected && last !== undefined) {
+      await this.within((done) => this.publish(last.topic, last.payload, true, done));
+    }
+    await this.close(client);
+  }
+
+  /** With a DISCONNECT, on which the broker discards the last will. */
+  private async close(client: MqttClient): Promise<void> {
     const wasUp = this.isConnected;
-    if (wasUp) await this.within((done) => this.publish(topic, payload, true, done));
     this.forget();
-    // An end(false) with packets in flight never calls back, hence the bound and the end(true).
-    if (wasUp) await this.within((done) => client.end(false, {}, () => done()));
-    await this.within((done) => client.end(true, {}, () => done()));
+    await this.within((done) => {
+      // The library would first wait for all answers, also for those that the broker has dropped.
+      for (const id of Object.keys(client.outgoing)) client.removeOutgoingMessage(Number(id));
+      client.end(!wasUp, {}, () => done());
+    });
+    client.stream.destroy();
+  }
+
+  private connectAfter(delayMs: number): void {
+    clearTimeout(this.retryTimer);
+    if (!this.isStopped) this.retryTimer = setTimeout(() => this.connect(), delayMs);
   }
 
   private connect(): void {
+    try {
+      this.openClient();
+    } catch (error) {
+      this.retry(false, String(error));
+    }
+  }
+
+  private openClient(): void {
     if (this.isStopped || this.createClient === undefined) return;
-    const { limits, will, clientId, username, password } = this.options;
+    const { limits, username, verbatimPassword } = this.options;
+    const password = this.usesVerbatim ? verbatimPassword : this.options.password;
+    const will = this.options.will();
     const client = this.createClient({
       protocolVersion: 4,
-      clientId,
+      clientId: this.options.clientId(),
+      transformWsUrl: withIpv6Brackets,
       ...(username === undefined ? {} : { username }),
       ...(password === undefined ? {} : { password }),
-      will: { topic: will.topic, payload: Buffer.from(will.payload), qos: 1, retain: true },
+      ...(will === undefined ? {} : { will: { ...will, qos: 1, retain: true } }),
       clean: true,
       keepalive: limits.keepaliveS,
       connectTimeout: limits.connectTimeoutMs,
@@ -153,11 +203,16 @@ export class MqttLink implements BrokerLink {
     });
     this.client = client;
     // A listener that stays: an `error` after the end would otherwise end the process.
-    client.on('error', (error) => this.lost(client, error.message));
+    client.on('error', (error) => {
+      const isLoginRefused = 'code' in error && LOGIN_REFUSED.includes(error.code);
+      if (isLoginRefused && verbatimPassword !== undefined) this.usesVerbatim = !this.usesVerbatim;
+      this.lost(client, errorMessage(error));
+    });
     client.on('close', () => this.lost(client, 'connection closed'));
-    client.on('connect', () => this.connected(client));
+    client.on('connect', () => this.guarded(() => this.connected(client)));
     client.on('message', (topic, payload, packet) => {
-      if (this.client === client) this.options.onMessage(topic, payload, packet.retain);
+      if (this.client !== client) return;
+      this.guarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
     // In case neither `error` nor `close` ever comes, as when a TLS handshake hangs.
     this.watchTimer = setTimeout(
@@ -185,11 +240,15 @@ export class MqttLink implements BrokerLink {
 
   private lost(client: MqttClient, why: string): void {
     if (this.client !== client) return;
-    const { limits, log, url } = this.options;
     const wasUp = this.isConnected;
     this.forget();
-    client.end(true);
+    this.guarded(() => client.end(true));
+    this.retry(wasUp, why);
+  }
+
+  private retry(wasUp: boolean, why: string): void {
     if (this.isStopped) return;
+    const { limits, log, url } = this.options;
     if (wasUp && performance.now() - this.upSinceMs > limits.stableAfterMs) {
       this.delayMs = limits.backoffMinMs;
     }
@@ -197,9 +256,18 @@ export class MqttLink implements BrokerLink {
       this.isOutageLogged = true;
       log.warn('MQTT broker not reachable; the peer goes on without it', { url, reason: why });
     }
-    this.retryTimer = setTimeout(() => this.connect(), this.delayMs * (0.5 + Math.random() / 2));
+    this.connectAfter(this.delayMs * (0.5 + Math.random() / 2));
     this.delayMs = Math.min(this.delayMs * 2, limits.backoffMaxMs);
     if (wasUp) this.options.onDown();
+    else this.options.onUnreachable(why);
+  }
+
+  private guarded(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      this.drop(String(error));
+    }
   }
 
   private forget(): void {
@@ -213,10 +281,11 @@ export class MqttLink implements BrokerLink {
   private within(run: (done: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, this.options.limits.closeTimeoutMs);
-      run(() => {
+      const done = (): void => {
         clearTimeout(timer);
         resolve();
-      });
+      };
+      this.guarded(() => run(done));
     });
   }
 }

@@ -4,11 +4,14 @@
  */
 
 import type { DataTree } from '../core/tree/data-tree.ts';
+import { SPECIAL_PATHS } from '../core/tree/special-znodes.ts';
 import type { TxnHeader } from '../core/tree/txn.ts';
 import { statOf, type Znode } from '../core/tree/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
+import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
+import { ENSEMBLE_ID_PATH, ensembleIdOf, newEnsembleIdData } from './ensemble-id.ts';
 
 export class ChangeNumbering {
   private zxid: Zxid = -1;
@@ -42,5 +45,16 @@ export function treeSource(tree: () => DataTree): TreeSource {
       }
     },
     has: (path) => tree().get(path) !== undefined,
+    // `nodeCount` has the root twice, and the other special znodes are not published.
+    count: () => tree().nodeCount - SPECIAL_PATHS.length,
+    ensembleId: () => {
+      const node = tree().get(ENSEMBLE_ID_PATH);
+      return node === undefined ? undefined : ensembleIdOf(node.data, node.mtime);
+    },
   };
+}
+
+/** Gives the ensemble an id unless it has one; `leader` is null on a peer that does not lead. */
+export function nameEnsemble(leader: LeaderService | null): void {
+  leader?.fillIfEmpty(ENSEMBLE_ID_PATH, newEnsembleIdData());
 }

@@ -20,8 +20,8 @@ export interface Item {
   readonly topic: string;
   readonly payload: string;
   readonly isRetained: boolean;
-  /** Names the item across connections, for the list of suspects. */
-  readonly key: string;
+  /** The shortest payload of a znode's state or event, for a broker that refuses the whole. */
+  readonly withoutData?: () => string;
   /** When this item and all before it are acknowledged, all up to this zxid is published. */
   readonly completes?: Zxid;
 }
@@ -40,8 +40,7 @@ export class PublishItems {
   private isStateTaken = false;
   private resyncEvent: Item | undefined;
   private walk: Iterator<ZnodeState> | undefined;
-  private walkZxid: Zxid = 0;
-  private walks = 0;
+  private marker: Item | undefined;
   private isWalkTurn = false;
   /** The walk publishes state at least as new as this; older changes are events only. */
   private walkCoversTo: Zxid = 0;
@@ -60,24 +59,22 @@ export class PublishItems {
   }
 
   /**
-   * The whole tree, and beside it the changes above `zxid`. Returns the key of the marker that
-   * follows the last znode.
+   * The whole tree, and beside it the changes above `zxid`. Returns the marker that follows
+   * the last znode.
    */
-  walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): string {
+  walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): Item {
     const { base, ring, source } = this.options;
     this.end();
-    this.walks += 1;
     this.streamAfter(zxid);
     this.resyncEvent = {
       topic: `${base}/event`,
       payload: encodeResync(reason, from, zxid),
       isRetained: false,
-      key: `resync@${zxid}`,
     };
     this.walk = source.nodes()[Symbol.iterator]();
-    this.walkZxid = zxid;
+    this.marker = { topic: '', payload: '', isRetained: false, completes: zxid };
     this.walkCoversTo = Math.max(zxid, ring.lastZxid ?? 0);
-    return this.markerKey();
+    return this.marker;
   }
 
   /** The next item of the resync or of the stream; undefined when all has been taken. */
@@ -92,13 +89,13 @@ export class PublishItems {
   }
 
   clear(topic: string): Item {
-    return { topic, payload: '', isRetained: true, key: `orphan@${topic}` };
+    return { topic, payload: '', isRetained: true, withoutData: () => '' };
   }
 
   cursor(cursor: Cursor): Item {
     const topic = cursorTopic(this.options.base);
-    const payload = encodeCursor(cursor);
-    return { topic, payload, isRetained: true, key: `cursor@${cursor.zxid}` };
+    const payload = encodeCursor({ ...cursor, ensemble: this.options.source.ensembleId() });
+    return { topic, payload, isRetained: true };
   }
 
   end(): void {
@@ -112,19 +109,13 @@ export class PublishItems {
       const step = this.walk.next();
       if (step.done) {
         this.walk = undefined;
-        return {
-          topic: '',
-          payload: '',
-          isRetained: false,
-          key: this.markerKey(),
-          completes: this.walkZxid,
-        };
+        return this.marker;
       }
       const node = step.value;
       if (!isPublishedPath(node.path)) continue;
       const topic = stateTopic(base, node.path);
       const payload = encodeState(node, limits.dataBytesMax);
-      return { topic, payload, isRetained: true, key: `${topic}@${node.stat.mzxid}` };
+      return { topic, payload, isRetained: true, withoutData: () => encodeState(node, 0) };
     }
     return undefined;
   }
@@ -133,7 +124,7 @@ export class PublishItems {
     const { ring } = this.options;
     const change = ring.at(this.next);
     if (change === undefined) return undefined;
-    if (!this.isStateTaken && change.zxid > this.walkCoversTo) {
+    if (!this.isStateTaken && !this.isCoveredByWalk(change)) {
       this.isStateTaken = true;
       return this.stateOf(change);
     }
@@ -142,23 +133,25 @@ export class PublishItems {
     return this.eventOf(change, ring.at(this.next)?.zxid !== change.zxid);
   }
 
-  private markerKey(): string {
-    return `walk ${this.walks}`;
+  /** The walk does not meet a znode that is gone, and the broker's listing may lack it. */
+  private isCoveredByWalk({ zxid, kind, path }: CommittedChange): boolean {
+    return zxid <= this.walkCoversTo && (kind !== 'deleted' || this.options.source.has(path));
   }
 
   private stateOf(change: CommittedChange): Item {
     const { base, limits } = this.options;
-    const { path, data, stat, zxid } = change;
+    const { path, data, stat } = change;
     const topic = stateTopic(base, path);
     const isGone = change.kind === 'deleted' || stat === null;
     const payload = isGone ? '' : encodeState({ path, data, stat }, limits.dataBytesMax);
-    return { topic, payload, isRetained: true, key: `${topic}@${zxid}` };
+    const withoutData = (): string => (isGone ? '' : encodeState({ path, data, stat }, 0));
+    return { topic, payload, isRetained: true, withoutData };
   }
 
   private eventOf(change: CommittedChange, isLastOfTransaction: boolean): Item {
     const topic = eventTopic(this.options.base, change.path);
     const payload = encodeEvent(change, this.options.limits.dataBytesMax);
-    const item = { topic, payload, isRetained: false, key: `${topic}@${change.zxid}` };
+    const item = { topic, payload, isRetained: false, withoutData: () => encodeEvent(change, 0) };
     return isLastOfTransaction ? { ...item, completes: change.zxid } : item;
   }
 }

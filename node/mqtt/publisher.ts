@@ -13,12 +13,17 @@ import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { BrokerLink } from './broker-link.ts';
-import { type Cursor, decodeCursor } from './envelope.ts';
+import type { DeletedPaths } from './deleted-paths.ts';
+import { type Cursor, decodeCursor, isTakeOver } from './envelope.ts';
 import { OrphanSweep } from './orphan-sweep.ts';
+import type { Outbox } from './outbox.ts';
 import { type Item, PublishItems, type PublishItemsOptions } from './publish-items.ts';
-import type { Suspects } from './suspects.ts';
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
+
+/** While the stream never pauses, the sweep gets its turn after so many messages. */
+const ITEMS_BETWEEN_LISTINGS = 1024;
+const TAKEN_OVER = 'the topic was taken over';
 
 /** The leadership a publisher acts for. */
 export interface Leadership {
@@ -34,7 +39,10 @@ export interface PublisherOptions extends PublishItemsOptions {
   readonly publishedTo: Zxid;
   readonly link: BrokerLink;
   readonly clock: Clock;
-  readonly suspects: Suspects;
+  readonly outbox: Outbox;
+  readonly deleted: DeletedPaths;
+  /** The last cursor heard on this connection. */
+  readonly lastCursor: () => Cursor | undefined;
   readonly log: Log;
   readonly onPublished: (zxid: Zxid) => void;
   readonly onResync: () => void;
@@ -51,9 +59,8 @@ export class Publisher {
   private isOver = false;
   /** False until the cursor has been read, or waited for in vain. */
   private isPlaced = false;
-  /** A suspect that waits until nothing else is in flight. */
-  private held: Item | undefined;
-  private isSuspectInFlight = false;
+  /** The first listing comes before the walk, which would only make it longer. */
+  private sentSinceListing = ITEMS_BETWEEN_LISTINGS;
   private ackedTo: Zxid = 0;
   private ackedSinceCursor = 0;
   private cursorSent: Zxid = -1;
@@ -65,7 +72,7 @@ export class Publisher {
   private unanswered = 0;
   private hasWarned = false;
   /** The end of the walk under way; undefined when the broker has the whole tree. */
-  private awaitedMarker: string | undefined;
+  private awaitedMarker: Item | undefined;
 
   constructor(options: PublisherOptions) {
     this.options = options;
@@ -80,20 +87,26 @@ export class Publisher {
   }
 
   start(): void {
-    const { link, clock, limits } = this.options;
+    const { link, clock, limits, lastCursor } = this.options;
+    // Subscribing again fetches the retained cursor, which may be newer than the last one heard.
     link.subscribe(this.cursorTopic, 1, () => {
       if (this.isOver || this.isPlaced) return;
-      this.cancelCursorWait = clock.after(limits.cursorWaitMs, () => this.place(undefined));
+      const waitMs = lastCursor() === undefined ? 0 : limits.cursorWaitMs;
+      this.cancelCursorWait = clock.after(waitMs, () => this.place(lastCursor()));
     });
   }
 
-  /** Ends it. Returns the keys of what was in flight. */
-  end(): string[] {
+  /** Publishes the cursor again, although it has not moved. */
+  claim(): void {
+    this.hasToClaim = true;
+    this.wake();
+  }
+
+  end(): void {
     this.isOver = true;
     this.cancelCursorWait?.();
     this.sweep.end();
     this.items.end();
-    return this.window.pending().map((item) => item.key);
   }
 
   /** There may be something to publish. Publishes in a later turn, never in the caller's. */
@@ -118,12 +131,14 @@ export class Publisher {
       return;
     }
     const cursor = decodeCursor(payload);
-    if (!this.isPlaced) this.place(cursor);
-    else if (cursor !== undefined && !isRetained) this.heardCursor(cursor);
+    if (!this.isPlaced) {
+      if (isRetained) this.place(cursor);
+    } else if (cursor !== undefined && !isRetained) this.heardCursor(cursor);
   }
 
   private heardCursor(cursor: Cursor): void {
-    const { sid, leadership, log, link } = this.options;
+    const { sid, leadership, log } = this.options;
+    if (isTakeOver(cursor)) return this.resync(TAKEN_OVER, undefined, this.ackedTo);
     if (cursor.sid === sid) return;
     if (cursor.epoch < leadership.epoch) {
       // The earlier leader may have overwritten newer state with older state.
@@ -137,7 +152,6 @@ export class Publisher {
     });
     this.end();
     this.warnSuccessor();
-    link.unsubscribe(this.cursorTopic);
   }
 
   /**
@@ -148,10 +162,10 @@ export class Publisher {
   private warnSuccessor(): void {
     if (this.unanswered === 0 || this.hasWarned) return;
     this.hasWarned = true;
-    const { leadership, sid, link } = this.options;
+    const { leadership, sid, outbox } = this.options;
     const cursor = { zxid: this.ackedTo, epoch: leadership.epoch, sid, isResyncing: false };
     const { topic, payload } = this.items.cursor(cursor);
-    link.publish(topic, payload, true, () => undefined);
+    outbox.publish(topic, payload, true);
   }
 
   private place(cursor: Cursor | undefined): void {
@@ -159,7 +173,10 @@ export class Publisher {
     this.isPlaced = true;
     const { ring, leadership, publishedTo, log } = this.options;
     const covered = ring.coveredAfter ?? leadership.zxid;
-    const newest = Math.max(leadership.zxid, ring.lastZxid ?? 0);
+    // No cursor of this history is beyond that; one from before a restore can be.
+    const newest = Math.max(leadership.zxid, publishedTo);
+    if (cursor !== undefined && isTakeOver(cursor))
+      return this.resync(TAKEN_OVER, undefined, newest);
     const from = cursor?.zxid;
     const isKnown = from !== undefined && from <= newest;
     if (isKnown && from >= covered && !cursor?.isResyncing) {
@@ -188,7 +205,6 @@ export class Publisher {
       zxid: formatZxid(start),
     });
     onResync();
-    this.held = undefined;
     this.ackedTo = start;
     this.hasToClaim = true;
     this.awaitedMarker = this.items.walkAndStreamAfter(start, reason, from);
@@ -207,37 +223,33 @@ export class Publisher {
   }
 
   private publishWhileThereIsRoom(): void {
-    const { link, suspects } = this.options;
-    while (!this.isOver && this.isPlaced && link.hasRoom && !this.isSuspectInFlight) {
-      const item = this.held ?? this.nextItem();
-      this.held = undefined;
-      if (item === undefined) return;
-      const isSuspect = suspects.isSuspect(item.key);
-      if (isSuspect && this.window.size > 0) {
-        this.held = item;
-        return;
-      }
-      this.isSuspectInFlight = isSuspect;
-      this.send(item);
+    const { sweep } = this;
+    while (!this.isOver && this.isPlaced && this.options.outbox.hasRoom && !sweep.isListing) {
+      const isListingDue = sweep.wantsToList && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
+      const item = isListingDue && !this.hasToClaim ? undefined : this.nextItem();
+      if (item !== undefined) this.send(item);
+      else if (sweep.wantsToList && this.window.size === 0) {
+        this.sentSinceListing = 0;
+        sweep.listNext();
+      } else return;
     }
   }
 
   private send(item: Item): void {
-    const { link, suspects } = this.options;
     const acknowledge = this.window.add(item);
-    if (item.topic === '' || suspects.isRefused(item.key)) {
+    if (item.topic === '') {
       acknowledge();
       return;
     }
     this.unanswered += 1;
-    link.publish(item.topic, item.payload, item.isRetained, () => {
+    this.sentSinceListing += 1;
+    const onAck = (): void => {
       this.unanswered -= 1;
       if (this.isOver) return;
-      suspects.acknowledged(item.key);
-      this.isSuspectInFlight = false;
       acknowledge();
       this.pump();
-    });
+    };
+    this.options.outbox.publish(item.topic, item.payload, item.isRetained, onAck, item.withoutData);
   }
 
   private nextItem(): Item | undefined {
@@ -251,6 +263,8 @@ export class Publisher {
     }
     const orphan = this.sweep.takeOrphan();
     if (orphan !== undefined) return this.items.clear(orphan);
+    // The last orphans were made again meanwhile, which has ended the sweep.
+    if (isResyncing && this.awaitedMarker === undefined && !this.sweep.isActive) this.wake();
     if (this.items.position < ring.first) {
       // From the oldest that is kept, the next change would overrun it again.
       const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
@@ -274,7 +288,7 @@ export class Publisher {
 
   private settled(item: Item): void {
     if (item.topic === this.cursorTopic) this.isCursorInFlight = false;
-    if (item.key === this.awaitedMarker) this.awaitedMarker = undefined;
+    if (item === this.awaitedMarker) this.awaitedMarker = undefined;
     if (item.completes === undefined) return;
     this.ackedSinceCursor += 1;
     this.ackedTo = Math.max(this.ackedTo, item.completes);

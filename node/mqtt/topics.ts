@@ -6,21 +6,18 @@
  * `<base>/state/@sha256/<hex of the path's UTF-8>`; its payload still names the path.
  */
 import { createHash } from 'node:crypto';
+import { BASE_RULE, isUsableBase, UNUSABLE } from '../config/mqtt-base.ts';
 
 /** MQTT 3.1.1, 1.5.3: a string is at most 65,535 bytes. */
 export const TOPIC_BYTES_MAX = 65_535;
 /** aedes stops at 100 levels, EMQX at 128, mosquitto at 200. */
 export const TOPIC_LEVELS_MAX = 100;
-export const BASE_BYTES_MAX = 256;
-export const DEFAULT_BASE = 'picket';
 
 export type TopicKind = 'state' | 'event';
 
 const HASH_LEVEL = '@sha256';
-const UNUSABLE = '+#\\u0000-\\u001f\\u007f-\\u009f\\ufdd0-\\ufdef\\ufffe\\uffff';
 const NEEDS_ESCAPE = new RegExp(`[%${UNUSABLE}]`, 'u');
 const ESCAPE_EACH = new RegExp(`[%${UNUSABLE}]`, 'gu');
-const UNUSABLE_IN_BASE = new RegExp(`[${UNUSABLE}]`, 'u');
 const ILL_FORMED = /\p{Surrogate}/u;
 
 export function stateTopic(base: string, path: string): string {
@@ -74,21 +71,13 @@ export function topicToPath(base: string, topic: string): string | undefined {
 
 /** Throws an Error that names what is wrong with a configured base, and what would be right. */
 export function checkBase(base: string): void {
-  const bytes = Buffer.byteLength(base);
-  const isWrong =
-    bytes === 0 ||
-    bytes > BASE_BYTES_MAX ||
-    UNUSABLE_IN_BASE.test(base) ||
-    ILL_FORMED.test(base) ||
-    base.startsWith('$') ||
-    base.split('/').some((level) => level === '') ||
-    base.split('/').length > TOPIC_LEVELS_MAX / 2;
-  if (!isWrong) return;
-  throw new Error(
-    `picket.mqtt.topic is ${JSON.stringify(base)}: it must be 1 to ${BASE_BYTES_MAX} bytes, no ` +
-      '+, # and control characters, without empty levels, and not start with $; ' +
-      `for example ${DEFAULT_BASE} or site1/${DEFAULT_BASE}`,
-  );
+  if (isUsableBase(base)) return;
+  throw new Error(`picket.mqtt.topic is ${JSON.stringify(base)}: it ${BASE_RULE}`);
+}
+
+/** The base whose znodes would share topics with `base`: `home` for `home/state/attic`. */
+export function enclosingBase(base: string): string | undefined {
+  return /^(.+?)\/state(?:\/|$)/.exec(base)?.[1];
 }
 
 function topicKind(base: string, topic: string): TopicKind | undefined {

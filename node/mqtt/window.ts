@@ -29,11 +29,6 @@ export class Window<T> {
     };
   }
 
-  /** What has not been acknowledged, oldest first. */
-  pending(): T[] {
-    return this.entries.filter((entry) => !entry.isAcknowledged).map((entry) => entry.item);
-  }
-
   private settle(): void {
     while (this.entries[0]?.isAcknowledged) {
       const entry = this.entries.shift();

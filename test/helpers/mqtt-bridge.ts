@@ -7,7 +7,15 @@ import assert from 'node:assert/strict';
 import { MqttBridge, type MqttBridgeOptions } from '../../node/mqtt/bridge.ts';
 import type { BridgeLimits } from '../../node/mqtt/limits.ts';
 import { stateTopic } from '../../node/mqtt/topics.ts';
-import { type FakeTree, Listener, quietLog, retained, TestBroker } from './mqtt.ts';
+import {
+  type FakeTree,
+  Listener,
+  type Mosquitto,
+  quietLog,
+  retained,
+  startMosquitto,
+  TestBroker,
+} from './mqtt.ts';
 import { until } from './processes.ts';
 
 export const WAIT_MS = 15_000;
@@ -28,6 +36,13 @@ export async function cleanUp(): Promise<void> {
 export async function startAedes(options: { port?: number } = {}): Promise<TestBroker> {
   const broker = await TestBroker.start(options);
   cleanups.push(() => broker.stop());
+  return broker;
+}
+
+export async function mosquitto(...lines: string[]): Promise<Mosquitto> {
+  const broker = await startMosquitto(...lines);
+  assert.ok(broker !== undefined);
+  cleanups.push(broker.stop);
   return broker;
 }
 
@@ -58,14 +73,26 @@ export function startBridge(
   return made;
 }
 
+/** Peer 1 leads, and has published the whole tree. */
+export async function leadingBridge(
+  url: string,
+  tree: FakeTree,
+  options: Partial<MqttBridgeOptions> = {},
+): Promise<MqttBridge> {
+  const bridge = startBridge(url, tree, 1, options);
+  bridge.lead(tree.epoch, tree.zxid);
+  await cursorAt(url, tree.zxid, options.base);
+  return bridge;
+}
+
 export async function published(made: MqttBridge, zxid: number): Promise<void> {
   await until('all to be published', WAIT_MS, () => made.status().publishedTo >= zxid);
 }
 
 /** Then everything before it is processed too; aedes sends a PUBACK before it processes. */
-export async function cursorAt(url: string, zxid: number): Promise<void> {
+export async function cursorAt(url: string, zxid: number, base = 'picket'): Promise<void> {
   await until('the cursor to follow', WAIT_MS, async () => {
-    const text = (await retained(url, 'picket/cursor')).get('picket/cursor');
+    const text = (await retained(url, `${base}/cursor`)).get(`${base}/cursor`);
     const { zxid: at, resync = false } = JSON.parse(text ?? '{}');
     return Number(at) === zxid && !resync;
   });

@@ -2,9 +2,12 @@
  * For tests of the MQTT bridge: brokers on loopback, a listener that records what it hears, and a
  * small committed tree whose changes every bridge of a pretended ensemble observes.
  */
-import { spawn } from 'node:child_process';
+
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
+import os from 'node:os';
+import path from 'node:path';
 import { Aedes } from 'aedes';
 import mqtt, { type MqttClient } from 'mqtt';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -12,7 +15,7 @@ import { NO_SESSION, SessionId } from '../../node/core/session-id.ts';
 import type { Stat } from '../../node/core/tree/stat.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
 import type { CommittedChange, TreeSource, ZnodeState } from '../../node/mqtt/committed-change.ts';
-import { claimPorts, endWithUs, until } from './processes.ts';
+import { claimPorts, Program, until } from './processes.ts';
 
 const WAIT_MS = 15_000;
 
@@ -86,37 +89,47 @@ function retainedOf(aedes: Aedes): Map<string, string> {
   return topics;
 }
 
-/** Debian's mosquitto on a claimed port of loopback; undefined where it is not installed. */
-export async function startMosquitto(): Promise<
-  { url: string; port: number; stop: () => Promise<void> } | undefined
-> {
-  const program = [
-    '/usr/sbin/mosquitto',
-    '/usr/bin/mosquitto',
-    '/opt/homebrew/sbin/mosquitto',
-  ].find((file) => fs.existsSync(file));
-  if (program === undefined) return undefined;
-  const [port = 0] = await claimPorts(1);
-  // With -p alone it listens on loopback only.
-  const child = spawn(program, ['-p', String(port)], { stdio: 'ignore' });
-  endWithUs(child);
-  const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  await until('mosquitto to listen', WAIT_MS, () => canConnect(port));
-  const stop = async (): Promise<void> => {
-    child.kill('SIGTERM');
-    await ended;
-  };
-  return { url: `mqtt://127.0.0.1:${port}`, port, stop };
+export const MOSQUITTO_PROGRAM = [
+  '/usr/sbin/mosquitto',
+  '/usr/bin/mosquitto',
+  '/opt/homebrew/sbin/mosquitto',
+].find((file) => fs.existsSync(file));
+
+export function mosquittoMissing(): string | false {
+  return MOSQUITTO_PROGRAM === undefined && 'mosquitto is not installed';
 }
 
-function canConnect(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = net.connect(port, '127.0.0.1', () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.once('error', () => resolve(false));
-  });
+export interface Mosquitto {
+  readonly url: string;
+  readonly port: number;
+  /** Of each connection so far, but for those of the test's own listeners. */
+  readonly clientIds: () => string[];
+  readonly stop: () => Promise<void>;
+}
+
+/** On a claimed port of loopback, with `more` configuration; undefined where it is missing. */
+export async function startMosquitto(...more: string[]): Promise<Mosquitto | undefined> {
+  if (MOSQUITTO_PROGRAM === undefined) return undefined;
+  const [port = 0] = await claimPorts(1);
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mosquitto-'));
+  const file = path.join(dir, 'mosquitto.conf');
+  const lines = [`listener ${port} 127.0.0.1`, 'allow_anonymous true', 'set_tcp_nodelay true'];
+  fs.writeFileSync(file, `${[...lines, ...more].join('\n')}\n`);
+  const broker = new Program(MOSQUITTO_PROGRAM, ['-c', file]);
+  await broker.waitFor(/running/).finally(() => fs.rmSync(dir, { recursive: true }));
+  return {
+    url: `mqtt://127.0.0.1:${port}`,
+    port,
+    clientIds: () => broker.output.match(/(?<=connected from \S+ as )(?!mqttjs)\S+/g) ?? [],
+    stop: async () => void (await broker.stop('SIGTERM')),
+  };
+}
+
+/** Publishes a retained message, as another program would. */
+export async function retain(url: string, topic: string, payload: string): Promise<void> {
+  const client = await mqtt.connectAsync(url);
+  await client.publishAsync(topic, payload, { qos: 1, retain: true });
+  await client.endAsync();
 }
 
 export interface Heard {
@@ -211,6 +224,7 @@ export class FakeTree implements TreeSource {
   readonly observers = new Set<Observer>();
   /** Every transaction that changed a znode, in order. */
   readonly log: number[] = [];
+  id: string | undefined = randomBytes(8).toString('hex');
   epoch = 1;
   counter = 0;
 
@@ -224,6 +238,14 @@ export class FakeTree implements TreeSource {
 
   has(path: string): boolean {
     return this.znodes.has(path);
+  }
+
+  count(): number {
+    return this.znodes.size;
+  }
+
+  ensembleId(): string | undefined {
+    return this.id;
   }
 
   create(path: string, data: string | Uint8Array | null = null): void {

@@ -36,6 +36,13 @@ function seenBy(askedSid: number, third: Partial<BoardView> = {}): EnsembleView 
   return ensemble({ askedSid, boards: [board(1), board(2, { role: 'leading' }), board(3, third)] });
 }
 
+async function findsTopicFree(bridge: MqttBridge, clock: ManualClock): Promise<void> {
+  await until('the wait for a cursor to end', WAIT_MS, () => {
+    clock.advance(LONG_MS);
+    return bridge.status().ownership === 'own';
+  });
+}
+
 class Ears {
   readonly broker: TestBroker;
   private readonly listener: Listener;
@@ -65,9 +72,9 @@ class Ears {
     ).catch((error: Error) => assert.fail(`${error.message}; heard:\n${this.of(sid).join('\n')}`));
   }
 
-  async peer(sid: number, clock: Clock): Promise<MqttBridge> {
+  async peer(sid: number, clock: ManualClock): Promise<MqttBridge> {
     const bridge = startBridge(this.broker.url, new FakeTree(), sid, { clock });
-    await until('the bridge to connect', WAIT_MS, () => bridge.status().isConnected);
+    await findsTopicFree(bridge, clock);
     return bridge;
   }
 }
@@ -144,7 +151,8 @@ describe('the topic of a board', () => {
 
   it('is said again to a broker that was away', async () => {
     const ears = await Ears.open();
-    const third = await ears.peer(3, new ManualClock());
+    const clock = new ManualClock();
+    const third = await ears.peer(3, clock);
     third.boards(seenBy(3));
     const sound = { state: 'sound', sid: 3, celsius: 53, card: CARD };
     await ears.hear(3, [sound]);
@@ -152,6 +160,7 @@ describe('the topic of a board', () => {
     await ears.broker.stop();
     const again = await startAedes({ port });
     const ear = await listen(again.url, 'picket/peer/3/board');
+    await findsTopicFree(third, clock);
     await ear.until('the word to be repeated', () => ear.heard.length > 0);
     assert.equal(ear.heard[0]?.payload, JSON.stringify(sound));
   });

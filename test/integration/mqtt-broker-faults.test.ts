@@ -8,6 +8,7 @@ import {
   cleanUp,
   cleanups,
   cursorAt,
+  leadingBridge,
   listen,
   published,
   startAedes,
@@ -133,6 +134,48 @@ describe('MQTT bridge and a broker that fails', () => {
     assert.equal(one.status().refused, 2);
     tree.znodes.delete('/poison');
     await assertRetainedEquals(broker.url, tree);
+  });
+
+  test('nor do status topics and subscriptions on which it disconnects', async () => {
+    const broker = await startAedes();
+    const verdict = (isRefused: boolean) => (isRefused ? new Error('not authorised') : null);
+    broker.aedes.authorizePublish = (_client, { topic }, done) => done(verdict(/peer/.test(topic)));
+    broker.aedes.authorizeSubscribe = (_client, it, done) => done(verdict(/#/.test(it.topic)), it);
+    tree.create('/a', '1');
+    const one = await leadingBridge(broker.url, tree, { limits: { cursorWaitMs: 20 } });
+    assert.equal(one.status().refused, 2);
+    await assertRetainedEquals(broker.url, tree);
+  });
+
+  test('while the broker disconnects on every message, no change is given up', async () => {
+    const broker = await startAedes();
+    const one = await leadingBridge(broker.url, tree);
+    const ears = await listen(broker.url);
+    let refusals = 0;
+    broker.aedes.authorizePublish = (_client, { topic }, done) => {
+      if (topic === 'picket/state/a') refusals += 1;
+      done(refusals <= 4 ? new Error('over quota') : null);
+    };
+    tree.create('/a', '1');
+    await published(one, tree.zxid);
+    await ears.until('the event', () => ears.zxids().includes(tree.zxid));
+    await cursorAt(broker.url, tree.zxid);
+    await assertRetainedEquals(broker.url, tree);
+  });
+
+  test('a password that really ends in a blank is tried, too', async () => {
+    const broker = await startAedes();
+    const tried: string[] = [];
+    broker.aedes.authenticate = (_client, _username, password, done) => {
+      tried.push(String(password));
+      done(null, String(password) === 'pw ');
+    };
+    await leadingBridge(broker.url, tree, {
+      username: 'u',
+      password: 'pw',
+      verbatimPassword: 'pw ',
+    });
+    assert.deepEqual(tried, ['pw', 'pw ']);
   });
 
   test('with no broker at all: bounded memory, and stop returns soon', async () => {

@@ -27,6 +27,7 @@ class Bench {
       subscribe: (_filter, _qos, onDone) => onDone?.(),
       unsubscribe: () => undefined,
       drop: () => undefined,
+      reconnect: () => undefined,
       stop: () => Promise.resolve(),
     };
     this.bridge = new MqttBridge({

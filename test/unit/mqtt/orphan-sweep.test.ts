@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerLink } from '../../../node/mqtt/broker-link.ts';
+import { DeletedPaths } from '../../../node/mqtt/deleted-paths.ts';
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
 import { OrphanSweep } from '../../../node/mqtt/orphan-sweep.ts';
+import { quietLog } from '../../helpers/mqtt.ts';
 import { VirtualClock } from '../../helpers/virtual-time.ts';
-
-const PAYLOAD = Buffer.from('{"path":"/a"}');
 
 /** A broker that answers at once and says nothing by itself. */
 class Bench {
@@ -16,7 +16,7 @@ class Bench {
   readonly sweep: OrphanSweep;
 
   constructor(limits: Partial<typeof BRIDGE_LIMITS> = {}) {
-    const link: Pick<BrokerLink, 'subscribe' | 'unsubscribe'> = {
+    const outbox: Pick<BrokerLink, 'subscribe' | 'unsubscribe'> = {
       subscribe: (filter, _qos, onDone) => {
         this.filters.add(filter);
         onDone?.();
@@ -26,11 +26,13 @@ class Bench {
         onDone?.();
       },
     };
-    const source = { nodes: () => [], has: (path: string) => this.znodes.has(path) };
+    const source = { count: () => this.znodes.size, has: (path: string) => this.znodes.has(path) };
     this.sweep = new OrphanSweep(
       {
         base: 'picket',
-        link: link as BrokerLink,
+        outbox,
+        deleted: new DeletedPaths(),
+        log: quietLog,
         source,
         clock: this.clock,
         limits: { ...BRIDGE_LIMITS, ...limits },
@@ -38,10 +40,11 @@ class Bench {
       () => undefined,
     );
     this.sweep.start();
+    this.sweep.listNext();
   }
 
   hear(path: string): void {
-    this.sweep.heard(`picket/state${path}`, PAYLOAD, true);
+    this.sweep.heard(`picket/state${path}`, Buffer.from(JSON.stringify({ path })), true);
   }
 }
 
@@ -83,6 +86,7 @@ test('with more orphans than it remembers it looks again', () => {
   bench.hear('/b');
   assert.equal(bench.sweep.takeOrphan(), 'picket/state/a');
   bench.clock.time.runFor(150);
+  bench.sweep.listNext();
   assert.deepEqual([bench.sweep.isActive, bench.filters.size], [true, 1]);
   bench.hear('/b');
   assert.equal(bench.sweep.takeOrphan(), 'picket/state/b');

@@ -1,0 +1,26 @@
+/**
+ * The paths of the last deletions, remembered for longer than the ring keeps their changes. The
+ * sweep clears them where a broker cannot list all that it retains.
+ */
+const BYTES_MAX = 1024 * 1024;
+/** What an entry costs besides its path, roughly. */
+const ENTRY_BYTES = 64;
+
+export class DeletedPaths {
+  private newer = new Set<string>();
+  private older = new Set<string>();
+  private newerBytes = 0;
+
+  add(path: string): void {
+    if (!this.newer.has(path)) this.newerBytes += ENTRY_BYTES + path.length;
+    this.newer.add(path);
+    if (this.newerBytes < BYTES_MAX / 2) return;
+    this.older = this.newer;
+    this.newer = new Set();
+    this.newerBytes = 0;
+  }
+
+  all(): string[] {
+    return [...this.older, ...this.newer];
+  }
+}

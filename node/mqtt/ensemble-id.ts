@@ -1,0 +1,29 @@
+/**
+ * The id that names an ensemble in the cursor: random, and kept as the data of `/zookeeper`. Being
+ * in the tree, it is replicated, exported and imported by every server, Apache's too, and does not
+ * depend on members or addresses. That znode always exists, so no listing or count changes.
+ */
+import { createHash, randomBytes } from 'node:crypto';
+
+export const ENSEMBLE_ID_PATH = '/zookeeper';
+const PREFIX = 'picket ensemble ';
+
+export function isEnsembleId(value: unknown): value is string {
+  return typeof value === 'string' && /^[0-9a-f]{16}$/.test(value);
+}
+
+export function newEnsembleIdData(): Uint8Array {
+  return Buffer.from(PREFIX + randomBytes(8).toString('hex'));
+}
+
+/**
+ * Undefined while the znode is empty. Data that a client has put there are not overwritten: the id
+ * is then derived from them and their time.
+ */
+export function ensembleIdOf(data: Uint8Array | null, mtime: number): string | undefined {
+  if (data === null || data.length === 0) return undefined;
+  const text = Buffer.from(data).toString('latin1');
+  const id = text.slice(PREFIX.length);
+  if (text.startsWith(PREFIX) && isEnsembleId(id)) return id;
+  return createHash('sha256').update(`${mtime} `).update(data).digest('hex').slice(0, 16);
+}

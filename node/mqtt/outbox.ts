@@ -1,0 +1,156 @@
+/**
+ * Passes the packets of the bridge to the link, in order, and applies what is known of the broker's
+ * refusals: a suspect travels alone, a message that is too long goes without its data, and a packet
+ * that is refused in any form counts as answered. So no packet blocks the others for long.
+ */
+import type { Timers } from '../core/clock.ts';
+import type { BrokerLink } from './broker-link.ts';
+import type { Attempt, Refusals } from './refusals.ts';
+
+interface Packet extends Attempt {
+  readonly kind: 'znode' | 'status' | 'subscribe' | 'unsubscribe';
+  readonly send: (onAnswer: () => void) => void;
+  readonly onDone: () => void;
+}
+
+export class Outbox {
+  private readonly link: BrokerLink;
+  private readonly refusals: Refusals;
+  private readonly timers: Timers;
+  /** Short, because the publisher adds nothing while there is no room. */
+  private waiting: Packet[] = [];
+  private inFlight = new Set<Packet>();
+  private suspect: Packet | undefined;
+  /** The broker has acknowledged a PUBLISH on this connection. */
+  private hasPublished = false;
+  /** The broker has been refusing every PUBLISH. */
+  private isOutage = false;
+  private readonly onRoom: () => void;
+
+  constructor(link: BrokerLink, refusals: Refusals, timers: Timers, onRoom: () => void) {
+    this.link = link;
+    this.refusals = refusals;
+    this.timers = timers;
+    this.onRoom = onRoom;
+  }
+
+  get hasRoom(): boolean {
+    return this.link.hasRoom && this.waiting.length === 0 && this.suspect === undefined;
+  }
+
+  /** The state or event of a znode comes with `withoutData`, which makes its shortest payload. */
+  publish(
+    topic: string,
+    payload: string,
+    isRetained: boolean,
+    onDone: () => void = () => {},
+    withoutData?: () => string,
+  ): void {
+    const packetOf = (text: string): Packet => ({
+      kind: withoutData === undefined ? 'status' : 'znode',
+      topic,
+      bytes: Buffer.byteLength(topic) + Buffer.byteLength(text),
+      canShrink: () => withoutData !== undefined && withoutData().length < text.length,
+      send: (onAnswer) => this.link.publish(topic, text, isRetained, onAnswer),
+      onDone,
+    });
+    const whole = packetOf(payload);
+    const mustShrink = withoutData !== undefined && this.refusals.isRefused(whole);
+    this.add(mustShrink ? packetOf(withoutData()) : whole);
+  }
+
+  subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
+    const send: Packet['send'] = (onAnswer) => this.link.subscribe(filter, qos, onAnswer);
+    const topic = `subscription to ${filter}`;
+    this.add({ kind: 'subscribe', topic, bytes: 0, canShrink: () => false, send, onDone });
+  }
+
+  unsubscribe(filter: string, onDone: () => void = () => {}): void {
+    const send: Packet['send'] = (onAnswer) => this.link.unsubscribe(filter, onAnswer);
+    this.add({ kind: 'unsubscribe', topic: '', bytes: 0, canShrink: () => false, send, onDone });
+  }
+
+  /** Drops what has not been sent, and blames nothing for the end of this connection. */
+  clear(): void {
+    this.waiting = [];
+    this.inFlight = new Set();
+    this.suspect = undefined;
+    this.hasPublished = false;
+  }
+
+  /** The connection has ended. Returns true when one packet is the likely cause. */
+  linkDown(): boolean {
+    const { suspect, inFlight, hasPublished } = this;
+    this.clear();
+    if (suspect === undefined) {
+      for (const packet of inFlight) this.refusals.suspect(packet);
+      return false;
+    }
+    if (suspect.kind === 'znode' && !hasPublished) {
+      // The broker accepts nothing at all. That is an outage, for which no change is given up.
+      this.isOutage = true;
+      this.refusals.forget();
+      return false;
+    }
+    this.refusals.strike(suspect);
+    return !this.isOutage;
+  }
+
+  private add(packet: Packet): void {
+    if (!this.link.isUp) return;
+    if (this.refusals.isRefused(packet)) {
+      const { inFlight } = this;
+      this.timers.afterTurn(() => inFlight === this.inFlight && packet.onDone());
+      return;
+    }
+    this.waiting.push(packet);
+    this.sendWaiting();
+  }
+
+  private sendWaiting(): void {
+    for (let packet = this.waiting[0]; packet !== undefined; packet = this.waiting[0]) {
+      const isSuspect = this.refusals.isSuspect(packet);
+      const mustWait = this.suspect !== undefined || (isSuspect && this.inFlight.size > 0);
+      if (mustWait && packet.kind !== 'unsubscribe') return;
+      this.waiting.shift();
+      if (isSuspect) this.suspect = packet;
+      if (packet.kind === 'unsubscribe') this.sendUnsubscribe(packet);
+      else this.send(packet);
+    }
+  }
+
+  private send(packet: Packet): void {
+    this.inFlight.add(packet);
+    packet.send(() => {
+      this.answered(packet);
+      packet.onDone();
+    });
+  }
+
+  /** Its answer also settles the subscriptions before it, whose SUBACK a full broker drops. */
+  private sendUnsubscribe(packet: Packet): void {
+    const earlier = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
+    packet.send(() => {
+      for (const subscription of earlier) this.answered(subscription);
+      packet.onDone();
+    });
+  }
+
+  private published(): void {
+    this.hasPublished = true;
+    if (!this.isOutage) return;
+    this.isOutage = false;
+    this.refusals.forget();
+    // A new connection publishes the status and the cursor that were skipped meanwhile.
+    this.timers.afterTurn(() => this.link.reconnect());
+  }
+
+  private answered(packet: Packet): void {
+    if (!this.inFlight.delete(packet)) return;
+    if (packet === this.suspect) this.suspect = undefined;
+    if (packet.kind !== 'subscribe') this.published();
+    this.refusals.acknowledged(packet);
+    this.sendWaiting();
+    if (packet.kind !== 'znode') this.onRoom();
+  }
+}

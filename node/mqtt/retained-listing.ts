@@ -1,0 +1,81 @@
+/**
+ * One subscription that makes the broker send what it retains under a filter. Mosquitto 2.0.16 and
+ * newer drop every packet, acknowledgements too, while 1,000 are queued for a client. So the
+ * listing does not rely on the SUBACK: it repeats a harmless UNSUBSCRIBE until one is answered,
+ * which shows that the queue is empty again. Nothing should be published before that.
+ */
+import type { Cancel, Timers } from '../core/clock.ts';
+import type { Outbox } from './outbox.ts';
+
+const PROBE_MS = 100;
+const PROBE_MS_MAX = 5000;
+
+export interface ListingOptions {
+  readonly outbox: Pick<Outbox, 'subscribe' | 'unsubscribe'>;
+  readonly timers: Timers;
+  readonly filter: string;
+  /** A topic that this connection does not subscribe to. */
+  readonly unusedTopic: string;
+  /** Some brokers send retained messages late: the listing ends after so long without one. */
+  readonly quietMs: number;
+  readonly onDrained: () => void;
+  readonly onEnd: () => void;
+}
+
+export class RetainedListing {
+  /** False while the broker may drop what it sends. */
+  isDrained = false;
+  private readonly options: ListingOptions;
+  private isOver = false;
+  private heardAtMs = 0;
+  private cancel: Cancel | undefined;
+
+  constructor(options: ListingOptions) {
+    this.options = options;
+  }
+
+  start(): void {
+    const { outbox, timers, filter } = this.options;
+    // Not at once: some brokers answer the probe before they disconnect on the subscription.
+    this.cancel = timers.after(PROBE_MS, () => this.probe(PROBE_MS));
+    outbox.subscribe(filter, 0, () => this.probe(PROBE_MS));
+  }
+
+  heard(): void {
+    this.heardAtMs = this.options.timers.nowMs();
+  }
+
+  end(): void {
+    this.isOver = true;
+    this.cancel?.();
+    this.options.outbox.unsubscribe(this.options.filter);
+  }
+
+  private probe(againMs: number): void {
+    const { outbox, timers, unusedTopic, onDrained } = this.options;
+    if (this.isDrained || this.isOver) return;
+    this.cancel?.();
+    this.cancel = timers.after(againMs, () => this.probe(Math.min(2 * againMs, PROBE_MS_MAX)));
+    outbox.unsubscribe(unusedTopic, () => {
+      if (this.isDrained || this.isOver) return;
+      this.isDrained = true;
+      this.cancel?.();
+      this.heard();
+      onDrained();
+      this.endWhenQuiet();
+    });
+  }
+
+  private endWhenQuiet(): void {
+    const { timers, quietMs, onEnd } = this.options;
+    if (this.isOver) return;
+    const leftMs = Math.round(this.heardAtMs + quietMs - timers.nowMs());
+    if (leftMs > 0) {
+      // After a pause of this process, messages may wait unread in the socket.
+      this.cancel = timers.after(leftMs, () => timers.afterTurn(() => this.endWhenQuiet()));
+      return;
+    }
+    this.end();
+    onEnd();
+  }
+}

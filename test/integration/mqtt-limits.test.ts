@@ -1,0 +1,119 @@
+/** The MQTT bridge against a mosquitto that limits sizes and queues, and on unusual addresses. */
+import assert from 'node:assert/strict';
+import os from 'node:os';
+import { afterEach, describe, test } from 'node:test';
+import { FullQueueRelay } from '../helpers/full-queue-relay.ts';
+import { FakeTree, mosquittoMissing, retained } from '../helpers/mqtt.ts';
+import {
+  assertRetainedEquals,
+  cleanUp,
+  cleanups,
+  cursorAt,
+  leadingBridge,
+  listen,
+  mosquitto,
+  published,
+  startBridge,
+  WAIT_MS,
+} from '../helpers/mqtt-bridge.ts';
+import { RecordingLog } from '../helpers/ports.ts';
+import { claimPorts, until } from '../helpers/processes.ts';
+
+const hasIpv6 = Object.values(os.networkInterfaces())
+  .flat()
+  .some((it) => it?.address === '::1');
+
+afterEach(cleanUp);
+
+describe('a broker that limits the size of packets', { skip: mosquittoMissing() }, () => {
+  test('long data are left out, the size is learnt once, and every event is heard', async () => {
+    const { url, clientIds } = await mosquitto('max_packet_size 100000');
+    const tree = new FakeTree();
+    const ears = await listen(url, 'picket/event/#');
+    const bridge = await leadingBridge(url, tree);
+    for (let i = 0; i < 60; i += 1) {
+      if (i % 20 === 0) tree.create(`/big${i}`, 'y'.repeat(200_000 + i));
+      tree.create(`/small${i}`, 'x');
+    }
+    tree.create('/fits', 'z'.repeat(90_000));
+    await ears.until('the last event', () => ears.zxids().at(-1) === tree.zxid);
+    assert.deepEqual([...new Set(ears.zxids())], tree.log);
+    assert.equal(ears.events().at(-1)?.data?.length, 90_000);
+    const [state = ''] = (await retained(url, 'picket/state/big40')).values();
+    assert.match(state, /"data":null,"dataOmitted":true,"dataLength":200040/);
+
+    const before = clientIds();
+    assert.deepEqual([...new Set(before)], ['picket-1']);
+    tree.set('/big0', 'y'.repeat(300_000));
+    await published(bridge, tree.zxid);
+    assert.deepEqual(clientIds(), before, 'no further connection');
+  });
+
+  test('a path that is too long even without data is skipped, also in a resync', async () => {
+    const { url } = await mosquitto('max_packet_size 1000');
+    const tree = new FakeTree();
+    const long = `/${'p'.repeat(600)}`;
+    for (const path of ['/a', long, '/b']) tree.create(path, 'x'.repeat(500));
+    await leadingBridge(url, tree);
+    tree.znodes.delete(long);
+    await assertRetainedEquals(url, tree);
+  });
+});
+
+describe('a broker that drops what does not fit its queue', { skip: mosquittoMissing() }, () => {
+  const QUEUE_MAX = 30;
+
+  /** The broker retains `paths`; the ring has missed the deletion of `gone`. */
+  async function resync(paths: string[], gone: string[], isObserved: boolean): Promise<void> {
+    const { url, port } = await mosquitto();
+    const tree = new FakeTree();
+    for (const path of paths) tree.create(path, 'x');
+    await (await leadingBridge(url, tree)).stop();
+    const relay = new FullQueueRelay();
+    await relay.listen(port, QUEUE_MAX);
+    cleanups.push(() => relay.stop());
+    if (!isObserved) tree.delete(...gone);
+    const next = startBridge(relay.url, tree, 2, { limits: { sweepPortionMax: QUEUE_MAX } });
+    if (isObserved) tree.delete(...gone);
+    next.restart(tree.zxid);
+    next.lead(2, tree.zxid);
+    tree.create('/meanwhile', 'x');
+    await cursorAt(url, tree.zxid);
+    await assertRetainedEquals(url, tree);
+    assert.ok(relay.dropped > 0);
+    assert.equal(relay.connections, 1);
+  }
+
+  function family(parent: string, children: number): string[] {
+    return [parent, ...Array.from({ length: children }, (_, i) => `${parent}/${i}`)];
+  }
+
+  test('the sweep goes in portions, and finds the orphans beyond the cut', async () => {
+    const paths = ['/app', ...['a', 'b', 'c', 'd'].flatMap((it) => family(`/app/${it}`, 20))];
+    await resync([...paths, ...family('/old', 70)], ['/app/d/19', ...family('/old', 70)], false);
+  });
+
+  test('among more siblings than fit, the deletions that the peer saw are cleared', async () => {
+    await resync(family('/queue', 100), ['/queue/99'], true);
+  });
+});
+
+describe('what the MQTT library cannot take', { skip: mosquittoMissing() }, () => {
+  test('a WebSocket on an IPv6 address works', { skip: !hasIpv6 }, async () => {
+    const [port] = await claimPorts(1);
+    const { url } = await mosquitto(`listener ${port} ::1`, 'protocol websockets');
+    const tree = new FakeTree();
+    tree.create('/a', 'x');
+    startBridge(`ws://[::1]:${port}`, tree, 1).lead(1, tree.zxid);
+    await cursorAt(url, tree.zxid);
+    await assertRetainedEquals(url, tree);
+  });
+
+  test('an address on which it throws is a warning', async () => {
+    const log = new RecordingLog();
+    // A valid URL, which the library's older parser refuses before anything is dialled.
+    startBridge('mqtt://\u2100', new FakeTree(), 1, { log });
+    await until('the warning', WAIT_MS, () => log.lines.length > 0);
+    assert.match(log.lines.join('\n'), /^warn: MQTT broker not reachable/);
+  });
+});

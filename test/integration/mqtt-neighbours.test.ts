@@ -1,0 +1,168 @@
+/** Several ensembles, and other programs, on one mosquitto. */
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt.ts';
+import {
+  assertRetainedEquals,
+  cleanUp,
+  cleanups,
+  cursorAt,
+  leadingBridge,
+  listen,
+  mosquitto,
+  published,
+  startBridge,
+  WAIT_MS,
+} from '../helpers/mqtt-bridge.ts';
+import { RecordingLog } from '../helpers/ports.ts';
+import { claimPorts, Program, until } from '../helpers/processes.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+
+function treeWith(path: string): FakeTree {
+  const tree = new FakeTree();
+  tree.create(path, 'x');
+  return tree;
+}
+
+/** A standalone peer with one znode. */
+async function peerWith(url: string, path: string): Promise<{ home: ServerHome; peer: Program }> {
+  const home = new ServerHome();
+  const [port = 0] = await claimPorts(1);
+  home.configure(port, [`picket.mqtt.url=${url}`]);
+  const peer = await home.serve();
+  cleanups.push(() => peer.stop().then(() => home.remove()));
+  const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+  await client.connect();
+  await client.create(path, 'x');
+  await client.close();
+  return { home, peer };
+}
+
+describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
+  afterEach(cleanUp);
+
+  test('of two peers with equal configuration, the second needs take-over', async () => {
+    const { url } = await mosquitto();
+    const retainsOnly = (path: string) =>
+      until(`only ${path}`, WAIT_MS, async () => {
+        return [...(await retained(url, 'picket/state/+')).keys()].join() === `picket/state${path}`;
+      });
+    const first = await peerWith(url, '/kitchen');
+    await retainsOnly('/kitchen');
+    const { home, peer } = await peerWith(url, '/garage');
+    const command = (...words: string[]) =>
+      endOf(new Program(process.execPath, [MAIN, 'mqtt', ...words, home.configFile]));
+    await peer.waitFor(/belongs to another ensemble.*picket\.mqtt\.topic/, WAIT_MS);
+    const status = await command('status');
+    assert.equal(status.code, 2);
+    assert.match(status.output, /another ensemble.* mqtt take-over \S+zoo\.cfg/s);
+    await retainsOnly('/kitchen');
+
+    assert.equal((await command('take-over')).code, 0);
+    await retainsOnly('/garage');
+    await first.peer.waitFor(/belongs to another ensemble/, WAIT_MS);
+    await peer.stop('SIGTERM');
+    const again = await home.serve();
+    cleanups.push(async () => void (await again.stop()));
+    assert.match((await command('status')).output, /belongs to this ensemble/);
+  });
+
+  test('a foreign peer leaves no status, goodbye or last will', async () => {
+    const { url } = await mosquitto();
+    const tree = treeWith('/kitchen');
+    await leadingBridge(url, tree);
+    const before = await retained(url, 'picket/#');
+    const other = startBridge(url, treeWith('/garage'), 2);
+    other.setRole('following');
+    await until('the refusal', WAIT_MS, () => other.status().ownership === 'foreign');
+    await other.stop();
+    const { peer } = await peerWith(url, '/attic');
+    await peer.waitFor(/another ensemble[\s\S]*MQTT broker connected/, WAIT_MS);
+    const topic = 'picket/peer/1/state';
+    await until(
+      'the first to be back',
+      WAIT_MS,
+      async () => (await retained(url, topic)).get(topic) === before.get(topic),
+    );
+    const ears = await listen(url, 'picket/peer/#');
+    await peer.stop('SIGKILL');
+    assert.deepEqual(await retained(url, 'picket/#'), before);
+    assert.deepEqual(
+      ears.heard.filter(({ isRetained }) => !isRetained),
+      [],
+    );
+  });
+
+  test('of two that begin at the same moment, one gets the topic', async () => {
+    const { url } = await mosquitto();
+    const both = [treeWith('/a'), treeWith('/b')].map((tree, i) => ({
+      tree,
+      bridge: startBridge(url, tree, i + 1),
+    }));
+    for (const { bridge, tree } of both) bridge.lead(1, tree.zxid);
+    await cursorAt(url, both[0]?.tree.zxid ?? 0);
+    const [winner, ...others] = both.filter(({ bridge }) => bridge.status().isPublishing);
+    assert.ok(winner !== undefined && others.length === 0);
+    await assertRetainedEquals(url, winner.tree);
+  });
+
+  test('a cursor without an ensemble is continued, but not by one that was refused', async () => {
+    const { url } = await mosquitto();
+    const tree = treeWith('/a');
+    const unnamed = '{"zxid":"0x100000001","epoch":1,"sid":3}';
+    await retain(url, 'picket/cursor', unnamed);
+    const ears = await listen(url, 'picket/cursor');
+    const bridge = startBridge(url, tree, 1);
+    bridge.lead(2, tree.zxid);
+    await ears.until('the name', () => ears.heard.length > 1);
+    assert.equal(JSON.parse(ears.heard[1]?.payload ?? '').ensemble, tree.id);
+    assert.equal(bridge.status().resyncs, 0);
+
+    const other = startBridge(url, treeWith('/b'), 2);
+    await until('the refusal', WAIT_MS, () => other.status().ownership === 'foreign');
+    await bridge.stop();
+    await retain(url, 'picket/cursor', unnamed);
+    await ears.until('the old version', () => ears.heard.at(-1)?.payload === unnamed);
+    assert.equal(other.status().ownership, 'foreign');
+  });
+
+  test('a restored ensemble keeps its topic, and replaces what came after the backup', async () => {
+    const { url } = await mosquitto();
+    const [tree, restored] = [treeWith('/a'), treeWith('/a')];
+    restored.id = tree.id;
+    tree.create('/after-the-backup', 'x');
+    await (await leadingBridge(url, tree)).stop();
+    startBridge(url, restored, 1).lead(2, restored.zxid);
+    restored.epoch = 2;
+    restored.create('/b', 'x');
+    await cursorAt(url, restored.zxid);
+    await assertRetainedEquals(url, restored);
+  });
+
+  test('the sweep spares a nested ensemble and the messages of other programs', async () => {
+    const { url } = await mosquitto();
+    const log = new RecordingLog();
+    await leadingBridge(url, treeWith('/inner'), { base: 'home/state', log });
+    assert.match(log.lines[0] ?? '', /^warn: .* has a level "state"/);
+    await retain(url, 'home/state/lamp', '{"state":"ON"}');
+    await retain(url, 'home/state/100%', 'on');
+    const before = await retained(url, 'home/state/#');
+    await leadingBridge(url, treeWith('/outer'), { base: 'home' });
+    const after = await retained(url, 'home/state/#');
+    assert.ok(after.delete('home/state/outer'));
+    assert.deepEqual(after, before);
+  });
+
+  test('equal client ids: one changes, and both publish', async () => {
+    const { url, clientIds } = await mosquitto();
+    const [one, two] = [treeWith('/a'), treeWith('/a')];
+    const limits = { backoffMaxMs: 2000 };
+    const first = await leadingBridge(url, one, { base: 'home/zk', limits });
+    assert.deepEqual(clientIds(), ['home-zk-1']);
+    const second = await leadingBridge(url, two, { base: 'home-zk', limits });
+    for (const tree of [one, two]) tree.set('/a', 'y');
+    await Promise.all([published(first, one.zxid), published(second, two.zxid)]);
+    assert.match([...new Set(clientIds())].join(), /^home-zk-1,home-zk-1-[0-9a-f]{6}$/);
+  });
+});
