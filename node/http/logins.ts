@@ -1,0 +1,106 @@
+/**
+ * Who an HTTP caller is, in the identities of the client port. That port takes any `user:password`
+ * as somebody new; here a login counts only if it is the super user's or an ACL names it, so that a
+ * mistyped password is refused. All ports of a peer share one count of guesses.
+ */
+import type { Timers } from '../core/clock.ts';
+import type { Ids } from '../core/request/requests.ts';
+import { type AuthenticationOptions, digestOf } from '../sessions/authentication.ts';
+import type { Identity } from '../sessions/inner-clients.ts';
+import { HttpError } from './http-error.ts';
+import { HTTP_LIMITS } from './limits.ts';
+import type { Source } from './source.ts';
+
+/** As an `Identity` it is what `InnerClients.clientFor` takes. */
+export interface Caller extends Identity {
+  /** For `checkAcl`: the ids that the caller's inner client has. */
+  readonly ids: Ids;
+  /** Null without a login. */
+  readonly user: string | null;
+  readonly isSuper: boolean;
+}
+
+export interface LoginsOptions {
+  readonly config: AuthenticationOptions;
+  /** Whether an ACL in the tree names this `user:hash`. */
+  readonly isNamed: (digest: string) => boolean;
+  readonly timers: Pick<Timers, 'nowMs'>;
+}
+
+/** Stands for a caller behind a proxy: only an ACL for all addresses matches it. */
+const UNKNOWN_ADDRESS = '0.0.0.0';
+/** The same for every refused login, so that it does not confirm the super user's password. */
+const REFUSED =
+  'Wrong user or password: a login needs an ACL that names it, ' +
+  'and the super user logs in only on the board itself.';
+
+export class Logins {
+  private readonly options: LoginsOptions;
+  /** Refused logins by address, oldest first. */
+  private readonly guesses = new Map<string, { count: number; readonly untilMs: number }>();
+
+  constructor(options: LoginsOptions) {
+    this.options = options;
+  }
+
+  /**
+   * Throws 401 or 429. A 401 has no `WWW-Authenticate`: a browser would then remember the password
+   * and add it to forged requests, too.
+   */
+  callerOf(source: Source, authorization: string | undefined): Caller {
+    const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
+    const ids = [{ scheme: 'ip', id: address }];
+    const login = loginIn(authorization);
+    if (login === null) return { address, auth: [], ids, user: null, isSuper: false };
+    const { digestAlgorithm, superDigest } = this.options.config;
+    if (digestAlgorithm === null) {
+      throw new HttpError(401, 'Nobody can log in: DigestAuthenticationProvider.enabled is off.');
+    }
+    // Guesses through a proxy on this board must not lock out the people on the board.
+    const guesser = source.isLoopback ? 'loopback' : source.remote;
+    this.expectGuessLeft(guesser);
+    const digest = digestOf(login, digestAlgorithm);
+    const isSuper = digest === superDigest;
+    if (!(isSuper ? source.isLoopback : this.options.isNamed(digest))) {
+      this.noteGuess(guesser);
+      throw new HttpError(401, REFUSED);
+    }
+    if (isSuper) ids.push({ scheme: 'super', id: '' });
+    ids.push({ scheme: 'digest', id: digest });
+    const user = login.slice(0, login.indexOf(':'));
+    return { address, auth: [{ scheme: 'digest', auth: login }], ids, user, isSuper };
+  }
+
+  private expectGuessLeft(guesser: string): void {
+    const nowMs = this.options.timers.nowMs();
+    for (const [address, { untilMs }] of this.guesses) {
+      if (untilMs > nowMs && this.guesses.size < HTTP_LIMITS.guessersMax) break;
+      this.guesses.delete(address);
+    }
+    const known = this.guesses.get(guesser);
+    if (known === undefined || known.count < HTTP_LIMITS.guessesMax) return;
+    const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
+    const message = `Too many wrong logins came from your address; try again in ${seconds} s.`;
+    throw new HttpError(429, message, { 'Retry-After': seconds });
+  }
+
+  private noteGuess(guesser: string): void {
+    const untilMs = this.options.timers.nowMs() + HTTP_LIMITS.guessWindowMs;
+    const known = this.guesses.get(guesser) ?? { count: 0, untilMs };
+    known.count += 1;
+    this.guesses.set(guesser, known);
+  }
+}
+
+/** `user:password`; null if the caller goes by its address alone. */
+function loginIn(authorization: string | undefined): string | null {
+  if (authorization === undefined) return null;
+  const [word = ''] = authorization.split(' ', 1);
+  const scheme = word.toLowerCase();
+  if (scheme === 'ip') return null;
+  // Node reads the bytes of a header as Latin-1.
+  const encoding = scheme === 'basic' ? 'base64' : 'latin1';
+  const login = Buffer.from(authorization.slice(word.length + 1), encoding).toString('utf8');
+  if ((scheme === 'basic' || scheme === 'digest') && login.includes(':')) return login;
+  throw new HttpError(401, 'Authorization must be "digest user:password" or Basic, as by curl -u.');
+}

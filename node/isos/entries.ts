@@ -1,0 +1,172 @@
+/**
+ * Declares, registers, renews and removes. A write is planned on this peer's tree, so that an
+ * unchanged or forbidden request reaches no journal, and is then made by the caller's inner client.
+ *
+ * A lease is a session without a connection, which owns the instance's znode. Any peer can tell the
+ * leader that it has heard of a session, so a renewal writes nothing and needs no particular board.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { ZooKeeperError } from '../client/client-error.ts';
+import { createRequest } from '../client/create-request.ts';
+import { ErrorCode } from '../core/request/error-code.ts';
+import { OpCode } from '../core/request/op-code.ts';
+import { CreateMode, type MultiOp } from '../core/request/requests.ts';
+import { SessionId } from '../core/session-id.ts';
+import { checkAcl } from '../core/tree/access.ts';
+import { Perms } from '../core/tree/acl.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
+import { parentOf } from '../core/tree/path.ts';
+import type { Znode } from '../core/tree/znode.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { Caller } from '../http/logins.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+import type { InnerClients } from '../sessions/inner-clients.ts';
+import { FullTree } from './full-tree.ts';
+import { Gate } from './gate.ts';
+import { type JsonObject, valueIn } from './json.ts';
+import { REGISTRY_LIMITS } from './limits.ts';
+import { ROOT } from './paths.ts';
+import { decodeInstance, encodeInstance, leaseIn, type Registration } from './service-instance.ts';
+
+export interface Lease extends Registration {
+  readonly path: string;
+  readonly ttlMs: number;
+}
+
+export type Outcome = 'created' | 'replaced' | 'unchanged';
+
+export class Entries {
+  private readonly runtime: PeerRuntime;
+  private readonly inner: InnerClients;
+  private readonly opening = new Gate(REGISTRY_LIMITS.openingMax);
+  private readonly full = new FullTree(() => this.tree.memoryBytes);
+
+  constructor(runtime: PeerRuntime, inner: InnerClients) {
+    this.runtime = runtime;
+    this.inner = inner;
+  }
+
+  /** Without `data`, an element that exists keeps what it has. */
+  async declare(caller: Caller, path: string, data: JsonObject | undefined): Promise<Outcome> {
+    const node = this.tree.get(path);
+    const text = JSON.stringify(data ?? {});
+    if (node === undefined) {
+      const ops = this.creation(caller, path, text, CreateMode.persistent);
+      await this.full.grow(() => this.inner.clientFor(caller).multi(ops));
+      return 'created';
+    }
+    this.expectRight(caller, node, Perms.write);
+    if (data === undefined || isDeepStrictEqual(valueIn(node.dataView), data)) return 'unchanged';
+    const write = (): Promise<unknown> => this.inner.clientFor(caller).setData(path, text);
+    const isLarger = Buffer.byteLength(text) > (node.dataView?.length ?? 0);
+    await (isLarger ? this.full.grow(write) : write());
+    return 'replaced';
+  }
+
+  /** False if there is no such lease. No client operation touches, so the ACL is checked here. */
+  renew(caller: Caller, { path, ttlMs, endpoint, data }: Lease): boolean {
+    const node = this.tree.get(path);
+    const { upstream } = this.runtime.clients;
+    if (node === undefined || upstream === null) return false;
+    this.expectRight(caller, node, Perms.write);
+    const owner = node.ephemeralOwner;
+    const value = valueIn(node.dataView);
+    // At version 0 the owner itself has written the mark. Later, anybody may have put one on the
+    // entry of a dead client, whose locks would then never go.
+    if (node.version !== 0 || leaseIn(value) !== String(owner)) return false;
+    const known = decodeInstance('', value);
+    if (known.endpoint !== endpoint || !isDeepStrictEqual(known.data ?? {}, data)) return false;
+    if (this.tree.sessions.get(owner) !== ttlMs) return false;
+    upstream.touch(owner, ttlMs);
+    return true;
+  }
+
+  /** `isWanted` is asked when it is this lease's turn: the caller may have gone elsewhere by then. */
+  async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
+    if (this.renew(caller, lease)) return 'unchanged';
+    return await this.opening.pass(async () => {
+      if (!isWanted() || this.renew(caller, lease)) return 'unchanged';
+      return await this.open(caller, lease);
+    });
+  }
+
+  async remove(caller: Caller, path: string): Promise<void> {
+    const node = this.tree.get(path);
+    if (node === undefined) throw new HttpError(404, `There is no ${path} to delete.`);
+    this.expectRight(caller, node.parent, Perms.delete);
+    if (node.numChildren > 0) throw new ZooKeeperError(ErrorCode.notEmpty, path);
+    await this.inner.clientFor(caller).delete(path);
+  }
+
+  private get tree(): DataTree {
+    return this.runtime.replica.tree;
+  }
+
+  private async open(caller: Caller, lease: Lease): Promise<Outcome> {
+    const { path } = lease;
+    const { sessionsMax } = REGISTRY_LIMITS;
+    if (this.tree.sessions.size >= sessionsMax) {
+      throw new HttpError(507, `The ensemble has ${sessionsMax} sessions; wait until some end.`);
+    }
+    const client = this.inner.separateClient(caller, lease.ttlMs);
+    try {
+      await client.connect();
+      // An equal request may have been faster, such as the caller's own at a slow board.
+      if (this.renew(caller, lease)) return 'unchanged';
+      const text = encodeInstance(path, lease, String(SessionId.fromBigInt(client.sessionId)));
+      const removal = this.removalOfLease(caller, path);
+      // One transaction, so that no look-up finds the instance missing.
+      const ops = [...removal, ...this.creation(caller, path, text, CreateMode.ephemeral)];
+      await this.full.grow(() => client.multi(ops));
+      client.detach();
+      return removal.length === 0 ? 'created' : 'replaced';
+    } finally {
+      void client.close();
+    }
+  }
+
+  private removalOfLease(caller: Caller, path: string): MultiOp[] {
+    const node = this.tree.get(path);
+    if (node === undefined) return [];
+    this.expectRight(caller, node, Perms.write);
+    this.expectRight(caller, node.parent, Perms.delete);
+    if (leaseIn(valueIn(node.dataView)) !== String(node.ephemeralOwner)) {
+      const remedy = 'choose another id, or DELETE it first';
+      throw new HttpError(409, `A ZooKeeper client has written ${path}; ${remedy}.`);
+    }
+    return [{ type: OpCode.delete, path, version: node.version }];
+  }
+
+  /** With the missing parents. All get the ACL of the znode above, so that it protects them too. */
+  private creation(caller: Caller, path: string, text: string, flags: number): MultiOp[] {
+    const { entriesMax } = REGISTRY_LIMITS;
+    if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
+      throw new HttpError(507, `The registry has ${entriesMax} entries; delete unused ones.`);
+    }
+    const missing: string[] = [];
+    for (let above = parentOf(path); ; above = parentOf(above)) {
+      const node = this.tree.get(above);
+      if (node === undefined) {
+        missing.unshift(above);
+        continue;
+      }
+      this.expectRight(caller, node, Perms.create);
+      this.expectRoom(path, text);
+      const acl = this.tree.get(path)?.acl ?? node.acl;
+      const parents = missing.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));
+      return [...parents, createRequest(OpCode.create, path, text, { acl, flags })];
+    }
+  }
+
+  /** A refusal by the leader costs every card transactions, and a service keeps asking. */
+  private expectRoom(path: string, text: string): void {
+    if (!this.runtime.config.enforceQuota) return;
+    if (this.tree.quotas.check(path, Buffer.byteLength(text), 1) !== 'hardExceeded') return;
+    throw new ZooKeeperError(ErrorCode.quotaExceeded, path);
+  }
+
+  private expectRight({ ids }: Caller, node: Znode, perm: number): void {
+    if (this.runtime.config.skipAcl || checkAcl(node.acl, perm, ids)) return;
+    throw new ZooKeeperError(ErrorCode.noAuth, node.path);
+  }
+}

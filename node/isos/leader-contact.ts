@@ -1,0 +1,88 @@
+/**
+ * Whether this peer may answer for the ensemble. A learner that is cut off does not notice for some
+ * seconds; a renewal that it confirmed in that time would never reach the leader. So requests wait
+ * for a `sync`, which many of them share and which writes nothing.
+ */
+import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+import type { InnerClients } from '../sessions/inner-clients.ts';
+
+/** An election takes less; requests wait that long for its result. */
+const ELECTION_MS = 3000;
+const LOOK_MS = 100;
+/** A `sync` that began this recently is proof enough for a renewal. */
+const RECENT_MS = 500;
+/** A look-up waits no longer for the leader: the tree of a moment ago is better than none. */
+const CATCH_UP_MS = 250;
+
+export class LeaderContact {
+  private readonly runtime: PeerRuntime;
+  private readonly inner: InnerClients;
+  /** A session of its own, because reads wait behind a `sync` of theirs. */
+  private client: ZooKeeperClient | null = null;
+  private running: Promise<unknown> = Promise.resolve();
+  private next: Promise<void> | null = null;
+  private confirmedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(runtime: PeerRuntime, inner: InnerClients) {
+    this.runtime = runtime;
+    this.inner = inner;
+  }
+
+  get isRecent(): boolean {
+    return this.runtime.role !== 'looking' && performance.now() - this.confirmedAtMs < RECENT_MS;
+  }
+
+  /** Runs `work`, and rejects with 503 as soon as this peer is without a quorum. */
+  whileServing<T>(work: () => Promise<T>): Promise<T> {
+    if (this.isLost) return Promise.reject(noQuorum());
+    return new Promise((resolve, reject) => {
+      const result = work();
+      const timer = setInterval(() => this.isLost && reject(noQuorum()), LOOK_MS).unref();
+      result.finally(() => clearInterval(timer)).then(resolve, reject);
+    });
+  }
+
+  /** Resolves when this peer's tree holds all that was committed before the call. */
+  sync(): Promise<void> {
+    if (this.next !== null) return this.next;
+    const next = this.running.then(() => {
+      this.next = null;
+      return this.askLeader();
+    });
+    this.next = next;
+    this.running = next.catch(() => undefined);
+    return next;
+  }
+
+  /** As `sync`, but it resolves soon in any case. */
+  catchUp(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, CATCH_UP_MS);
+      const done = (): void => {
+        clearTimeout(timer);
+        resolve();
+      };
+      this.sync().then(done, done);
+    });
+  }
+
+  private get isLost(): boolean {
+    const { role, roleMs, clients } = this.runtime;
+    return role === 'looking' && (roleMs > ELECTION_MS || clients.isReadOnly);
+  }
+
+  private async askLeader(): Promise<void> {
+    const askedAtMs = performance.now();
+    if (this.client === null || this.client.state === 'CLOSED') {
+      this.client = this.inner.separateClient({ address: '0.0.0.0', auth: [] });
+    }
+    await this.client.sync('/');
+    this.confirmedAtMs = askedAtMs;
+  }
+}
+
+function noQuorum(): HttpError {
+  return new HttpError(503, 'This board has no quorum; ask the next board.');
+}

@@ -1,0 +1,156 @@
+/**
+ * Reads the registry for one caller, through that caller's inner client. It reads a portion of
+ * znodes at a time, so that a large answer holds nobody up.
+ */
+import { hasCode, ZooKeeperError } from '../client/client-error.ts';
+import { shuffled } from '../client/client-options.ts';
+import { ErrorCode } from '../core/request/error-code.ts';
+import { nameOf, parentOf } from '../core/tree/path.ts';
+import type { Exchange } from '../http/exchange.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { InnerClients } from '../sessions/inner-clients.ts';
+import type { Instance, RegistryChange, RegistryElement } from './answers.ts';
+import type { Gate } from './gate.ts';
+import { fieldsOf, valueIn } from './json.ts';
+import { REGISTRY_LIMITS } from './limits.ts';
+import { Level, levelOf, ROOT } from './paths.ts';
+import { decodeInstance } from './service-instance.ts';
+
+interface Reading {
+  readonly state: RegistryChange;
+  /** The paths of the children, sorted. */
+  readonly below: readonly string[];
+}
+
+export class LookUp {
+  private readonly inner: InnerClients;
+  private readonly portions: Gate;
+  private readonly exchange: Exchange;
+  private bytes = 0;
+
+  constructor(inner: InnerClients, portions: Gate, exchange: Exchange) {
+    this.inner = inner;
+    this.portions = portions;
+    this.exchange = exchange;
+  }
+
+  /** `depth` levels of elements in full, from `top` down; null if `top` does not exist. */
+  async element(top: string, depth: number): Promise<RegistryElement | null> {
+    const found = new Map<string, RegistryElement>();
+    let paths = [top];
+    for (let level = levelOf(top); paths.length > 0; level += 1) {
+      const next: string[] = [];
+      const goesOn = level === Level.service || level + 1 < levelOf(top) + depth;
+      for await (const { state, below } of this.readAll(paths, level < Level.instance)) {
+        if (state.gone) continue;
+        const parent = found.get(parentOf(state.path));
+        if (state.instance !== undefined) {
+          parent?.instances?.push(state.instance);
+          continue;
+        }
+        const element = elementOf({ state, below }, goesOn);
+        found.set(state.path, element);
+        parent?.children?.push(element);
+        if (goesOn) for (const path of below) next.push(path);
+      }
+      paths = next;
+    }
+    if (found.get(top)?.hidden) throw new ZooKeeperError(ErrorCode.noAuth, top);
+    return found.get(top) ?? null;
+  }
+
+  async instance(path: string): Promise<Instance> {
+    const { instance } = (await this.readOne(path, false)).state;
+    if (instance === undefined) throw notFound(path);
+    if (instance.hidden) throw new ZooKeeperError(ErrorCode.noAuth, path);
+    return instance;
+  }
+
+  /** The endpoint of one instance that is in service, at random. */
+  async any(service: string): Promise<string> {
+    const { state, below } = await this.readOne(service, true);
+    if (state.gone) throw notFound(service);
+    if (state.hidden) throw new ZooKeeperError(ErrorCode.noAuth, service);
+    for (const path of shuffled(below)) {
+      const { instance } = (await this.readOne(path, false)).state;
+      if (instance?.endpoint && instance.enabled !== false) return instance.endpoint;
+    }
+    const remedy =
+      'endpoint' in fieldsOf(state.data)
+        ? `an endpoint was sent without an id, so register it with PUT ${service}/ID`
+        : 'start one, or ask again later';
+    throw new HttpError(503, `No instance of ${service} is alive; ${remedy}.`);
+  }
+
+  async states(paths: readonly string[]): Promise<RegistryChange[]> {
+    const states: RegistryChange[] = [];
+    for await (const { state } of this.readAll(paths, false)) states.push(state);
+    return states;
+  }
+
+  /** What was read no longer counts against the memory of the port. */
+  release(): void {
+    this.exchange.release(this.bytes);
+    this.bytes = 0;
+  }
+
+  private async *readAll(paths: readonly string[], withChildren: boolean): AsyncGenerator<Reading> {
+    const { portionEntries } = REGISTRY_LIMITS;
+    for (let at = 0; at < paths.length; at += portionEntries) {
+      const portion = paths.slice(at, at + portionEntries);
+      yield* await this.portions.pass(() => {
+        return Promise.all(portion.map((path) => this.read(path, withChildren)));
+      });
+    }
+  }
+
+  /** It waits its turn too, because callers may outnumber the peer's inner clients. */
+  private readOne(path: string, withChildren: boolean): Promise<Reading> {
+    return this.portions.pass(() => this.read(path, withChildren));
+  }
+
+  private async read(path: string, withChildren: boolean): Promise<Reading> {
+    const client = this.inner.clientFor(this.exchange.caller(), 'reading');
+    const id = levelOf(path) === Level.instance ? nameOf(path) : null;
+    try {
+      const [{ data }, names] = await Promise.all([
+        client.getData(path),
+        withChildren ? client.getChildren(path) : [],
+      ]);
+      const below = names.sort().map((name) => `${path}/${name}`);
+      this.count(below.reduce((sum, child) => sum + child.length, data?.length ?? 0));
+      const value = valueIn(data);
+      const state = id === null ? { data: value } : { instance: decodeInstance(id, value) };
+      return { state: { path, ...state }, below };
+    } catch (error) {
+      if (hasCode(error, ErrorCode.noNode)) return { state: { path, gone: true }, below: [] };
+      if (!hasCode(error, ErrorCode.noAuth)) throw error;
+      if (id === null) return { state: { path, hidden: true }, below: [] };
+      return { state: { path, instance: { id, endpoint: null, hidden: true } }, below: [] };
+    }
+  }
+
+  private count(bytes: number): void {
+    if (this.bytes + bytes > REGISTRY_LIMITS.answerBytesMax) {
+      throw new HttpError(413, 'The answer is too large; ask for one system, or add ?depth=1.');
+    }
+    if (!this.exchange.hold(bytes)) throw new HttpError(503, 'This board is busy; ask the next.');
+    this.bytes += bytes;
+  }
+}
+
+export function notFound(path: string): HttpError {
+  return new HttpError(404, `There is no ${path}; GET ${ROOT} lists what is declared and alive.`);
+}
+
+function elementOf({ state, below }: Reading, areChildrenRead: boolean): RegistryElement {
+  if (state.hidden) return state;
+  const level = levelOf(state.path);
+  const isIncomplete = below.length === 0 && (level === Level.system || level === Level.ces);
+  return {
+    ...state,
+    children: areChildrenRead ? [] : below.map((path) => ({ path })),
+    instances: [],
+    ...(isIncomplete ? { incomplete: true } : {}),
+  };
+}

@@ -1,0 +1,59 @@
+/**
+ * ISystem0 is the registry itself: each peer registers its own I0 there as any service would, and
+ * so makes whatever is missing of /ISoS/ISystem0/CES0/Service0.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { ZooKeeperError } from '../client/client-error.ts';
+import type { Log } from '../core/log-sink.ts';
+import { refusalOf } from '../http/client-refusals.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { Caller } from '../http/logins.ts';
+import { OWN_SERVICE } from './paths.ts';
+import { TTL_MS_DEFAULT } from './query.ts';
+import type { Registry } from './registry.ts';
+import { registrationOf } from './service-instance.ts';
+
+export interface OwnEntry {
+  readonly sid: number;
+  /** Asked each time, because an address may change; null while the port cannot answer. */
+  readonly endpoint: () => string | null;
+  readonly isWanted: () => boolean;
+  readonly log: Log;
+}
+
+const LOOPBACK = '127.0.0.1';
+const THIS_BOARD: Caller = {
+  address: LOOPBACK,
+  auth: [],
+  ids: [{ scheme: 'ip', id: LOOPBACK }],
+  user: null,
+  isSuper: false,
+};
+const WAITING_MS = 100;
+/** A write that fails at the leader still costs every card a transaction. */
+const REFUSED_MS = 60_000;
+
+export async function keepOwnEntry(registry: Registry, own: OwnEntry): Promise<void> {
+  const path = `${OWN_SERVICE}/server${own.sid}`;
+  const ttlMs = registry.granted(TTL_MS_DEFAULT);
+  let said = '';
+  while (own.isWanted()) {
+    const endpoint = own.endpoint();
+    let pauseMs = endpoint === null ? WAITING_MS : ttlMs / 3;
+    try {
+      const lease = endpoint === null ? null : { path, ttlMs, ...registrationOf({ endpoint }) };
+      if (lease !== null) await registry.register(THIS_BOARD, lease, own.isWanted);
+    } catch (error) {
+      const refusal = error instanceof ZooKeeperError ? refusalOf(error) : error;
+      if (!(refusal instanceof HttpError)) throw error;
+      const { status, message } = refusal;
+      if (status !== 503) {
+        const why = status === 403 ? `the ACL above it must allow ip:${LOOPBACK}:cdrw` : message;
+        if (why !== said) own.log.warn(`the registry cannot list itself as ${path}: ${why}`);
+        said = why;
+        if (status !== 403) pauseMs = REFUSED_MS;
+      }
+    }
+    await delay(pauseMs, null, { ref: false });
+  }
+}

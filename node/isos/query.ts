@@ -1,0 +1,36 @@
+/** The options behind the question mark of an address. One that would do nothing is refused. */
+import { HttpError } from '../http/http-error.ts';
+import { FORM, Level } from './paths.ts';
+
+const USES = new Map([
+  ['any', 'goes alone with GET of a service, /ISoS/SYSTEM/CES/SERVICE'],
+  ['depth', 'goes alone with GET of /ISoS, a system, a CES or a service'],
+  ['live', 'goes alone with GET of /ISoS, a system, a CES or a service'],
+  ['ttl', `goes with PUT of an instance, whose address ends in its id: ${FORM}`],
+]);
+export const TTL_MS_DEFAULT = 15_000;
+export const DEPTH_MAX = Level.instance;
+
+/** Throws 400 for any option but `allowed`. */
+export function allowOnly(query: URLSearchParams, allowed?: string): void {
+  for (const name of query.keys()) {
+    if (name === allowed) continue;
+    const use = USES.get(name) ?? `is unknown; there are ${[...USES.keys()].join(', ')}`;
+    throw new HttpError(400, `The option ?${encodeURIComponent(name).slice(0, 40)} ${use}.`);
+  }
+}
+
+export function ttlMsIn(query: URLSearchParams): number {
+  allowOnly(query, 'ttl');
+  const text = query.get('ttl');
+  if (text === null) return TTL_MS_DEFAULT;
+  if (/^\d+(\.\d+)?$/.test(text) && Number(text) > 0) return Math.round(Number(text) * 1000);
+  throw new HttpError(400, 'The ttl must be a number of seconds above 0, as in ?ttl=15.');
+}
+
+export function depthIn(query: URLSearchParams): number {
+  allowOnly(query, 'depth');
+  const text = query.get('depth') ?? String(DEPTH_MAX);
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new HttpError(400, `The depth must be a number of levels from 1 to ${DEPTH_MAX}.`);
+}

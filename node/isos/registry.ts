@@ -1,0 +1,166 @@
+/**
+ * Entry of the room `isos`, the registry I0: systems declare themselves, services say that they are
+ * alive, and anybody looks them up. HTTP requests come in; znodes below /ISoS are read and written.
+ *
+ * Must never reach a znode outside /ISoS, write for a renewal, or keep alive a session that a
+ * ZooKeeper client has opened.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { hasCode } from '../client/client-error.ts';
+import { ErrorCode } from '../core/request/error-code.ts';
+import type { Exchange } from '../http/exchange.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { Site } from '../http/http-service.ts';
+import type { Caller } from '../http/logins.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+import type { InnerClients } from '../sessions/inner-clients.ts';
+import { Entries, type Lease, type Outcome } from './entries.ts';
+import { Gate } from './gate.ts';
+import { checkedBody } from './json.ts';
+import { LeaderContact } from './leader-contact.ts';
+import { REGISTRY_LIMITS } from './limits.ts';
+import { LiveChanges, type LiveReader } from './live-changes.ts';
+import { LookUp, notFound } from './look-up.ts';
+import { Level, levelOf, ROOT, znodePathOf } from './paths.ts';
+import { allowOnly, DEPTH_MAX, depthIn, ttlMsIn } from './query.ts';
+import { registrationOf } from './service-instance.ts';
+
+/** Another caller was faster, or an election came between: the request is planned anew. */
+const PASSING = [
+  ...[ErrorCode.nodeExists, ErrorCode.noNode, ErrorCode.badVersion],
+  ...[ErrorCode.connectionLoss, ErrorCode.sessionExpired],
+];
+const ATTEMPTS_MAX = 8;
+
+export class Registry implements Site {
+  private readonly runtime: PeerRuntime;
+  private readonly inner: InnerClients;
+  private readonly leader: LeaderContact;
+  private readonly entries: Entries;
+  private readonly changes: LiveChanges;
+  private readonly portions = new Gate(REGISTRY_LIMITS.portionsMax);
+  private readonly changing = new Gate(REGISTRY_LIMITS.changingMax);
+
+  constructor(runtime: PeerRuntime, inner: InnerClients) {
+    this.runtime = runtime;
+    this.inner = inner;
+    this.leader = new LeaderContact(runtime, inner);
+    this.entries = new Entries(runtime, inner);
+    this.changes = new LiveChanges(runtime);
+  }
+
+  isForPrograms(): boolean {
+    return true;
+  }
+
+  async answer(exchange: Exchange): Promise<void> {
+    const path = znodePathOf(exchange.path);
+    exchange.allow('GET', ...(path === ROOT ? [] : ['PUT', 'DELETE']));
+    const caller = exchange.caller();
+    const { method, query } = exchange;
+    const isWanted = (): boolean => !exchange.isClosed;
+    if (method === 'GET') return await this.get(exchange, path);
+    if (method === 'DELETE') {
+      allowOnly(query);
+      await this.change(() => this.entries.remove(caller, path), isWanted);
+      return exchange.empty(204);
+    }
+    const sent = await exchange.jsonBody(REGISTRY_LIMITS.bodyBytesMax);
+    const body = sent === undefined ? undefined : checkedBody(sent);
+    if (levelOf(path) < Level.instance) {
+      allowOnly(query);
+      const result = await this.change(() => this.entries.declare(caller, path, body), isWanted);
+      return exchange.json(statusOf(result), { path, result });
+    }
+    const lease = { path, ttlMs: this.granted(ttlMsIn(query)), ...registrationOf(body ?? {}) };
+    const result = await this.register(caller, lease, isWanted);
+    exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000 });
+  }
+
+  /** A lease is a session, so its time is held to the limits of sessions. */
+  granted(ttlMs: number): number {
+    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.runtime.config;
+    return Math.min(Math.max(ttlMs, minSessionTimeoutMs), maxSessionTimeoutMs);
+  }
+
+  async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
+    if (this.leader.isRecent && this.entries.renew(caller, lease)) return 'unchanged';
+    return await this.write(() => this.entries.register(caller, lease, isWanted), isWanted);
+  }
+
+  /** Sends the tree below `top`, then its changes, until the reader goes or the quorum is lost. */
+  async live(exchange: Exchange, top = ROOT): Promise<void> {
+    const reader: LiveReader = { top, ids: exchange.caller().ids, changed: null };
+    exchange.onClose(this.changes.add(reader));
+    const next = (): Promise<readonly [string, unknown] | null> => {
+      const { changed } = reader;
+      reader.changed = new Set();
+      return this.read(exchange, async (lookUp) => {
+        if (changed === null) return ['tree', await lookUp.element(top, DEPTH_MAX)];
+        // Sorted, a parent comes before its children.
+        return changed.size === 0 ? null : ['changes', await lookUp.states([...changed].sort())];
+      });
+    };
+    let event = await next();
+    const stream = exchange.events();
+    while (!exchange.isClosed) {
+      if (event !== null) stream.send(...event);
+      await delay(REGISTRY_LIMITS.liveEveryMs, null, { ref: false });
+      event = stream.isBehind ? null : await next();
+    }
+  }
+
+  private async get(exchange: Exchange, path: string): Promise<void> {
+    const { query } = exchange;
+    const level = levelOf(path);
+    if (this.runtime.role !== 'looking') await this.leader.catchUp();
+    if (level === Level.instance) {
+      allowOnly(query);
+      exchange.json(200, await this.read(exchange, (lookUp) => lookUp.instance(path)));
+    } else if (level === Level.service && query.has('any')) {
+      allowOnly(query, 'any');
+      const endpoint = await this.read(exchange, (lookUp) => lookUp.any(path));
+      exchange.send(200, 'text/plain; charset=utf-8', endpoint);
+    } else if (query.has('live')) {
+      allowOnly(query, 'live');
+      await this.live(exchange, path);
+    } else {
+      const depth = depthIn(query);
+      const element = await this.read(exchange, (lookUp) => lookUp.element(path, depth));
+      if (element === null) throw notFound(path);
+      exchange.json(200, element);
+    }
+  }
+
+  private read<T>(exchange: Exchange, work: (lookUp: LookUp) => Promise<T>): Promise<T> {
+    const lookUp = new LookUp(this.inner, this.portions, exchange);
+    return this.attempt(() => work(lookUp).finally(() => lookUp.release()));
+  }
+
+  private change<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
+    return this.changing.pass(() => this.write(work, isWanted));
+  }
+
+  private write<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
+    return this.attempt(async () => {
+      await this.leader.sync();
+      // A caller that has given up may have written something newer through another board.
+      if (!isWanted()) throw new HttpError(503, 'The caller has gone.');
+      return await work();
+    });
+  }
+
+  private async attempt<T>(work: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.leader.whileServing(work);
+      } catch (error) {
+        if (attempt === ATTEMPTS_MAX || !PASSING.some((code) => hasCode(error, code))) throw error;
+      }
+    }
+  }
+}
+
+function statusOf(outcome: Outcome): number {
+  return outcome === 'created' ? 201 : 200;
+}

@@ -1,0 +1,126 @@
+/**
+ * An instance as Curator's `ServiceInstance`, so that Curator, Spring and callers over HTTP find
+ * each other's. What only the registry needs stands in the field `isos`, which Curator ignores.
+ */
+import { isIPv6 } from 'node:net';
+import { nameOf, parentOf } from '../core/tree/path.ts';
+import { HttpError } from '../http/http-error.ts';
+import type { Instance } from './answers.ts';
+import { fieldsOf, isObject, type JsonObject } from './json.ts';
+import { REGISTRY_LIMITS } from './limits.ts';
+
+export interface Registration {
+  readonly endpoint: string;
+  /** The other fields of the body. */
+  readonly data: JsonObject;
+}
+
+const EXAMPLE = '{"endpoint":"http://pi3.local:2060/Vector"}';
+const USUAL_PORTS = new Map([
+  ['http:', 80],
+  ['ws:', 80],
+  ['https:', 443],
+  ['wss:', 443],
+  ['ftp:', 21],
+]);
+
+/** Throws 400. */
+export function registrationOf({ endpoint, ...data }: JsonObject): Registration {
+  if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
+  if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {
+    const rule = `a URL of at most ${REGISTRY_LIMITS.endpointLengthMax} characters without blanks`;
+    throw new HttpError(400, `The endpoint must be ${rule}, as in ${EXAMPLE}.`);
+  }
+  // Spring cannot list a service of which one instance has no port.
+  if (portOf(new URL(endpoint)) === undefined) {
+    throw new HttpError(400, 'The endpoint needs a port, as in tcp://pi3.local:2060.');
+  }
+  const { payload = null } = data;
+  if (payload !== null && typeof fieldsOf(payload)['@class'] !== 'string') {
+    throw new HttpError(
+      400,
+      'A payload is for Curator and needs "@class"; else name it otherwise.',
+    );
+  }
+  return { endpoint, data };
+}
+
+/** `lease` is the id of the session that is to own the znode. */
+export function encodeInstance(path: string, registration: Registration, lease: string): string {
+  const { payload = null, ...data } = registration.data;
+  const url = new URL(registration.endpoint);
+  return JSON.stringify({
+    name: nameOf(parentOf(path)),
+    id: nameOf(path),
+    address: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: portOf(url),
+    sslPort: url.protocol === 'https:' ? portOf(url) : null,
+    payload,
+    registrationTimeUTC: Date.now(),
+    serviceType: 'DYNAMIC',
+    uriSpec: { parts: [{ value: registration.endpoint, variable: false }] },
+    // A payload of null stays here, so that the registration reads back as it was sent.
+    isos: { lease, data: payload === null ? registration.data : data },
+  });
+}
+
+/** The session that the entry says it was registered in; undefined for Curator's own. */
+export function leaseIn(value: unknown): unknown {
+  const { isos } = fieldsOf(value);
+  const { lease } = fieldsOf(isos);
+  return lease;
+}
+
+export function decodeInstance(id: string, value: unknown): Instance {
+  const fields = fieldsOf(value);
+  const { isos, payload = null, enabled } = fields;
+  const { data: registered } = fieldsOf(isos);
+  const data = { ...fieldsOf(registered), ...(payload === null ? {} : { payload }) };
+  const { metadata } = fieldsOf(payload);
+  const { instance_status: status } = fieldsOf(metadata);
+  const isUp = enabled !== false && /^(up)?$/i.test(textOf(status));
+  const endpoint = endpointIn(fields);
+  return {
+    id,
+    endpoint: isEndpoint(endpoint) ? endpoint : null,
+    ...(isUp ? {} : { enabled: false }),
+    ...(Object.keys(data).length === 0 ? {} : { data }),
+  };
+}
+
+/** As Curator's `buildUriSpec`; without a `uriSpec`, of address and port. */
+function endpointIn(fields: JsonObject): string {
+  const { name, id, address, port, sslPort = null, uriSpec } = fields;
+  const { registrationTimeUTC, serviceType } = fields;
+  const scheme = sslPort === null ? 'http' : 'https';
+  const host = isIPv6(textOf(address)) ? `[${address}]` : textOf(address);
+  const { parts } = fieldsOf(uriSpec);
+  if (!Array.isArray(parts)) {
+    return `${scheme}://${host}:${textOf(sslPort ?? port)}`.replace(/:$/, '');
+  }
+  const variables = new Map<unknown, unknown>([
+    ...Object.entries({ scheme, name, id, port, address: host, '[': '{', ']': '}' }),
+    ['ssl-port', sslPort],
+    ['registration-time-utc', registrationTimeUTC],
+    ['service-type', textOf(serviceType).toLowerCase()],
+  ]);
+  let endpoint = '';
+  for (const { value, variable } of parts.filter(isObject)) {
+    endpoint += textOf(variable === true ? variables.get(value) : value);
+    if (endpoint.length > REGISTRY_LIMITS.endpointLengthMax) break;
+  }
+  return endpoint;
+}
+
+function isEndpoint(text: string): boolean {
+  if (text.length > REGISTRY_LIMITS.endpointLengthMax || /[\s\p{C}]/u.test(text)) return false;
+  return /^[a-z][\w+.-]*:\/\/[^/?#]/i.test(text) && URL.canParse(text);
+}
+
+function portOf({ port, protocol }: URL): number | undefined {
+  return port === '' ? USUAL_PORTS.get(protocol) : Number(port);
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+}

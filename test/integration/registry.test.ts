@@ -1,0 +1,309 @@
+/** The registry of three real peers, over HTTP: entries, leases, rights, mistakes, lost boards. */
+import assert from 'node:assert/strict';
+import http from 'node:http';
+import process from 'node:process';
+import { after, before, test } from 'node:test';
+import { parseAcl } from '../../node/cli/cli/acl-text.ts';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { OpCode } from '../../node/core/request/op-code.ts';
+import { CreateMode } from '../../node/core/request/requests.ts';
+import { SessionId } from '../../node/core/session-id.ts';
+import { awaitLeader } from '../helpers/ensemble.ts';
+import { serverReport } from '../helpers/four-letter.ts';
+import type { PicketEnsemble } from '../helpers/picket.ts';
+import { until } from '../helpers/processes.ts';
+import { listed, OWN_SERVICE, type RegistryCaller, startRegistries } from '../helpers/registry.ts';
+
+const endpoint = 'http://pi3.local:2060/Vector';
+const PATIENCE_MS = 40_000;
+let ensemble: PicketEnsemble;
+let at: (sid: number) => RegistryCaller;
+let client: ZooKeeperClient;
+
+before(async () => {
+  // Without heartbeats a peer notices a silent leader as late as it does under Apache's.
+  const config = ['picket.heartbeat.intervalMs=0', 'maxClientCnxns=60', 'maxSessionTimeout=120000'];
+  ({ ensemble, at } = await startRegistries(3, { config }));
+  client = new ZooKeeperClient({ connectString: ensemble.connectString });
+  await client.connect();
+  await client.addAuth('digest', 'group7:secret');
+});
+after(async () => {
+  await client.close();
+  await ensemble.stop();
+});
+
+async function zxid() {
+  const report = await serverReport(ensemble.server(await awaitLeader(ensemble)).clientPort);
+  assert.ok(report);
+  return report.zxid;
+}
+
+async function setAcl(path: string, text: string): Promise<void> {
+  await client.sync('/');
+  await client.setAcl(path, parseAcl(text, assert.fail) ?? []);
+}
+
+test('callers from more addresses than a peer has inner clients are all served', async (t) => {
+  if (process.platform !== 'linux') return t.skip('only Linux has all of 127/8 on loopback');
+  const { ensemble: alone, at: only } = await startRegistries(1);
+  t.after(() => alone.stop());
+  const callers = Array.from({ length: 200 }, (_, i) => {
+    const agent = new http.Agent({ keepAlive: true });
+    t.after(() => agent.destroy());
+    return only(1).with({ localAddress: `127.0.1.${i + 1}`, agent });
+  });
+  const statuses = async (method: string, path: (i: number) => string) => {
+    const answers = await Promise.all(callers.map((it, i) => it.call(method, path(i))));
+    return [...new Set(answers.map(({ status }) => status))].join();
+  };
+  const seen = [
+    await statuses('PUT', (i) => `/ISoS/S${i}`),
+    await statuses('GET', () => `${OWN_SERVICE}?any`),
+    await statuses('GET', () => `${OWN_SERVICE}/server1`),
+    await statuses('DELETE', (i) => `/ISoS/S${i}`),
+  ];
+  assert.deepEqual(seen, ['201', '200', '200', '204']);
+});
+
+test('a registration that a quota refuses writes nothing', async () => {
+  await at(1).put('/ISoS/Full/C/S');
+  const quota = '/zookeeper/quota/ISoS/Full';
+  for (const path of ['/zookeeper/quota/ISoS', quota]) await client.create(path, '');
+  await client.create(`${quota}/zookeeper_limits`, 'count=-1,bytes=-1=;countHardLimit=3');
+  await client.create(`${quota}/zookeeper_stats`, 'count=0,bytes=0');
+  const before = await zxid();
+  assert.equal((await at(1).put('/ISoS/Full/C/S/a', { endpoint })).status, 507);
+  assert.equal(await zxid(), before);
+});
+
+test('a service that keeps asking a full tree writes nothing, and gets in when there is room', async (t) => {
+  const config = ['picket.tree.bytesMax=1048576', 'maxSessionTimeout=120000'];
+  const { ensemble: alone, at: only } = await startRegistries(1, { config });
+  t.after(() => alone.stop());
+  const put = async (path: string, body: object) => (await only(1).put(path, body)).status;
+  const register = (id: string) => put(`/ISoS/A/C/S/${id}?ttl=120`, { endpoint });
+  const lastZxid = async () => (await serverReport(alone.server(1).clientPort))?.zxid;
+  assert.equal(await register('early'), 201);
+  const ballast = { text: 'x'.repeat(60_000) };
+  let count = 0;
+  while (count < 30 && (await put(`/ISoS/B${count}`, ballast)) === 201) count += 1;
+
+  const before = await lastZxid();
+  const statuses = [await register('late'), await put('/ISoS/A', ballast), await register('early')];
+  assert.deepEqual(statuses, [507, 507, 200]);
+  assert.equal(await lastZxid(), before);
+
+  assert.equal(await put('/ISoS/B0', {}), 200);
+  assert.equal((await only(1).call('DELETE', '/ISoS/B1')).status, 204);
+  assert.equal(await register('late'), 201);
+});
+
+test('what is declared at one board is found at another, and incomplete until it has parts', async () => {
+  assert.equal((await at(1).put('/ISoS/K%C3%BCche', { a: 1 })).status, 201);
+  const system = { path: '/ISoS/Küche', data: { a: 1 }, children: [], instances: [] };
+  assert.deepEqual((await at(2).get('/ISoS/K%C3%BCche/')).body, { ...system, incomplete: true });
+  await at(3).put('/ISoS/K%C3%BCche/Ces');
+  const path = '/ISoS/Küche/Ces';
+  const children = [{ path, data: {}, children: [], instances: [], incomplete: true }];
+  assert.deepEqual((await at(2).get('/ISoS/K%C3%BCche')).body, { ...system, children });
+  assert.deepEqual((await at(1).get('/ISoS/K%C3%BCche?depth=1')).body.children, [{ path }]);
+  assert.equal((await at(1).call('DELETE', '/ISoS/K%C3%BCche')).status, 409);
+  assert.equal((await at(1).call('DELETE', '/ISoS/K%C3%BCche/Ces')).status, 204);
+  assert.equal((await at(2).get('/ISoS/K%C3%BCche/Ces')).status, 404);
+});
+
+test('renewals, unchanged declarations and look-ups write nothing, at any board', async () => {
+  await at(1).put('/ISoS/Quiet', { a: 1, b: [2] });
+  const body = { endpoint, room: 'lab', payload: { '@class': 'x.Y' } };
+  assert.equal((await at(1).put('/ISoS/Quiet/C/S/i?ttl=999', body)).body.ttl, 120);
+  const before = await zxid();
+  for (const sid of [1, 2, 3]) {
+    const other = at(sid).with({ localAddress: `127.0.0.${sid + 1}` });
+    assert.equal((await other.put('/ISoS/Quiet', '{ "b": [2], "a": 1 }')).status, 200);
+    assert.equal((await other.put('/ISoS/Quiet')).status, 200);
+    assert.equal((await other.put('/ISoS/Quiet/C/S/i?ttl=999', body)).status, 200);
+    assert.deepEqual(await other.get('/ISoS/Quiet/C/S?any'), { status: 200, body: endpoint });
+  }
+  assert.equal(await zxid(), before);
+  const moved = { endpoint: 'tcp://[::1]:7', room: 'hall' };
+  assert.equal((await at(2).put('/ISoS/Quiet/C/S/i?ttl=999', moved)).body.result, 'replaced');
+  const { body: found } = await at(3).get('/ISoS/Quiet/C/S/i');
+  assert.deepEqual(found, { id: 'i', endpoint: moved.endpoint, data: { room: 'hall' } });
+});
+
+test('ACLs hold for entries made later, for renewals and for look-ups; refusals write nothing', async () => {
+  await at(1).put('/ISoS/Own');
+  await setAcl('/ISoS/Own', 'ip:127.0.0.1:r,auth::cdrwa');
+  const owner = at(2).with({ auth: 'group7:secret' });
+  assert.equal((await owner.put('/ISoS/Own/C/S/i?ttl=120', { endpoint })).status, 201);
+  const before = await zxid();
+  for (const path of ['/ISoS/Own/C/S/i?ttl=120', '/ISoS/Own/C/S/j', '/ISoS/Own/C']) {
+    assert.equal((await at(2).put(path, { endpoint })).status, 403, path);
+  }
+  assert.equal((await at(2).call('DELETE', '/ISoS/Own/C/S/i')).status, 403);
+  assert.equal((await at(2).with({ auth: 'group7:typo' }).get('/ISoS')).status, 401);
+  assert.equal(await zxid(), before);
+  const stranger = at(2).with({ localAddress: '127.0.0.9' });
+  for (const path of ['/ISoS/Own', '/ISoS/Own/C/S?any', '/ISoS/Own/C/S/i']) {
+    assert.equal((await stranger.get(path)).status, 403, path);
+  }
+  const all = JSON.stringify((await stranger.get('/ISoS')).body);
+  assert.ok(all.includes('{"path":"/ISoS/Own","hidden":true}') && !all.includes('/Own/C'), all);
+});
+
+test('a live reader gets the tree, then changes, and nothing that it may not list', async (t) => {
+  await at(1).put('/ISoS/Shy/C');
+  await setAcl('/ISoS/Shy', 'auth::cdrwa');
+  const heard = await at(3).live('/ISoS');
+  t.after(heard.close);
+  const hears = (text: string) => until(text, PATIENCE_MS, () => heard.text.includes(text));
+  await hears(`"path":"${OWN_SERVICE}"`);
+  await client.create('/ISoS/Shy/C/secret', '');
+  await at(1).put('/ISoS/Live/C/S/i', { endpoint });
+  await hears(`{"path":"/ISoS/Live/C/S/i","instance":{"id":"i","endpoint":"${endpoint}"}}`);
+  await at(1).call('DELETE', '/ISoS/Live/C/S/i');
+  await hears('event: changes\ndata: [{"path":"/ISoS/Live/C/S/i","gone":true}]');
+  assert.equal(heard.text.split('event: tree').length, 2);
+  assert.ok(!heard.text.includes('secret'));
+  await setAcl('/ISoS/Shy', 'world:anyone:r');
+  await hears('/ISoS/Shy/C/secret');
+});
+
+test('the session of a dead client is not kept alive, not even with a forged mark', async () => {
+  await at(1).put('/ISoS/Dead/C/S/real?ttl=2', { endpoint });
+  await client.sync('/');
+  const model = JSON.parse(String((await client.getData('/ISoS/Dead/C/S/real')).data));
+  const { connectString } = ensemble;
+  const dying = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2000 });
+  await dying.connect();
+  const path = '/ISoS/Dead/C/S/i';
+  await dying.create(path, JSON.stringify(model), { flags: CreateMode.ephemeral });
+  await dying.create('/lock', '', { flags: CreateMode.ephemeral });
+  assert.equal((await at(2).put(`${path}?ttl=2`, { endpoint })).status, 409);
+  model.isos.lease = String(SessionId.fromBigInt(dying.sessionId));
+  await client.setData(path, JSON.stringify(model));
+  dying.detach();
+  await until('its lock to go', 15_000, async () => {
+    await at(2).put(`${path}?ttl=2`, { endpoint });
+    return (await client.exists('/lock')) === null;
+  });
+});
+
+test('many register at once from one address, below parents that none has made yet', async () => {
+  const puts = Array.from({ length: 240 }, (_, i) => {
+    return at(1 + (i % 3)).put(`/ISoS/Many/C/S/${i}?ttl=120`, { endpoint: `${endpoint}${i}` });
+  });
+  for (const { status, body } of await Promise.all(puts)) assert.equal(status, 201, body.error);
+  assert.equal((await at(1).ids('/ISoS/Many/C/S'))?.length, 240);
+  const chosen = await Promise.all([1, 2, 3, 1, 2].map((sid) => at(sid).get('/ISoS/Many/C/S?any')));
+  assert.ok(new Set(chosen.map(({ body }) => body)).size > 1);
+});
+
+test('equal registrations that overlap do not replace each other', async () => {
+  const puts = Array.from({ length: 90 }, (_, i) => {
+    return at(1 + (i % 3)).put(`/ISoS/Equal/C/S/${Math.floor(i / 30)}?ttl=120`, { endpoint });
+  });
+  const results = (await Promise.all(puts)).map(({ body }) => body.result);
+  const writes = results.filter((result) => result !== 'unchanged');
+  assert.deepEqual(writes, ['created', 'created', 'created']);
+});
+
+test('each mistake gets a status and a sentence that helps', async () => {
+  const id = '/ISoS/a/b/c/d';
+  await at(1).put('/ISoS/Empty/C/S');
+  await at(1).put('/ISoS/Empty/C/NoId', { endpoint });
+  const mistakes: [string, string, unknown, number, RegExp][] = [
+    ['PUT', id, undefined, 400, /endpoint is missing/],
+    ['PUT', id, { endpoint: 'pi3:2060' }, 400, /must be a URL/],
+    ['PUT', id, { endpoint: 'http://a/\u001b[2J' }, 400, /must be a URL/],
+    ['PUT', id, { endpoint: 'tcp://pi3' }, 400, /needs a port/],
+    ['PUT', id, { endpoint, payload: {} }, 400, /@class/],
+    ['PUT', id, "{'endpoint':1}", 400, /double quotes/],
+    ['PUT', `${id}?ttl=15s`, { endpoint }, 400, /number of seconds/],
+    ['PUT', '/ISoS/a/b/c?ttl=15', { endpoint }, 400, /ends in its id/],
+    ['PUT', '/ISoS/a', Buffer.from('{"room":"Küche"}', 'latin1'), 400, /UTF-8/],
+    ['PUT', '/ISoS/a', '\ufeff[]', 400, /JSON object/],
+    ['PUT', '/ISoS/a', [], 400, /JSON object/],
+    ['PUT', '/ISoS/a', '{"n":72057681102635009}', 400, /"n" would be rounded/],
+    ['PUT', '/ISoS/a', `{"a":${'['.repeat(9000)}${']'.repeat(9000)}}`, 400, /32 levels/],
+    ['PUT', '/ISoS/a', { text: 'x'.repeat(70_000) }, 413, /at most 65536 bytes/],
+    ['PUT', '/ISoS/a%2Fb', {}, 400, /holds a slash/],
+    ['PUT', `${id}/e`, { endpoint }, 400, /slash/],
+    ['PUT', `/ISoS/${'a'.repeat(256)}`, {}, 400, /255 characters/],
+    ['PUT', '/ISoS/100%', {}, 400, /%25/],
+    ['GET', '/ISoS/%2e%2e/zookeeper', undefined, 400, /dots/],
+    ['GET', '/zookeeper', undefined, 404, /begin with \/ISoS/],
+    ['PUT', '/ISoSx', {}, 404, /begin with \/ISoS/],
+    ['GET', '/ISoS?any', undefined, 400, /GET of a service/],
+    ['GET', '/ISoS/Empty/C/S?any', undefined, 503, /No instance/],
+    ['GET', '/ISoS/Empty/C/NoId?any', undefined, 503, /PUT \/ISoS\/Empty\/C\/NoId\/ID/],
+    ['POST', '/ISoS/a', {}, 405, /GET, PUT, DELETE/],
+  ];
+  for (const [method, path, body, status, sentence] of mistakes) {
+    const answer = await at(1).call(method, path, body);
+    assert.equal(answer.status, status, `${method} ${path}`);
+    assert.match(answer.body.error, sentence);
+  }
+  const foreign = at(1).with({ headers: { Origin: 'http://other.example' } });
+  assert.equal((await foreign.put('/ISoS/a')).status, 403);
+  const named = at(1).with({ headers: { Host: 'isos.example.org:2058' } });
+  assert.equal((await named.get('/ISoS/a')).status, 404);
+});
+
+test('ISystem0 names every registry, and is made again when it is deleted', async () => {
+  const own = await at(1).get(`${OWN_SERVICE}/server2`);
+  assert.equal(own.body.endpoint, `http://127.0.0.1:${at(2).port}/ISoS`);
+  const paths = [1, 2, 3].map((sid) => `${OWN_SERVICE}/server${sid}`);
+  paths.push(OWN_SERVICE, '/ISoS/ISystem0/CES0', '/ISoS/ISystem0');
+  await client.multi(paths.map((path) => ({ type: OpCode.delete, path, version: -1 })));
+  await listed(at(1), 3);
+});
+
+test('a board whose leader is silent goes on with look-ups, but confirms no renewal', async () => {
+  const leader = await awaitLeader(ensemble);
+  const [cut = 0, third = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+  await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint });
+  // Some of these writes will be waiting for the leader, and no look-up may wait behind them.
+  let written = 0;
+  let isWriting = true;
+  const writers = Array.from({ length: 20 }, async (_, i) => {
+    for (; isWriting; written += 1) await at(cut).put('/ISoS/Cut', { i, written });
+  });
+  await until('writes to be under way', PATIENCE_MS, () => written > 100);
+  for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGSTOP');
+  isWriting = false;
+  try {
+    // Each waits a quarter of a second for the leader.
+    for (let i = 0; i < 3; i += 1) assert.deepEqual(await at(cut).ids('/ISoS/Cut/C/S'), ['i']);
+    const refusal = {
+      status: 503,
+      body: { error: 'This board has no quorum; ask the next board.' },
+    };
+    assert.deepEqual(await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint }), refusal);
+    assert.deepEqual(await at(cut).get('/ISoS'), refusal);
+    await Promise.all(writers);
+  } finally {
+    for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGCONT');
+  }
+  await until('it to serve again', PATIENCE_MS, async () => {
+    return (await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint })).status === 200;
+  });
+});
+
+test('a lease outlives the leader that took it, while a silent one goes', async () => {
+  await ensemble.serving();
+  const leader = await awaitLeader(ensemble);
+  const [next = 0, third = 0] = [1, 2, 3].filter((sid) => sid !== leader);
+  const service = '/ISoS/Moves/C/S';
+  assert.equal((await at(leader).put(`${service}/lives?ttl=4`, { endpoint })).status, 201);
+  assert.equal((await at(leader).put(`${service}/silent?ttl=5`, { endpoint })).status, 201);
+  await ensemble.kill(leader);
+  await until('the silent one to go', PATIENCE_MS, async () => {
+    const { status, body } = await at(next).put(`${service}/lives?ttl=4`, { endpoint });
+    if (status !== 503) assert.equal(body.result, 'unchanged');
+    const ids = await at(third).ids(service);
+    assert.notEqual(ids?.includes('lives'), false);
+    return ids?.length === 1;
+  });
+});

@@ -1,0 +1,103 @@
+/**
+ * The manual's page on the registry as a student follows it, with its shell, Python and Java
+ * as they are printed, and Curator's discovery beside them. Apache's server leads; board 1 is a
+ * follower, and the other boards of the manual are an observer.
+ */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { collectionIn } from '../helpers/ansible.ts';
+import { ApacheEnsemble } from '../helpers/apache.ts';
+import { claimMembers } from '../helpers/picket.ts';
+import { Program, run, until } from '../helpers/processes.ts';
+import { OWN_SERVICE, startRegistries } from '../helpers/registry.ts';
+import { blocksOf } from '../manual/pages.ts';
+import { readFile } from '../tidy/source-files.ts';
+import { curator } from './curator.ts';
+import { interopTest, PROGRAMS_DIR } from './harness.ts';
+import { PYTHON } from './software.ts';
+
+const CES = '/ISoS/ISyVector/CesVector';
+const SERVICE = `${CES}/SerVector`;
+const ENDPOINT = 'http://pi3.local:2060/Vector';
+
+interopTest('the registry of the manual', ['curator', 'kazoo', 'adminServer'], async (t) => {
+  const members = await claimMembers(2, 3, 1);
+  const apache = await ApacheEnsemble.start(2, { foreign: members });
+  t.after(() => apache.stop());
+  const { ensemble, at } = await startRegistries(2, { members, foreign: apache.servers });
+  t.after(() => ensemble.stop());
+
+  const printed = (language: string, index = 0): string => {
+    const blocks = blocksOf(readFile('docs/registry.md')).filter((it) => it.language === language);
+    return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
+      return `127.0.0.1:${at(sid === '1' ? 3 : 4).port}`;
+    });
+  };
+  const direct = { env: { no_proxy: '*' } };
+  const python = (index: number, ...args: string[]): Program => {
+    const program = new Program(PYTHON, ['-c', printed('python', index), ...args], direct);
+    t.after(() => program.stop());
+    return program;
+  };
+  const lists = (ids: string) =>
+    until(ids, 30_000, async () => `${await at(4).ids(SERVICE)}` === ids);
+
+  assert.match(await run('sh', ['-ec', printed('sh')], direct), /"group 7".*SerVector/);
+  const plain = python(0);
+  await lists('pi3');
+
+  await t.test('Java finds what Python has registered', async () => {
+    const jshell = new Program('jshell', [
+      '-J-XX:TieredStopAtLevel=1',
+      '--execution',
+      'local',
+      '-',
+    ]);
+    jshell.write(`${printed('java')}\nSystem.out.println("<" + endpoint + ">");\n`);
+    jshell.closeInput();
+    assert.ok((await jshell.succeeded()).includes(`<${ENDPOINT}>`), jshell.output);
+  });
+
+  await t.test("Curator and HTTP find each other's instances", async () => {
+    const user = await curator('RegistryUser', [apache.connectString, CES, 'SerVector']);
+    await user.waitFor(/^registered$/m);
+    assert.ok(
+      user.output.includes(`found SerVector pi3 pi3.local 2060 ${ENDPOINT}\n`),
+      user.output,
+    );
+    assert.equal((await at(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
+    user.closeInput();
+    await user.succeeded();
+  });
+
+  await t.test('a service outlives its board without a gap, and silent ones go', async () => {
+    const client = new ZooKeeperClient({ connectString: apache.connectString });
+    t.after(() => client.close());
+    await client.connect();
+    python(1, 'pi4');
+    await lists('pi3,pi4');
+    const silent = python(1, 'pi5');
+    await lists('pi3,pi4,pi5');
+    const first = await client.exists(`${SERVICE}/pi4`);
+    await Promise.all([plain.stop(), silent.stop()]);
+    // As with a pulled plug, callers get no answer, and no refusal either.
+    await ensemble.kill(3, 'SIGSTOP');
+    await lists('pi4');
+    assert.deepEqual(await client.exists(`${SERVICE}/pi4`), first);
+  });
+});
+
+interopTest("the playbooks take the registry's own entries for no data", ['kazoo'], async (t) => {
+  const { ensemble, at } = await startRegistries(1);
+  t.after(() => ensemble.stop());
+  const { dir } = ensemble.server(1);
+  const args = [path.join(PROGRAMS_DIR, 'has_znodes.py'), path.join(dir, 'zoo.cfg')];
+  const hasZnodes = async () => (await run(PYTHON, args, { env: collectionIn(dir) })).trim();
+  assert.equal(await hasZnodes(), 'False');
+  for (const entry of ['/ISoS/ISyVector', `${OWN_SERVICE}/pi3`]) {
+    await at(1).put(entry, { endpoint: ENDPOINT });
+    assert.equal(await hasZnodes(), 'True', entry);
+    await at(1).call('DELETE', entry);
+  }
+});

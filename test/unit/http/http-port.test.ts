@@ -1,0 +1,210 @@
+/** An HTTP port with a small site on loopback: who the caller is, forged requests, and limits. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { OutgoingHttpHeaders } from 'node:http';
+import { describe, it, type TestContext } from 'node:test';
+import { ZooKeeperError } from '../../../node/client/client-error.ts';
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
+import type { EventStream } from '../../../node/http/event-stream.ts';
+import type { Exchange } from '../../../node/http/exchange.ts';
+import { HttpPort, type HttpPortOptions } from '../../../node/http/http-port.ts';
+import { HttpService } from '../../../node/http/http-service.ts';
+import type { HttpLimits } from '../../../node/http/limits.ts';
+import { Logins } from '../../../node/http/logins.ts';
+import { OwnNames } from '../../../node/http/own-names.ts';
+import { digestOf } from '../../../node/sessions/authentication.ts';
+import { ask, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin-port.ts';
+import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/ports.ts';
+import { until } from '../../helpers/processes.ts';
+
+const ANA = 'ana:pão com: queijo';
+const PROXIED = { 'x-forwarded-for': '127.0.0.1' };
+
+async function start(
+  t: TestContext,
+  limits: Partial<HttpLimits> = {},
+  options: Partial<HttpPortOptions> = {},
+) {
+  const log = new RecordingLog();
+  const timers = new ManualTimers();
+  const streams = new Set<EventStream>();
+  const answer = async (exchange: Exchange): Promise<void> => {
+    if (exchange.path === '/slow') await once(exchange.request.socket, 'timeout');
+    if (exchange.path === '/bug') throw new Error('a secret');
+    if (exchange.path === '/gone') throw new ZooKeeperError(ErrorCode.noNode, '/gone');
+    if (exchange.method === 'PUT') return exchange.json(200, await exchange.jsonBody(100));
+    if (exchange.path !== '/live') return exchange.json(200, exchange.caller());
+    const stream = exchange.events();
+    streams.add(stream);
+    stream.onClose(() => streams.delete(stream));
+  };
+  const site = { answer, isForPrograms: (path: string) => path === '/probe' };
+  const config = { digestAlgorithm: 'sha1', superDigest: digestOf(SUPER_LOGIN, 'sha1') };
+  const logins = new Logins({ config, timers, isNamed: (id) => id === digestOf(ANA, 'sha1') });
+  const names = new OwnNames(['board1.home.arpa', 'example.org'], ['Home.test']);
+  const load = async () => new HttpService({ site, logins, names, log, limits });
+  const http = new HttpPort({ connectionsMax: 64, open: load, log, ...options });
+  t.after(() => http.close());
+  const { port } = await http.listen({ host: '127.0.0.1', port: 0, purpose: '', setting: '', log });
+  const status = async (call: HttpCall, path = '/') => (await ask(port, path, call)).status;
+  const json = async (call: HttpCall, path = '/') => JSON.parse((await ask(port, path, call)).text);
+  return { port, log, timers, streams, status, json };
+}
+
+describe('the caller of an HTTP port', () => {
+  it('has its address, but none through a proxy', async (t) => {
+    const { json, port } = await start(t);
+    assert.deepEqual((await json({})).ids, [{ scheme: 'ip', id: '127.0.0.1' }]);
+    assert.equal((await json({ headers: PROXIED })).address, '0.0.0.0');
+    const bareProxy = await RawSocket.connect(port);
+    bareProxy.write('GET / HTTP/1.0\r\n\r\n');
+    await bareProxy.closed();
+    assert.match(String(bareProxy.received), /"address":"0.0.0.0"/);
+  });
+
+  it('logs in only as somebody whom an ACL names', async (t) => {
+    const { json, port } = await start(t);
+    const authorization = Buffer.from(`digest ${ANA}`).toString('latin1');
+    for (const call of [loggedIn(ANA), { headers: { authorization } }]) {
+      assert.deepEqual((await json(call)).auth, [{ scheme: 'digest', auth: ANA }]);
+    }
+    for (const call of [loggedIn('ana:typo'), { headers: { authorization: 'x509' } }]) {
+      const { status, headers } = await ask(port, '/', call);
+      assert.deepEqual([status, headers['www-authenticate']], [401, undefined]);
+    }
+  });
+
+  it('is the super user over loopback only, and elsewhere learns nothing', async (t) => {
+    const { json } = await start(t);
+    assert.equal((await json(loggedIn(SUPER_LOGIN))).isSuper, true);
+    assert.deepEqual(await json(loggedIn(SUPER_LOGIN, PROXIED)), await json(loggedIn('super:x')));
+  });
+
+  it('has ten guesses a minute, which lock nobody else out', async (t) => {
+    const { status, timers } = await start(t);
+    for (let i = 0; i < 10; i += 1) {
+      assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
+      assert.equal(await status(loggedIn(`ana:${i}`, { 'x-forwarded-for': `10.0.0.${i}` })), 401);
+    }
+    assert.equal(await status(loggedIn(ANA, PROXIED)), 429);
+    assert.equal(await status({ headers: PROXIED }), 200);
+    assert.equal(await status(loggedIn(ANA)), 200);
+    timers.advance(60_000);
+    assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
+  });
+
+  it('reads a refusal as a sentence in a browser, and as JSON in Java', async (t) => {
+    const { port, json } = await start(t);
+    const headers = { host: 'other.test', accept: 'text/html, */*' };
+    const { error } = await json({ headers });
+    const shown = await ask(port, '/', { headers: { ...headers, 'accept-language': 'en' } });
+    assert.deepEqual([shown.status, shown.text], [421, `${error}\n`]);
+    assert.equal(shown.headers['content-type'], 'text/plain; charset=utf-8');
+  });
+
+  it('is refused under a foreign name or origin', async (t) => {
+    const { status } = await start(t);
+    const cases: Array<[status: number, headers: OutgoingHttpHeaders, path?: string]> = [
+      [200, { host: 'BOARD1.home.arpa.:8080' }],
+      [200, { host: 'isos.home.arpa' }],
+      [200, { host: '[fe80::1]:8080' }],
+      [421, { host: 'isos.org' }],
+      [421, { host: 'isos.other.test' }],
+      [421, { host: '127.0.0.1.other.test' }],
+      [421, { 'x-forwarded-host': 'other.test' }],
+      [200, { host: 'other.test' }, '/probe'],
+      [421, { host: 'other.test', 'accept-language': '' }, '/probe'],
+      [200, { host: 'home.test:8080', origin: 'http://home.test:8080' }],
+      [403, { host: 'home.test:8080', origin: 'http://home.test:8123' }],
+      [200, { ...PROXIED, origin: 'https://home.test:8123' }],
+      [403, { ...PROXIED, origin: 'https://other.test' }],
+      [403, { origin: 'null' }, '/probe'],
+      [403, { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }],
+      [200, { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }],
+    ];
+    for (const [wanted, headers, path] of cases) {
+      assert.equal(await status({ headers }, path), wanted, JSON.stringify(headers));
+    }
+  });
+});
+
+describe('an HTTP port', () => {
+  it('answers errors with a sentence, and keeps its own to the log', async (t) => {
+    const { port, status, log } = await start(t);
+    assert.equal(await status({}, '/gone'), 404);
+    const { text, headers } = await ask(port, '/bug', { headers: { 'x-ingress-path': '/a' } });
+    assert.match(text, /^\{"error":"The request has failed; the log/);
+    assert.match(String(headers['content-security-policy']), /frame-ancestors 'none'$/);
+    assert.equal(log.count(/^error/), 1);
+  });
+
+  it('bounds each body, and all bodies together', async (t) => {
+    const { port, status, json } = await start(t, { heldBytesMax: 100 });
+    const put = (bytes: number) => ({ method: 'PUT', body: '[1]'.padEnd(bytes) });
+    assert.deepEqual(await json(put(100)), [1]);
+    assert.equal(await status({ method: 'PUT', body: "{'a'}" }), 400);
+    assert.equal(await status(put(101)), 413);
+    assert.equal(await status({ ...put(101), headers: { 'transfer-encoding': 'chunked' } }), 413);
+    const slow = await RawSocket.connect(port);
+    slow.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 90\r\n\r\n[1,');
+    await until('a refusal', 5000, async () => (await status(put(100))) === 503);
+    slow.socket.destroy();
+    await until('room', 5000, async () => (await status(put(100))) === 200);
+  });
+
+  it('sends events, and drops a reader that does not read them', async (t) => {
+    const { port, status, streams } = await start(t, { streamsMax: 1, heldBytesMax: 2 ** 40 });
+    const reader = await open(port, '/live');
+    const [stream] = streams;
+    assert.equal(await status({}, '/live'), 503);
+    stream?.send('news', 'a\n\nb');
+    const wanted = ':\n\nevent: news\ndata: "a\\n\\nb"\n\n';
+    await eventually('the event', () => reader.readableLength >= wanted.length);
+    assert.equal(String(reader.read()), wanted);
+    const event = Buffer.alloc(2 ** 20);
+    for (let i = 0; i < 32; i += 1) stream?.write(event);
+    await eventually('the stream to close', () => streams.size === 0);
+    assert.equal(await status({ method: 'HEAD' }, '/live'), 200);
+    reader.destroy();
+  });
+
+  it('closes a connection that pipelines too much, with all its streams', async (t) => {
+    const { port, streams } = await start(t, { pipelinedMax: 3 });
+    const request = 'GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n';
+    const socket = await RawSocket.connect(port);
+    socket.write(request.repeat(3));
+    await eventually('three streams', () => streams.size === 3);
+    socket.write(request);
+    await eventually('no stream', () => streams.size === 0);
+  });
+
+  it('closes a connection whose headers never end', async (t) => {
+    const socket = await RawSocket.connect((await start(t, { headersTimeoutMs: 50 })).port);
+    socket.write('GET / HTTP/1.1\r\n');
+    await socket.closed();
+    assert.match(String(socket.received), /^HTTP\/1.1 408/);
+  });
+
+  it('closes a silent connection, but not one that waits for its answer', async (t) => {
+    const { port, status } = await start(t, { idleTimeoutMs: 1000, headersTimeoutMs: 60_000 });
+    const silent = await RawSocket.connect(port);
+    assert.equal(await status({}, '/slow'), 200);
+    await silent.closed();
+  });
+
+  it('gives one address half of its connections', async (t) => {
+    const { port, status } = await start(t, {}, { connectionsMax: 4 });
+    const call = { headers: { connection: 'keep-alive' } };
+    const readers = [await open(port, '/live', call), await open(port, '/live', call)];
+    const kept = readers.map(({ headers }) => headers.connection);
+    assert.deepEqual(kept, ['keep-alive', 'close']);
+    await assert.rejects(status({}));
+    for (const reader of readers) reader.destroy();
+    await until('room', 5000, () => status({}).catch(() => undefined));
+  });
+
+  it('asks for a restart if its files have gone', async (t) => {
+    const { json } = await start(t, {}, { open: () => Promise.reject(new Error('not found')) });
+    assert.match((await json({})).error, /upgraded while the peer ran, restart it/);
+  });
+});

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { valueIn } from '../../../node/isos/json.ts';
+import { decodeInstance, encodeInstance } from '../../../node/isos/service-instance.ts';
+
+test('without a uriSpec the endpoint is made of address and port', () => {
+  const endpointOf = (fields: object) => decodeInstance('i', fields).endpoint;
+  assert.equal(endpointOf({ address: 'pi3', port: 80, uriSpec: null }), 'http://pi3:80');
+  assert.equal(endpointOf({ address: 'fd00::1', port: 80, sslPort: 81 }), 'https://[fd00::1]:81');
+  assert.equal(endpointOf({ address: 'pi3', port: null }), 'http://pi3');
+});
+
+test('Curator and Spring can take an instance out of service', () => {
+  const spring = (status: string) => ({ payload: { metadata: { instance_status: status } } });
+  const states = [{ enabled: false }, spring('OUT_OF_SERVICE'), spring('up'), {}];
+  assert.deepEqual(
+    states.map((fields) => decodeInstance('i', fields).enabled),
+    [false, false, undefined, undefined],
+  );
+});
+
+test('a znode with any other data is an instance without an endpoint', () => {
+  const deep = `{"payload":${'['.repeat(50_000)}${']'.repeat(50_000)}}`;
+  for (const text of ['', 'on', 'null', '{"uriSpec":{"parts":[null,{"value":{}}]}}', deep]) {
+    assert.deepEqual(decodeInstance('i', valueIn(Buffer.from(text))), { id: 'i', endpoint: null });
+  }
+});
+
+test('a registration reads back as it was sent, or each renewal would write', () => {
+  const endpoint = 'https://[fd00::1]/{x}?ä';
+  for (const data of [{ payload: null }, { payload: { '@class': 'a.B' }, isos: 1, port: 2 }]) {
+    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', { endpoint, data }, '0x1'));
+    assert.deepEqual(decodeInstance('i', stored), { id: 'i', endpoint, data });
+    assert.deepEqual([stored.name, stored.address, stored.sslPort], ['c', 'fd00::1', 443]);
+  }
+});
