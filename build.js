@@ -3,18 +3,28 @@
  * `dist` at once. Until then the former build can be used, by a peer or by `npx picket` in another
  * terminal, and nothing of it is left afterwards.
  */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import process from 'node:process';
 import { bundle } from './bundle.js';
 
 const next = `.dist-${process.pid}`;
 process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));
-const tsc = ['node_modules/typescript/lib/tsc.js', '-p', 'tsconfig.json', '--outDir', next];
-const { status } = spawnSync(process.execPath, tsc, { stdio: 'inherit' });
+const [ofNode, ofBrowser] = await Promise.all([
+  tsc('tsconfig.json', '--outDir', next),
+  tsc('node/admin/page/browser'),
+]);
+const status = ofNode || ofBrowser;
 if (status === 0) {
   await bundle(`${next}/node`);
   fs.rmSync('dist', { recursive: true, force: true });
   fs.renameSync(next, 'dist');
 }
-process.exitCode = status ?? 1;
+process.exitCode = status;
+
+async function tsc(project, ...more) {
+  const args = ['node_modules/typescript/lib/tsc.js', '-p', project, ...more];
+  const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
+  return code ?? 1;
+}

@@ -8,6 +8,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
+import { bundlePage } from './bundle-page.js';
 
 const COMMANDS = fs
   .readdirSync('node/cli')
@@ -25,6 +26,25 @@ const otherCommands = {
     onResolve({ filter: /^\.\/[a-z]+-command\.ts$/ }, ({ path: from, kind }) =>
       kind === 'dynamic-import' ? { path: from.replace(/ts$/, 'js'), external: true } : null,
     );
+  },
+};
+
+/**
+ * esbuild makes a file for each set of modules that the same later imports need, and a peer would
+ * start from dozens of files. Here each later import needs the whole peer, which so stays one file.
+ */
+const wholePeer = {
+  name: 'whole-peer',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^\..*\.ts$/ }, ({ path: from, kind, resolveDir }) =>
+      kind === 'dynamic-import'
+        ? { path: path.relative('.', path.resolve(resolveDir, from)), namespace: 'later' }
+        : null,
+    );
+    onLoad({ filter: /./, namespace: 'later' }, ({ path: file }) => ({
+      contents: `import './node/cli/${SERVER}.ts'; export * from ${JSON.stringify(`./${file}`)};`,
+      resolveDir: '.',
+    }));
   },
 };
 
@@ -122,7 +142,8 @@ async function bundleSerialPort(out) {
 
 /** `out` holds the compiled modules of node/; the commands take the place of theirs. */
 export async function bundle(out) {
-  const results = [];
+  const page = await bundlePage(out);
+  const results = [page.result];
   for (const names of GROUPS) {
     const result = await build({
       ...COMMON,
@@ -136,7 +157,13 @@ export async function bundle(out) {
       // A process keeps the text of its program in memory. Lines are for the stacks of errors.
       minifyWhitespace: true,
       lineLimit: 100,
-      plugins: [otherCommands, serialPortFile, nodesOwnModules],
+      plugins: [
+        otherCommands,
+        serialPortFile,
+        nodesOwnModules,
+        page.plugin,
+        ...(names.includes(SERVER) ? [wholePeer] : []),
+      ],
       // Packages in the old format ask for Node's own modules in this way, and for no others.
       banner: { js: 'const require = process.getBuiltinModule;' },
     });
@@ -149,6 +176,15 @@ export async function bundle(out) {
       entryPoints: ['pino-pretty'],
       outfile: `${out}/shared/pino-pretty.cjs`,
       format: 'cjs',
+    }),
+  );
+  // The lab starts these as processes, or loads them into its peers.
+  results.push(
+    await build({
+      ...COMMON,
+      entryPoints: ['node/lab/boards/programs/*.ts'],
+      outdir: `${out}/lab/boards/programs`,
+      format: 'esm',
     }),
   );
   results.push(await bundleSerialPort(out));

@@ -13,12 +13,12 @@ import {
   Summary,
 } from 'prom-client';
 import type { Log } from '../core/log-sink.ts';
-import { closeServer, listen } from '../net/sockets.ts';
-import type { MetricsView, ServerView, SummaryView } from './four-letter-view.ts';
-import { gaugesOf } from './gauges.ts';
-import { addHeapMetrics } from './heap-metrics.ts';
+import { Listener, type ListenPolicy } from '../net/listener.ts';
+import { gaugesOf } from './view/gauges.ts';
+import { addHeapMetrics } from './view/heap-metrics.ts';
+import type { MetricsView, ServerView, SummaryView } from './view/view-types.ts';
 
-export interface PrometheusOptions {
+export interface PrometheusOptions extends ListenPolicy {
   readonly host: string;
   readonly port: number;
   readonly hasProcessMetrics: boolean;
@@ -46,12 +46,14 @@ export class PrometheusPort {
   private readonly options: PrometheusOptions;
   private readonly ofProcess = new Registry();
   private readonly server: http.Server;
-  private listeningOn = 0;
+  private readonly listener: Listener;
 
   constructor(options: PrometheusOptions) {
     this.options = options;
     this.server = http.createServer((request, response) => this.answer(request, response));
     this.server.maxConnections = CONNECTIONS_MAX;
+    const setting = 'metricsProvider.httpPort or httpHost';
+    this.listener = new Listener(this.server, { ...options, purpose: 'metrics', setting });
     if (options.hasProcessMetrics) {
       collectDefaultMetrics({
         register: this.ofProcess,
@@ -62,19 +64,16 @@ export class PrometheusPort {
   }
 
   get port(): number {
-    return this.listeningOn;
+    return this.listener.port;
   }
 
-  /** Rejects, naming the port, when it cannot be listened on. */
-  async start(): Promise<void> {
-    const { host, port } = this.options;
-    const at = { host, port };
-    this.listeningOn = await listen(this.server, at, 'metrics', 'metricsProvider.httpPort');
-    this.server.on('error', (error) => this.trouble(error));
+  /** See `Listener.start`. */
+  start(): Promise<void> {
+    return this.listener.start();
   }
 
   async close(): Promise<void> {
-    const closed = closeServer(this.server);
+    const closed = this.listener.close();
     this.server.closeAllConnections();
     await closed;
   }

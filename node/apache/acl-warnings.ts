@@ -1,4 +1,5 @@
 /** Finds access control lists of an imported server that a person has to look at. */
+import { printable } from '../core/printable.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 
 /** Schemes by which a peer can identify a client. */
@@ -30,5 +31,5 @@ export function aclWarnings(tree: DataTree): string[] {
     const key = 'DigestAuthenticationProvider.digestAlg';
     warnings.push(`some digest ids are not by SHA-1: the peer needs ${key} as the server had it`);
   }
-  return warnings;
+  return warnings.map(printable);
 }

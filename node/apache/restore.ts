@@ -86,8 +86,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
     warnings.push(difference);
   }
   if (options.isLogComplete !== true) expectAll(files, start, replay, options);
-  warnings.push(...replay.warnings, ...endDeadSessions(tree), ...aclWarnings(tree));
-  tree.quotas.rebuild();
+  warnings.push(...replay.warnings, ...prepareToServe(tree));
   const currentEpoch = Math.max(files.currentEpoch ?? 0, epochOf(tree.lastZxid));
   return {
     tree,
@@ -101,6 +100,13 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
     hasDifference: difference !== null,
     warnings,
   };
+}
+
+/** Does what a starting server does to the tree that it has read; returns warnings. */
+export function prepareToServe(tree: DataTree): string[] {
+  const warnings = [...endDeadSessions(tree), ...aclWarnings(tree)];
+  tree.quotas.rebuild();
+  return warnings;
 }
 
 interface Start {

@@ -68,6 +68,7 @@ export async function readApacheSnapshot(
   file: string,
   sink: SnapshotParts,
   onBytes: (count: number) => void = () => {},
+  compression: 'by name' | 'none' = 'by name',
 ): Promise<SnapshotFacts> {
   const reader = new SnapshotFileReader(sink);
   const source = fs.createReadStream(file, { highWaterMark: READ_BYTES });
@@ -81,7 +82,7 @@ export async function readApacheSnapshot(
     await pipeline(
       source,
       counted,
-      await decoderOf(file),
+      compression === 'none' ? new PassThrough() : await decoderOf(file),
       async (chunks: AsyncIterable<Buffer>) => {
         for await (const chunk of chunks) reader.take(chunk);
       },

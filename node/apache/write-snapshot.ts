@@ -5,10 +5,13 @@
 import fs from 'node:fs';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { DIGEST_VERSION } from '../core/tree/digest.ts';
-import { snapshotChunks } from '../jute/snapshot-stream.ts';
+import type { TreeWalk } from '../core/tree/tree-walk.ts';
+import type { Zxid } from '../core/zxid.ts';
+import { type SnapshotSource, snapshotChunks } from '../jute/snapshot-stream.ts';
 import { JuteWriter } from '../jute/writer.ts';
 import { adler32 } from './adler32.ts';
 import { EXPORT_MARK, SNAPSHOT_MAGIC } from './snapshot-file.ts';
+import type { TreeDigest } from './tree-digest.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 const FILE_VERSION = 2;
@@ -24,34 +27,79 @@ export function writeApacheSnapshot(
   exportEpoch: number | null = null,
 ): void {
   const fd = fs.openSync(file, 'wx');
-  let checksum = 1;
-  const write = (bytes: Buffer): void => {
-    for (let at = 0; at < bytes.length; ) at += fs.writeSync(fd, bytes, at);
-    checksum = adler32(bytes, checksum);
-    onBytes(bytes.length);
-  };
-  const writer = new JuteWriter();
-  const seal = (): void => write(writer.long(checksum).string('/').take());
+  const snapshot = new ApacheSnapshot(tree, { exportEpoch, hasLastZxid: false });
   try {
-    writer.int(SNAPSHOT_MAGIC).int(FILE_VERSION);
-    if (exportEpoch === null) writer.long(-1);
-    else writer.int(EXPORT_MARK).int(exportEpoch);
-    write(writer.take());
+    for (const bytes of snapshot.chunks(CHUNK_BYTES)) {
+      for (let at = 0; at < bytes.length; ) at += fs.writeSync(fd, bytes, at);
+      onBytes(bytes.length);
+    }
+    fs.fsyncSync(fd);
+  } finally {
+    snapshot.close();
+    fs.closeSync(fd);
+  }
+}
+
+export interface ApacheSnapshotOptions {
+  readonly exportEpoch: number | null;
+  /** Whether the file ends with its zxid, which ZooKeeper 3.9 needs where it has no file name. */
+  readonly hasLastZxid: boolean;
+}
+
+/** The file of a tree as it is now. The tree may go on changing; call `close` in any case. */
+export class ApacheSnapshot {
+  readonly zxid: Zxid;
+  readonly digest: TreeDigest & { readonly text: string };
+  private readonly options: ApacheSnapshotOptions;
+  private readonly walk: TreeWalk;
+  private readonly source: SnapshotSource;
+
+  constructor(tree: DataTree, options: ApacheSnapshotOptions) {
+    const { high, low, text } = tree.digest;
     const walk = tree.startWalk();
-    const source = {
+    this.zxid = walk.zxid;
+    this.digest = { high, low, text };
+    this.options = options;
+    this.walk = walk;
+    this.source = {
       zxid: walk.zxid,
       sessions: walk.sessions,
       acls: tree.aclLists(),
-      next: (limit: number) => walk.next(limit),
+      next: (limit) => walk.next(limit),
       close: () => walk.close(),
     };
-    for (const chunk of snapshotChunks(source, CHUNK_BYTES, false)) write(chunk);
-    seal();
-    const { high, low } = tree.digest;
-    write(writer.long(tree.lastZxid).int(DIGEST_VERSION).int(high).int(low).take());
-    seal();
-    fs.fsyncSync(fd);
-  } finally {
-    fs.closeSync(fd);
+  }
+
+  /** Memory for the old values of znodes that have changed before their turn. */
+  get backlogBytes(): number {
+    return this.walk.backlogBytes;
+  }
+
+  /** The bytes of the file; they can be read once. */
+  *chunks(chunkBytes: number): Generator<Buffer, void> {
+    const { exportEpoch, hasLastZxid } = this.options;
+    const { high, low } = this.digest;
+    let checksum = 1;
+    const summed = (bytes: Buffer): Buffer => {
+      checksum = adler32(bytes, checksum);
+      return bytes;
+    };
+    const writer = new JuteWriter();
+    const seal = (): Buffer => summed(writer.long(checksum).string('/').take());
+    writer.int(SNAPSHOT_MAGIC).int(FILE_VERSION);
+    if (exportEpoch === null) writer.long(-1);
+    else writer.int(EXPORT_MARK).int(exportEpoch);
+    yield summed(writer.take());
+    for (const chunk of snapshotChunks(this.source, chunkBytes, false)) yield summed(chunk);
+    yield seal();
+    yield summed(writer.long(this.zxid).int(DIGEST_VERSION).int(high).int(low).take());
+    yield seal();
+    if (!hasLastZxid) return;
+    yield summed(writer.long(this.zxid).take());
+    yield seal();
+  }
+
+  close(): void {
+    this.walk.close();
   }
 }

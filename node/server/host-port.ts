@@ -56,6 +56,7 @@ export class HostPort {
       fs.chmodSync(address, 0o600);
       this.server = server;
     } catch (error) {
+      server.close();
       log.info(`no host can reach this peer: ${error instanceof Error ? error.message : error}`);
     }
   }

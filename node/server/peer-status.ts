@@ -1,18 +1,17 @@
 /** What a peer is doing, as the one line that `systemctl status picket` shows. */
 import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
-import type { MembershipMemory } from '../core/zab/membership-memory.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 
-type VoterLists = Pick<MembershipMemory, 'own' | 'remembered'>;
+type Waits = Pick<PeerRuntime, 'waitsFor' | 'portWaitsFor'>;
 
-export function peerStatus(view: EnsembleView, voters: VoterLists): string {
+export function peerStatus(view: EnsembleView, { waitsFor, portWaitsFor }: Waits): string {
+  if (portWaitsFor !== null) return `Waits for its address: ${portWaitsFor}`;
   const own = view.boards.find(({ sid }) => sid === view.askedSid);
   if (own?.role === 'waiting') return `Has no vote; ${own.reason}`;
   const parts = [activity(view, own)];
-  const missing = view.boards.filter((board) => isMissing(board, view));
-  if (missing.length > 0) parts.push(`missing: ${missing.map(nameOf).join(', ')}`);
-  if (view.leaderSid === null && voters.remembered.some((list) => list !== voters.own)) {
-    parts.push('also needs a majority of the servers it last served with (see picket members)');
-  }
+  const missing = view.boards.filter(isMissing);
+  if (waitsFor !== null) parts.push(waitsFor);
+  else if (missing.length > 0) parts.push(`missing: ${missing.map(nameOf).join(', ')}`);
   if (own !== undefined && own.reason !== '') parts.push(`this board is not well: ${own.reason}`);
   return parts.join('; ');
 }
@@ -25,9 +24,7 @@ function activity({ boards, leaderSid }: EnsembleView, own: BoardView | undefine
   return `${verb} ${leader === undefined ? `server ${leaderSid}` : nameOf(leader)}`;
 }
 
-function isMissing({ role, isObserver }: BoardView, { leaderSid }: EnsembleView): boolean {
-  // An election needs the voters only.
-  if (leaderSid === null) return !isObserver && role !== 'looking';
+function isMissing({ role }: BoardView): boolean {
   // No role means that the leader has not reported on this board; Apache's leaders never do.
   return role === 'offline' || role === 'waiting' || role === 'looking';
 }

@@ -6,17 +6,20 @@
  * Must never read or write a data directory without its lock, which is held until nothing can be
  * written any more, nor leave a process that hangs when its peer has ended.
  */
+
 import fs from 'node:fs';
 import process from 'node:process';
 import { Board } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/four-letter.ts';
-import { FourLetterService } from '../admin/four-letter-service.ts';
-import type { ServerView } from '../admin/four-letter-view.ts';
-import { PeerControl } from '../admin/peer-control.ts';
+import { EventMemory } from '../admin/page/memory/event-memory.ts';
 import type { PrometheusPort } from '../admin/prometheus.ts';
-import { viewOf } from '../admin/server-view.ts';
+import { PeerControl } from '../admin/view/peer-control.ts';
+import { viewOf } from '../admin/view/server-view.ts';
+import type { ServerView } from '../admin/view/view-types.ts';
+import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../admin/words/four-letter.ts';
+import { FourLetterService } from '../admin/words/service.ts';
+import { readClusterKey } from '../config/cluster-key.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { type BoardFacts, boardFactsOf } from '../core/boards/board-facts.ts';
 import type { Clock } from '../core/clock.ts';
@@ -25,7 +28,7 @@ import type { Log } from '../core/log-sink.ts';
 import { openDataDirs } from '../log/data-dir.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
-import { ChangeNumbering } from '../mqtt/peer-bridge.ts';
+import { ChangeNumbering, nameEnsemble } from '../mqtt/peer-bridge.ts';
 import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
 import type { ServiceManager } from '../net/service-manager.ts';
 import { systemClock } from '../net/system-clock.ts';
@@ -37,7 +40,8 @@ import { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { catchWhatNobodyCaught, Ending, endBySignal } from './ending.ts';
 import { reportFailedStart } from './failed-start.ts';
 import { HostPort } from './host-port.ts';
-import { newBridge, newMetricsPort, readClusterKey, startMetrics } from './optional-parts.ts';
+import { filesForHttp, HttpPorts } from './http-ports.ts';
+import { newBridge, newMetricsPort, startMetrics } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
 
 /** How long stopping may take before the process ends without waiting for the rest. */
@@ -87,7 +91,7 @@ export async function serve(
 /** Call it when this process holds the lock of the directories. */
 async function servePeer(
   config: PeerConfig,
-  log: Log,
+  sink: Log,
   version: string,
   ending: Ending,
   faults: FaultMemory | undefined,
@@ -95,6 +99,9 @@ async function servePeer(
   manager: ServiceManager | null,
 ): Promise<number> {
   const startedAtMs = performance.now();
+  const events = new EventMemory();
+  const log = events.hearing(sink);
+  events.started(faults);
   const disk = new OsDisk();
   catchWhatNobodyCaught(log, ending);
   // While the data are loaded, a signal without a handler ends the process at once. The first
@@ -104,7 +111,7 @@ async function servePeer(
   // Without a handler, a request to hand over would kill a peer that is still loading.
   process.on('SIGUSR2', () => undefined);
   manager?.status(`Loads its data from ${config.dataDir}`);
-  const clusterKey = await readClusterKey(config);
+  const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
   const hostReadings = new HostReadings(systemClock);
   let facts: BoardFacts = {};
@@ -135,7 +142,10 @@ async function servePeer(
     card: () => flash.text,
     facts: () => facts,
     ...(faults === undefined ? {} : { faults }),
-    openFilesForClients: connectionsWithin(openFilesMax(), LIMITS.reservedFiles),
+    openFilesForClients: connectionsWithin(
+      openFilesMax(),
+      LIMITS.reservedFiles + filesForHttp(config),
+    ),
     log,
     ...(clusterKey === undefined ? {} : { clusterKey }),
     fourLetterWords: FOUR_LETTER_WORDS,
@@ -145,13 +155,16 @@ async function servePeer(
         bridge?.setRole(role);
         if (role === 'leading') bridge?.lead(epoch, runtime.replica.tree.lastZxid);
         else bridge?.unlead();
+        if (bridge !== null) nameEnsemble(runtime.leaderInfo);
       },
       onChange: (kind, node, header) => bridge?.observe(numbering.change(kind, node, header)),
       onBoards: (view) => {
         bridge?.boards(view);
+        events.boards(view);
         host.refresh();
-        manager?.status(peerStatus(view, runtime.peer.members));
+        manager?.status(peerStatus(view, runtime));
       },
+      onWaiting: () => manager?.status(peerStatus(runtime.board.view, runtime)),
       onTreeReplaced: () => bridge?.restart(runtime.replica.tree.lastZxid),
       onHalt: (exitCode, reason) => ending.end(exitCode, reason),
     },
@@ -172,7 +185,10 @@ async function servePeer(
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
   const words = new FourLetterService({ view, control, whitelist }, runtime.clients.slices);
-  const metrics = await newMetricsPort(config, log, view);
+  const http = new HttpPorts({ runtime, view, control, events, log });
+  const metrics = await newMetricsPort(config, log, view, (error) => {
+    ending.end(ExitCode.adminPort, error.message);
+  });
   bridge?.restart(runtime.replica.tree.lastZxid);
   bridge?.start();
   if (!isFirstProcess) endBySignal(ending);
@@ -183,8 +199,10 @@ async function servePeer(
     await startMetrics(metrics);
     await host.start();
     await runtime.start();
+    await http.start();
   } catch (error) {
     // One port may be open and another taken: the open port must not keep the process alive.
+    await http.close();
     await stopWithin(STOP_TIMEOUT_MS, exitCodeOf(error), runtime, bridge, metrics);
     throw error;
   }
@@ -208,6 +226,7 @@ async function servePeer(
   const endFlashWatch = flash.watch();
   const exitCode = await ending.done;
   manager?.stopping();
+  void http.close();
   endWatch();
   endFlashWatch();
   // After a fault nothing is written any more, and the socket is a file.

@@ -5,8 +5,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { removeDisks } from '../lab/board-disk.ts';
-import { attempt, command } from '../lab/commands.ts';
+import { attempt, command, removeDisks } from '../helpers/system-commands.ts';
 
 /** ZooKeeper alone puts 64 MiB aside for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;

@@ -24,7 +24,9 @@ export const picket: ServerKind = {
   name: 'Picket',
   missing: picketMissing,
   launch: async (options) => {
-    const more = { ...DEFAULTS, ...options, nodeFlags: [] };
+    // The page is on by default, and remembers every change.
+    const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
+    const more = { ...DEFAULTS, ...options, nodeFlags: [], configOf };
     return running(await PicketEnsemble.start(SERVERS, more), () => packageVersion());
   },
 };

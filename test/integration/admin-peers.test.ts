@@ -46,7 +46,8 @@ describe('the words of three peers', () => {
     parseMntr(await ask(sid, 'mntr'));
 
   before(async () => {
-    ensemble = await PicketEnsemble.start(3);
+    // The counts are those of one epoch: a busy machine must not cause an election.
+    ensemble = await PicketEnsemble.start(3, { config: ['picket.heartbeat.limitMs=5000'] });
     leader = await awaitLeader(ensemble);
     follower = SIDS.find((sid) => sid !== leader) ?? 0;
     client = await clientOf(ensemble, [follower]);

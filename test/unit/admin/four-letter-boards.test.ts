@@ -1,9 +1,12 @@
 /** The word `brds`, and the gauges of the boards, from what a peer knows of them. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { answerFourLetterWord, fourLetterWhitelist } from '../../../node/admin/four-letter.ts';
-import { boardsView as viewFor } from '../../../node/admin/four-letter-boards.ts';
-import type { ServerView } from '../../../node/admin/four-letter-view.ts';
+import type { ServerView } from '../../../node/admin/view/view-types.ts';
+import { boardsView as viewFor } from '../../../node/admin/words/boards.ts';
+import {
+  answerFourLetterWord,
+  fourLetterWhitelist,
+} from '../../../node/admin/words/four-letter.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
 import { board, boardsView, ensemble } from '../../helpers/board-views.ts';

@@ -6,8 +6,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import { answerFourLetterWord, fourLetterWhitelist } from '../../../node/admin/four-letter.ts';
-import type { ServerView } from '../../../node/admin/four-letter-view.ts';
+import type { ServerView } from '../../../node/admin/view/view-types.ts';
+import {
+  answerFourLetterWord,
+  fourLetterWhitelist,
+} from '../../../node/admin/words/four-letter.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
 import {
   asker,

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
+import type { ServerView, SummaryView } from '../../../node/admin/view/view-types.ts';
+import { processEnvironment } from '../../../node/admin/words/environment.ts';
 import {
   answerFourLetterWord,
   FOUR_LETTER_WORDS,
   fourLetterWhitelist,
   unknownWordsWarning,
-} from '../../../node/admin/four-letter.ts';
-import { processEnvironment } from '../../../node/admin/four-letter-environment.ts';
-import { formatDouble } from '../../../node/admin/four-letter-mntr.ts';
-import type { ServerView, SummaryView } from '../../../node/admin/four-letter-view.ts';
+} from '../../../node/admin/words/four-letter.ts';
+import { formatDouble } from '../../../node/admin/words/mntr.ts';
 import {
   APACHE_VERSION,
   asker,

@@ -1,8 +1,8 @@
 /** Prometheus' text as ZooKeeper's provider writes it, over HTTP. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
-import type { ServerView } from '../../../node/admin/four-letter-view.ts';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
+import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { Summary } from '../../../node/metrics/summary.ts';
 import { RecordingLog } from '../../helpers/ports.ts';
 import { FOLLOWER, LEADER } from '../../helpers/server-view.ts';

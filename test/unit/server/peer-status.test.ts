@@ -5,9 +5,13 @@ import { peerStatus } from '../../../node/server/peer-status.ts';
 import { board, ensemble } from '../../helpers/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */
-function status(leaderSid: number | null, states: Partial<BoardView>[], before = '1:2:3'): string {
+function status(leaderSid: number | null, states: Partial<BoardView>[], waits = {}): string {
   const boards = states.map((state, index) => board(index + 1, { host: 'pi', ...state }));
-  return peerStatus(ensemble({ leaderSid, boards }), { own: '1:2:3', remembered: [before] });
+  return peerStatus(ensemble({ leaderSid, boards }), {
+    waitsFor: null,
+    portWaitsFor: null,
+    ...waits,
+  });
 }
 
 test('a peer that serves names its role, who is missing and what is wrong with its board', () => {
@@ -26,9 +30,9 @@ test('nobody counts as missing under a leader that does not report on boards', (
   assert.equal(status(2, [{}, { role: null }, { role: null }]), 'Follows server 2 (pi)');
 });
 
-test('an election misses voters only, and says when an earlier list of servers counts', () => {
-  const looking = { role: 'looking' } as const;
-  const states = [looking, looking, { role: null }, { role: null, isObserver: true }];
-  assert.equal(status(null, states), 'Looks for a leader; missing: server 3 (pi)');
-  assert.match(status(null, states, '1:2:3:4:5'), /majority of the servers it last served with/);
+test('a peer that waits says for what, and names a missing address first', () => {
+  const states = [{ role: 'looking' }, { role: 'looking' }] as const;
+  assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looks for a leader; why');
+  const waits = { waitsFor: 'why', portWaitsFor: 'no name' };
+  assert.equal(status(null, [...states], waits), 'Waits for its address: no name');
 });

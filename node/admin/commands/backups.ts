@@ -1,0 +1,137 @@
+/**
+ * The command `snapshot`: streams the tree, exactly as it was when the request came, in ZooKeeper's
+ * format. Nothing is written to the card, and no write waits: the walk keeps the old values of
+ * znodes that change before they are sent, and the backup is given up if those grow too many.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ApacheSnapshot } from '../../apache/write-snapshot.ts';
+import type { AdminConfig } from '../../config/http-keys.ts';
+import type { Log } from '../../core/log-sink.ts';
+import { checkAcl } from '../../core/tree/access.ts';
+import { Perms } from '../../core/tree/acl.ts';
+import { grantedTo } from '../../core/tree/acl-grants.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import { asDownload, type Exchange } from '../../http/exchange.ts';
+import { HttpError } from '../../http/http-error.ts';
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+
+/** Old values may take this share of `picket.tree.bytesMax`. */
+const BACKLOG_SHARE = 1 / 4;
+const LOOK_MS = 100;
+/** What one turn of the event loop encodes. */
+const CHUNK_BYTES = 128 * 1024;
+
+export class Backups {
+  private readonly config: AdminConfig;
+  private readonly runtime: PeerRuntime;
+  private readonly log: Log;
+  private isSending = false;
+  private nextAtMs = 0;
+
+  constructor(config: AdminConfig, runtime: PeerRuntime, log: Log) {
+    this.config = config;
+    this.runtime = runtime;
+    this.log = log;
+  }
+
+  /** Throws HttpError. */
+  async send(exchange: Exchange): Promise<void> {
+    this.expectEntitled(exchange);
+    if (!exchange.source.isLoopback) this.expectAllReadable(exchange);
+    this.expectPossible(exchange);
+    this.isSending = true;
+    this.nextAtMs = performance.now() + this.config.snapshotIntervalMs;
+    const { replica, peer, config } = this.runtime;
+    const { tree } = replica;
+    const options = { exportEpoch: peer.history.currentEpoch, hasLastZxid: true };
+    // The size goes into a header, so the same state is walked twice.
+    const measured = new ApacheSnapshot(tree, options);
+    const sent = new ApacheSnapshot(tree, options);
+    const giveUp = (reason: string): void => {
+      this.log.warn(`gave up a backup: ${reason}`);
+      exchange.request.socket.destroy();
+    };
+    const timer = setInterval(() => {
+      if (replica.tree !== tree) giveUp('the leader has replaced the tree; ask again');
+      else if (measured.backlogBytes + sent.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
+        giveUp('the tree changes faster than it is fetched; use a faster link or a quieter time');
+      }
+    }, LOOK_MS);
+    try {
+      await this.stream(exchange, sent, await sizeOf(measured, exchange));
+    } finally {
+      clearInterval(timer);
+      measured.close();
+      sent.close();
+      this.isSending = false;
+    }
+  }
+
+  /** A backup holds every znode whatever its ACL, so a root that is open to all is not enough. */
+  private expectEntitled(exchange: Exchange): void {
+    if (exchange.request.headers.authorization === undefined) {
+      throw new HttpError(401, 'Auth info is missing for the command');
+    }
+    const { isSuper, ids } = exchange.caller();
+    const acl = this.runtime.replica.tree.get('/')?.acl ?? [];
+    const named = acl.filter(({ id }) => id.scheme !== 'world');
+    if (isSuper || (grantedTo(ids, named) & Perms.all) === Perms.all) return;
+    const who = 'the super user, or somebody whom the ACL of / names with all permissions';
+    throw new HttpError(403, `Not authorized: a backup is for ${who}`);
+  }
+
+  /** Any client can name itself in the default ACL of /. That must not open other znodes. */
+  private expectAllReadable(exchange: Exchange): void {
+    const { ids } = exchange.caller();
+    const { config, replica } = this.runtime;
+    for (const acl of replica.tree.aclLists()) {
+      if (config.skipAcl || checkAcl(acl, Perms.read, ids)) continue;
+      const remedy = 'fetch the backup on the board itself';
+      throw new HttpError(403, `Not authorized: you may not read every znode, so ${remedy}`);
+    }
+  }
+
+  private expectPossible({ query }: Exchange): void {
+    if (!this.config.isSnapshotEnabled) {
+      throw new HttpError(503, 'Backups are switched off by admin.snapshot.enabled');
+    }
+    if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
+      throw new HttpError(400, 'No backup is kept on the board; fetch it with streaming=true');
+    }
+    if (new Map(this.runtime.board.gauges()).get('snapshots_held') === 1) {
+      throw new HttpError(503, 'This board is too hot or short of voltage; ask another peer');
+    }
+    if (this.isSending) throw new HttpError(429, 'Another backup is being sent; wait for its end');
+    const seconds = Math.ceil((this.nextAtMs - performance.now()) / 1000);
+    if (seconds <= 0) return;
+    const message = `admin.rateLimiterIntervalInMS allows the next backup in ${seconds} s`;
+    throw new HttpError(429, message, { 'Retry-After': String(seconds) });
+  }
+
+  private async stream(exchange: Exchange, snapshot: ApacheSnapshot, bytes: number): Promise<void> {
+    const zxid = formatZxid(snapshot.zxid);
+    exchange.begin(200, {
+      ...asDownload(`snapshot.${snapshot.zxid.toString(16)}`),
+      'Content-Length': bytes,
+      last_zxid: zxid,
+      snapshot_size: bytes,
+      tree_digest: snapshot.digest.text,
+    });
+    if (exchange.request.method !== 'HEAD') {
+      for (const chunk of snapshot.chunks(CHUNK_BYTES)) await exchange.write(chunk);
+      const { user, address } = exchange.caller();
+      this.log.info('sent a backup', { zxid, bytes, user, address });
+    }
+    exchange.response.end();
+  }
+}
+
+async function sizeOf(snapshot: ApacheSnapshot, exchange: Exchange): Promise<number> {
+  let bytes = 0;
+  for (const chunk of snapshot.chunks(CHUNK_BYTES)) {
+    bytes += chunk.length;
+    await nextTurn();
+    if (exchange.isClosed) throw new HttpError(400, 'The caller has gone');
+  }
+  return bytes;
+}

@@ -1,0 +1,89 @@
+/** The AdminServer's commands about clients: their connections, sessions and watches. */
+import type { SessionId } from '../../core/session-id.ts';
+import type { ConnectionView, ServerView } from '../view/view-types.ts';
+import { addressText, operationText } from '../words/stat.ts';
+import { type Call, type Command, resetCommand } from './command.ts';
+import { Fields, type JsonObject } from './json-text.ts';
+
+export const CLIENT_COMMANDS: readonly Command[] = [
+  { names: ['connections', 'cons'], run: connections },
+  resetCommand(['connection_stat_reset', 'crst'], ({ control }) => control.resetConnections()),
+  { names: ['dump'], run: dump },
+  { names: ['watch_summary', 'wchs'], run: watchSummary },
+  { names: ['watches', 'wchc'], run: watches },
+  { names: ['watches_by_path', 'wchp'], run: watchesByPath },
+];
+
+export function briefConnection(connection: ConnectionView): JsonObject {
+  return {
+    remote_socket_address: addressText(connection).slice(1),
+    interest_ops: connection.isReading ? 1 : 0,
+    outstanding_requests: connection.queued,
+    packets_received: connection.received,
+    packets_sent: connection.sent,
+  };
+}
+
+function connections({ view }: Call): JsonObject {
+  return { connections: lazily(view.connections, wholeConnection), secure_connections: [] };
+}
+
+function wholeConnection(connection: ConnectionView): JsonObject {
+  const { session } = connection;
+  return {
+    ...briefConnection(connection),
+    session_id: session === undefined ? 0 : asLong(session.id),
+    last_operation: operationText(session?.lastOp),
+    established: connection.establishedMs,
+    session_timeout: session?.timeoutMs ?? 0,
+    last_cxid: session?.lastCxid ?? -1,
+    last_zxid: session?.lastZxid ?? -1,
+    last_response_time: Math.trunc(session?.lastResponseMs ?? 0),
+    last_latency: session?.lastLatencyMs ?? 0,
+    min_latency: session?.latencyMs.min ?? 0,
+    avg_latency: Math.trunc(session?.latencyMs.avg ?? 0),
+    max_latency: session?.latencyMs.max ?? 0,
+  };
+}
+
+function dump({ view }: Call): JsonObject {
+  const { global } = view.sessions;
+  const sets = global.kind === 'tracked' ? global.sets : [];
+  return {
+    expiry_time_to_session_ids: new Fields(
+      sets.map(({ expiresAtMs, ids }) => [Math.round(expiresAtMs), lazily(ids, asLong)]),
+    ),
+    session_id_to_ephemeral_paths: pathsBySession(view.ephemerals),
+  };
+}
+
+function watchSummary({ view: { watchSummary: summary } }: Call): JsonObject {
+  return {
+    num_connections: summary.connections,
+    num_paths: summary.paths,
+    num_total_watches: summary.watches,
+  };
+}
+
+function watches({ view }: Call): JsonObject {
+  return { session_id_to_watched_paths: pathsBySession(view.watchesBySession) };
+}
+
+function watchesByPath({ view }: Call): JsonObject {
+  const entries = lazily(view.watchesByPath, ([path, ids]) => [path, lazily(ids, asLong)] as const);
+  return { path_to_session_ids: new Fields(entries) };
+}
+
+function pathsBySession(groups: ServerView['ephemerals']): Fields {
+  return new Fields(lazily(groups, ([id, paths]) => [asLong(id), paths] as const));
+}
+
+/** Java's long has a sign: the sessions of servers from 128 on are negative. */
+function asLong(id: SessionId): bigint {
+  return BigInt.asIntN(64, id.toBigInt());
+}
+
+/** There may be a million items, so each is made only when its turn has come to be written. */
+function* lazily<T, U>(items: Iterable<T>, map: (item: T) => U): Generator<U> {
+  for (const item of items) yield map(item);
+}

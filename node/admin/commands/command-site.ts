@@ -1,0 +1,110 @@
+/**
+ * ZooKeeper's AdminServer: finds the command of a URL and sends its answer. As there, an unknown
+ * command or a missing quorum is status 200 with `error` set, which is what health checks look for.
+ */
+import type { AdminConfig } from '../../config/http-keys.ts';
+import type { Log } from '../../core/log-sink.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { HttpError } from '../../http/http-error.ts';
+import type { Site } from '../../http/http-service.ts';
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import type { ServerControl, ServerView } from '../view/view-types.ts';
+import { NOT_SERVING } from '../words/four-letter.ts';
+import { Backups } from './backups.ts';
+import { CLIENT_COMMANDS } from './client-commands.ts';
+import type { Command } from './command.ts';
+import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
+import { type JsonObject, jsonText } from './json-text.ts';
+import { SERVER_COMMANDS } from './server-commands.ts';
+
+export interface CommandParts {
+  readonly runtime: PeerRuntime;
+  readonly view: () => ServerView;
+  readonly control: ServerControl;
+  readonly log: Log;
+}
+
+const COMMANDS = [...SERVER_COMMANDS, ...CLIENT_COMMANDS, ...ENSEMBLE_COMMANDS];
+const SNAPSHOT: Command['names'] = ['snapshot', 'snap'];
+const RESTORE: Command['names'] = ['restore', 'rest'];
+/** Each command's primary name and aliases. */
+export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
+
+/** Swapping the tree under a peer that votes would break what its journal has promised. */
+const NO_RESTORE =
+  'A running peer does not take a backup in. Stop all peers, move their data away, ' +
+  'and run on each board: picket import BACKUP --to zoo.cfg';
+/** A longer answer is sent in pieces of this length, one in each turn of the event loop. */
+const PIECE_CHARS = 32 * 1024;
+
+export class CommandSite implements Site {
+  private readonly url: string;
+  private readonly parts: CommandParts;
+  private readonly backups: Backups;
+
+  constructor(config: AdminConfig, parts: CommandParts) {
+    this.url = config.commandUrl;
+    this.parts = parts;
+    this.backups = new Backups(config, parts.runtime, parts.log);
+  }
+
+  async answer(exchange: Exchange): Promise<void> {
+    if (exchange.method === 'OPTIONS') return exchange.empty(200, { Allow: 'GET, HEAD, OPTIONS' });
+    const name = exchange.path.slice(this.url.length + 1);
+    if (RESTORE.includes(name)) {
+      return await send(exchange, 503, { command: 'restore', error: NO_RESTORE });
+    }
+    exchange.allow('GET');
+    if (name === '') return exchange.send(200, 'text/html', this.index());
+    if (SNAPSHOT.includes(name)) return await this.snapshot(exchange);
+    await send(exchange, 200, this.run(name, exchange.query));
+  }
+
+  private index(): string {
+    const names = COMMAND_NAMES.map(([name]) => name).sort();
+    return names.map((name) => `<a href="${this.url}/${name}">${name}</a>\n<br/>\n`).join('');
+  }
+
+  private run(name: string, query: URLSearchParams): JsonObject {
+    const command = COMMANDS.find(({ names }) => names.includes(name));
+    if (command === undefined) return { command: name, error: `Unknown command: ${name}` };
+    const view = this.parts.view();
+    if (!view.isServing && !command.answersWithoutQuorum) {
+      return { command: name, error: NOT_SERVING };
+    }
+    const answer = command.run({ ...this.parts, view, query });
+    const { error = null } = answer;
+    return { ...answer, command: command.names[0], error };
+  }
+
+  private async snapshot(exchange: Exchange): Promise<void> {
+    try {
+      // Not status 200, with which `curl --fail` would save the error as the backup.
+      if (!this.parts.view().isServing) throw new HttpError(503, NOT_SERVING);
+      await this.backups.send(exchange);
+    } catch (error) {
+      if (!(error instanceof HttpError) || exchange.response.headersSent) throw error;
+      const answer = { command: 'snapshot', error: error.message };
+      await send(exchange, error.status, answer, error.headers);
+    }
+  }
+}
+
+async function send(
+  exchange: Exchange,
+  status: number,
+  answer: JsonObject,
+  headers: HttpError['headers'] = {},
+): Promise<void> {
+  const { response } = exchange;
+  let text = '';
+  for (const piece of jsonText(answer)) {
+    text += piece;
+    if (text.length < PIECE_CHARS) continue;
+    if (!response.headersSent) exchange.begin(status, { 'Content-Type': 'application/json' });
+    await exchange.write(text);
+    text = '';
+  }
+  if (response.headersSent) response.end(text);
+  else exchange.send(status, 'application/json', text, headers);
+}

@@ -1,0 +1,115 @@
+/** The AdminServer's commands about the ensemble: who leads, who votes and who observes. */
+import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
+import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
+import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
+import { formatAddress } from '../../net/sockets.ts';
+import { type Call, type Command, resetCommand } from './command.ts';
+import { Fields, type JsonObject } from './json-text.ts';
+
+export const ENSEMBLE_COMMANDS: readonly Command[] = [
+  { names: ['leader', 'lead'], run: leader },
+  { names: ['voting_view'], run: votingView },
+  { names: ['zabstate'], answersWithoutQuorum: true, run: zabState },
+  { names: ['observers', 'obsr'], run: observers },
+  resetCommand(['observer_connection_stat_reset', 'orst'], resetObservers),
+];
+
+/** As in ZooKeeper, a server in read-only mode answers like a standalone one. */
+function isInEnsemble({ runtime }: Call): boolean {
+  return runtime.config.mode === 'replicated' && runtime.peer.isServing;
+}
+
+function leader(call: Call): JsonObject {
+  const { mode, room } = call.view;
+  if (!isInEnsemble(call) || room.leader === null) return { error: 'server is not initialized' };
+  return { is_leader: mode === 'leader', leader_id: room.leader.sid, leader_ip: room.leader.host };
+}
+
+function votingView(call: Call): JsonObject {
+  const { config } = call.runtime;
+  const servers = isInEnsemble(call) ? config.servers : [];
+  const voters = servers.filter(({ role }) => role === 'participant');
+  return { current_config: new Fields(voters.map((it) => [it.sid, voter(it, config)])) };
+}
+
+function voter(server: ServerSpec, config: PeerConfig): JsonObject {
+  return {
+    server_addresses: [formatAddress(server.host, server.quorumPort)],
+    election_addresses: [formatAddress(server.host, server.electionPort)],
+    client_address: clientAddress(server, config) ?? '',
+    learner_type: server.role,
+  };
+}
+
+function zabState(call: Call): JsonObject {
+  const { config, peer } = call.runtime;
+  const own = config.servers.find(({ sid }) => sid === config.sid);
+  if (!isInEnsemble(call) || own === undefined) return { voting: false, zabstate: '' };
+  const { last } = peer.history;
+  return {
+    myid: config.sid,
+    is_leader: call.view.mode === 'leader',
+    quorum_address: multipleAddresses(own.host, own.quorumPort),
+    election_address: multipleAddresses(own.host, own.electionPort),
+    client_address: clientAddress(own, config),
+    voting: !config.isObserver,
+    last_zxid: formatZxid(last),
+    zab_epoch: epochOf(last),
+    zab_counter: counterOf(last),
+    zabstate: 'broadcast',
+  };
+}
+
+/** ZooKeeper shows every getter of its class for several addresses; Picket has one address. */
+function multipleAddresses(host: string, port: number): JsonObject {
+  const address = formatAddress(host, port);
+  return {
+    empty: false,
+    all_addresses: [address],
+    all_reachable_addresses: [address],
+    one: address,
+    reachable_address: address,
+    wildcard_addresses: [formatAddress('0.0.0.0', port)],
+    all_ports: [port],
+    all_host_strings: [host],
+    all_reachable_addresses_or_all: [address],
+    reachable_or_one: address,
+  };
+}
+
+/** Of another server, a peer knows only what its server line says. */
+function clientAddress(server: ServerSpec, config: PeerConfig): string | null {
+  const isOwn = server.sid === config.sid;
+  const host = isOwn ? config.clientPortAddress : server.clientHost;
+  const port = isOwn ? config.clientPort : (server.clientPort ?? 0);
+  return port === 0 ? null : formatAddress(host ?? '0.0.0.0', port);
+}
+
+function observers(call: Call): JsonObject {
+  const all = syncedObservers(call).flatMap(({ sid, link }) => {
+    const stats = call.runtime.linkStats(link);
+    if (stats === undefined) return [];
+    return {
+      remote_socket_address: stats.remote,
+      sid,
+      established: Math.round(Date.now() - stats.ageMs),
+      // Packets are encoded at once, so what waits is known in bytes only.
+      queued_packets: Math.min(1, stats.queuedBytes),
+      queued_packets_size: stats.queuedBytes,
+      packets_received: stats.counts.received,
+      packets_sent: stats.counts.sent,
+      requests: stats.counts.requests,
+      last_zxid: stats.counts.lastZxid,
+    };
+  });
+  return { synced_observers: all.length, observers: all };
+}
+
+function resetObservers(call: Call): void {
+  for (const { link } of syncedObservers(call)) call.runtime.linkStats(link)?.counts.reset();
+}
+
+function syncedObservers({ runtime }: Call): LearnerHandler[] {
+  const learners = [...(runtime.peer.leading?.learners ?? [])];
+  return learners.filter(({ isObserver, phase }) => isObserver && phase === 'synced');
+}

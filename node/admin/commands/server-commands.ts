@@ -1,0 +1,156 @@
+/** The AdminServer's commands about this server: its settings, its statistics and its data. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { DIGEST_VERSION } from '../../core/tree/digest.ts';
+import { snapshotName, snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
+import type { LastMinMax } from '../view/view-types.ts';
+import { formatDouble, mntrNumbers, mntrStates } from '../words/mntr.ts';
+import { briefConnection } from './client-commands.ts';
+import { type Call, type Command, resetCommand } from './command.ts';
+import { Digits, type JsonObject } from './json-text.ts';
+
+export const SERVER_COMMANDS: readonly Command[] = [
+  { names: ['ruok'], run: () => ({}) },
+  { names: ['is_read_only', 'isro'], run: isReadOnly },
+  { names: ['configuration', 'conf', 'config'], run: configuration },
+  { names: ['initial_configuration', 'icfg'], run: initialConfiguration },
+  { names: ['environment', 'env', 'envi'], answersWithoutQuorum: true, run: environment },
+  { names: ['system_properties', 'sysp'], answersWithoutQuorum: true, run: systemProperties },
+  { names: ['get_trace_mask', 'gtmk'], answersWithoutQuorum: true, run: getTraceMask },
+  { names: ['set_trace_mask', 'stmk'], answersWithoutQuorum: true, run: setTraceMask },
+  { names: ['monitor', 'mntr'], run: monitor },
+  { names: ['server_stats', 'srvr'], run: serverStats },
+  { names: ['stats', 'stat'], run: stats },
+  resetCommand(['stat_reset', 'srst'], ({ control }) => control.resetStatistics()),
+  { names: ['dirs'], run: dirs },
+  { names: ['hash'], run: hash },
+  { names: ['last_snapshot', 'lsnp'], run: lastSnapshot },
+];
+
+function isReadOnly({ view }: Call): JsonObject {
+  return { read_only: view.mode === 'read-only' };
+}
+
+function configuration({ view: { conf } }: Call): JsonObject {
+  return {
+    client_port: conf.clientPort,
+    data_dir: conf.dataDir,
+    data_log_dir: conf.dataLogDir,
+    tick_time: conf.tickTimeMs,
+    max_client_cnxns: conf.maxClientCnxns,
+    min_session_timeout: conf.minSessionTimeoutMs,
+    max_session_timeout: conf.maxSessionTimeoutMs,
+    server_id: conf.serverId,
+    client_port_listen_backlog: conf.clientPortListenBacklog,
+  };
+}
+
+/** Chosen keys and not the file's text, which may hold secrets under any key and in comments. */
+function initialConfiguration({ runtime: { config } }: Call): JsonObject {
+  if (config.mode !== 'standalone') return { initial_configuration: null };
+  const lines = [
+    `tickTime=${config.tickTimeMs}`,
+    `dataDir=${config.dataDir}`,
+    `dataLogDir=${config.dataLogDir}`,
+    `clientPort=${config.clientPort}`,
+    `maxClientCnxns=${config.maxClientCnxns}`,
+    `minSessionTimeout=${config.minSessionTimeoutMs}`,
+    `maxSessionTimeout=${config.maxSessionTimeoutMs}`,
+  ];
+  return { initial_configuration: `${lines.join('\n')}\n` };
+}
+
+function environment({ view }: Call): JsonObject {
+  return { 'zookeeper.version': view.version, ...Object.fromEntries(view.environment) };
+}
+
+/** Never environment variables or arguments: either may hold a password. */
+function systemProperties({ view }: Call): JsonObject {
+  const properties = view.environment.filter(([name]) => !/^(host|os\.memory)\./.test(name));
+  return Object.fromEntries(properties.sort());
+}
+
+function getTraceMask({ control }: Call): JsonObject {
+  return { tracemask: control.traceMask };
+}
+
+function setTraceMask({ control, query }: Call): JsonObject {
+  const error = 'setTraceMask requires long traceMask argument';
+  const text = query.get('traceMask');
+  if (text === null) return { error };
+  const mask = /^[+-]?\d{1,19}$/.test(text) ? BigInt(text) : null;
+  if (mask === null || mask !== BigInt.asIntN(64, mask)) return { error: `${error}, got ${text}` };
+  control.traceMask = mask;
+  return { tracemask: mask };
+}
+
+function monitor({ view }: Call): JsonObject {
+  const numbers = mntrNumbers(view).map(([name, text]) => [name, new Digits(text)]);
+  // Observers always learn from the leader itself.
+  const master =
+    view.mode === 'observer' ? [['observer_master_id', view.room.leader?.sid ?? -1]] : [];
+  return Object.fromEntries([...mntrStates(view), ...numbers, ...master]);
+}
+
+function serverStats(call: Call): JsonObject {
+  const { view } = call;
+  const { conf, latencyMs, leader } = view;
+  return {
+    version: view.version,
+    ...isReadOnly(call),
+    server_stats: {
+      packets_sent: view.packetsSent,
+      packets_received: view.packetsReceived,
+      fsync_threshold_exceed_count: call.runtime.slowFlushes.count,
+      client_response_stats: bufferSizes(view.clientResponseBytes),
+      data_dir_size: conf.dataDirBytes,
+      log_dir_size: conf.dataLogBytes,
+      provider_null: false,
+      server_state: view.mode,
+      last_processed_zxid: view.zxid,
+      outstanding_requests: view.outstandingRequests,
+      avg_latency: new Digits(formatDouble(latencyMs.avg)),
+      max_latency: latencyMs.max,
+      min_latency: latencyMs.min,
+      num_alive_client_connections: call.runtime.clientPort.connectionCount,
+      auth_failed_count: view.authFailedCount,
+      non_mtlsremote_conn_count: 0,
+      non_mtlslocal_conn_count: 0,
+      uptime: view.uptimeMs,
+    },
+    client_response: bufferSizes(view.clientResponseBytes),
+    ...(leader === undefined ? {} : { proposal_stats: bufferSizes(leader.proposalBytes) }),
+    node_count: view.nodeCount,
+  };
+}
+
+function bufferSizes({ last, min, max }: LastMinMax): JsonObject {
+  return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
+}
+
+function stats(call: Call): JsonObject {
+  const connections = call.view.connections.map(briefConnection);
+  return { ...serverStats(call), connections, secure_connections: [] };
+}
+
+function dirs({ view: { conf } }: Call): JsonObject {
+  return { datadir_size: conf.dataDirBytes, logdir_size: conf.dataLogBytes };
+}
+
+function hash({ control }: Call): JsonObject {
+  const digests = control.digests().map(({ zxid, digest }) => ({
+    zxid,
+    digest: BigInt.asIntN(64, BigInt(`0x${digest}`)),
+    digest_version: DIGEST_VERSION,
+  }));
+  return { digests };
+}
+
+/** Before the first snapshot both values are -1, as in ZooKeeper. */
+function lastSnapshot({ view }: Call): JsonObject {
+  const { dataDir } = view.conf;
+  const zxid = Math.max(-1, ...fs.readdirSync(dataDir).map((name) => snapshotZxid(name) ?? -1));
+  if (zxid === -1) return { zxid: 'ffffffffffffffff', timestamp: -1 };
+  const { mtimeMs } = fs.statSync(path.join(dataDir, snapshotName(zxid)));
+  return { zxid: zxid.toString(16), timestamp: Math.floor(mtimeMs / 1000) };
+}

@@ -1,0 +1,114 @@
+/** The dialog that changes an ACL. The peer makes the hash of a new user's password. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Perms } from '../../../../core/tree/acl.ts';
+import type { AclEntry, ZnodeAnswer } from '../../answers.ts';
+import { me, put } from '../api.ts';
+import { PERMISSIONS, whoText } from '../data/acl-words.ts';
+import { Difference } from '../data/difference.tsx';
+import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Form, finish } from '../parts/dialog.tsx';
+import { Field } from '../parts/fields.tsx';
+
+export function EditAcl({ path }: { readonly path: string }): VNode {
+  const answer = useAnswer<ZnodeAnswer>('znode', { path });
+  return <Shown answer={answer}>{(read) => <Editor key={read} read={read} />}</Shown>;
+}
+
+function Editor({ read }: { readonly read: ZnodeAnswer }): VNode {
+  const { path, aversion: version, czxid } = read;
+  const [acl, setAcl] = useState(read.acl);
+  const [isReviewing, setReviewing] = useState(false);
+  const save = async (): Promise<void> => {
+    await put('acl', { path, version, czxid }, { acl });
+    finish(`Saved the ACL of ${path}`);
+  };
+  if (isReviewing) {
+    return (
+      <Form key="review" action="Save" onSubmit={save} onBack={() => setReviewing(false)}>
+        <Difference before={{ acl: read.acl }} after={{ acl }} />
+        <p class="quiet">An ACL holds for this znode only. Each child has its own.</p>
+      </Form>
+    );
+  }
+  const additions: Readonly<Record<string, AclEntry>> = {
+    'Add me': { scheme: 'auth', id: me.value.user ?? '', perms: Perms.all },
+    'Add a user': { scheme: 'digest', id: '', password: '', perms: Perms.read },
+    'Add an address': { scheme: 'ip', id: '', perms: Perms.read },
+    'Add anyone': { scheme: 'world', id: 'anyone', perms: Perms.read },
+  };
+  return (
+    <Form
+      key="type"
+      action="Review"
+      isDisabled={acl.length === 0}
+      onSubmit={() => setReviewing(true)}
+    >
+      {acl.map((entry, index) => (
+        <Entry
+          key={index}
+          entry={entry}
+          onChange={(next) =>
+            setAcl(acl.flatMap((each, at) => (at === index ? (next ?? []) : each)))
+          }
+        />
+      ))}
+      <div class="buttons">
+        {Object.entries(additions).map(([label, entry]) => (
+          <button key={label} type="button" onClick={() => setAcl([...acl, entry])}>
+            {label}
+          </button>
+        ))}
+      </div>
+    </Form>
+  );
+}
+
+interface EntryProps {
+  readonly entry: AclEntry;
+  /** Null removes it. */
+  readonly onChange: (entry: AclEntry | null) => void;
+}
+
+function Entry({ entry, onChange }: EntryProps): VNode {
+  const { scheme, id, password, perms } = entry;
+  const set = (part: Partial<AclEntry>): void => onChange({ ...entry, ...part });
+  return (
+    <fieldset>
+      <legend>{whoText(entry)} may</legend>
+      {scheme === 'ip' && (
+        <Field
+          label="Address, or a range like 192.168.1.0/24"
+          value={id}
+          onInput={(id) => set({ id })}
+        />
+      )}
+      {password !== undefined && (
+        <>
+          <Field label="User" value={id} onInput={(id) => set({ id })} />
+          <Field
+            label="Password"
+            autocomplete="new-password"
+            value={password}
+            onInput={(password) => set({ password })}
+          />
+        </>
+      )}
+      <div class="buttons">
+        {PERMISSIONS.map(([bit, words]) => (
+          <label key={bit} class="check">
+            <input
+              type="checkbox"
+              checked={(perms & bit) !== 0}
+              onChange={() => set({ perms: perms ^ bit })}
+            />
+            {words}
+          </label>
+        ))}
+        <button type="button" class="link" onClick={() => onChange(null)}>
+          Remove
+        </button>
+      </div>
+    </fieldset>
+  );
+}

@@ -1,0 +1,124 @@
+/**
+ * The dialog that changes data: type, review the difference, save against the version that was
+ * read. Where somebody else was quicker, it shows their change and keeps what was typed.
+ */
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { Content, ZnodeAnswer } from '../../answers.ts';
+import { textOf } from '../../content.ts';
+import { PAGE_LIMITS } from '../../limits.ts';
+import { CallError, get, put } from '../api.ts';
+import { allOf, type Bytes, base64Of, gzip, utf8Of } from '../data/bytes.ts';
+import { Difference } from '../data/difference.tsx';
+import { hexOf, indentedJson, parseHex } from '../data/forms.ts';
+import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
+import { Shown, useAnswer } from '../parts/answer.tsx';
+import { Form, finish } from '../parts/dialog.tsx';
+import { FileField, TextField } from '../parts/fields.tsx';
+import { sizeText } from '../parts/words.ts';
+
+export function EditData({ path }: { readonly path: string }): VNode {
+  const answer = useAnswer<ZnodeAnswer>('znode', { path });
+  const data = useUnpacked(answer.value ?? {});
+  return <Shown answer={answer}>{(read) => data && <Editor read={read} {...data} />}</Shown>;
+}
+
+function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer }): VNode {
+  const notation = useMemo(() => notationOf(bytes), [bytes]);
+  const [text, setText] = useState(notation.text);
+  const [file, setFile] = useState<File>();
+  const [draft, setDraft] = useState<Content | null>(null);
+  const [latest, setLatest] = useState(read);
+  const { path, version, czxid } = latest;
+
+  const review = async (): Promise<void> => {
+    if (file === undefined) {
+      const typed = notation.parse(text);
+      return setDraft({ base64: base64Of(bytes === stored ? typed : await gzip(typed)) });
+    }
+    if (file.size > PAGE_LIMITS.subtreeBytesMax) {
+      throw new Error(`A file of ${sizeText(file.size)} is too large for a znode`);
+    }
+    setDraft({ base64: base64Of(await allOf(file)) });
+  };
+  const save = async (): Promise<void> => {
+    try {
+      await put('data', { path, version, czxid }, draft);
+      finish(`Saved ${path}`);
+    } catch (error) {
+      if (!(error instanceof CallError && error.status === 409)) throw error;
+      setLatest(await get<ZnodeAnswer>('znode', { path }));
+    }
+  };
+  const back = (): void => {
+    setDraft(null);
+    setFile(undefined);
+  };
+
+  const indented = indentedJson(text);
+  if (draft === null) {
+    return (
+      <Form key="type" action="Review" onSubmit={review}>
+        <TextField label={notation.label} value={text} onInput={setText} />
+        {indentedJson(notation.text) !== null && (
+          <div class="buttons">
+            <button
+              type="button"
+              disabled={indented === null}
+              onClick={() => setText(indented ?? text)}
+            >
+              Indent JSON
+            </button>
+          </div>
+        )}
+        <FileField label="Or take the data from a file" onChoose={setFile} />
+      </Form>
+    );
+  }
+  const isConflict = latest.mzxid !== read.mzxid;
+  const breaksJson = !file && indentedJson(notation.text) !== null && indented === null;
+  return (
+    <Form
+      key={latest.mzxid}
+      action={isConflict ? 'Overwrite' : 'Save'}
+      isDangerous={isConflict}
+      onSubmit={save}
+      onBack={back}
+    >
+      {isConflict && (
+        <>
+          <p class="note warn" role="alert">
+            Not saved: somebody else has changed this znode since you opened it.
+          </p>
+          <h3>Their change</h3>
+          <Difference before={dataOf(read)} after={dataOf(latest)} />
+        </>
+      )}
+      <h3>What saving will change</h3>
+      <Difference before={dataOf(latest)} after={draft} />
+      {breaksJson && <p class="note warn">The data were JSON, and the new data are not.</p>}
+    </Form>
+  );
+}
+
+function dataOf({ acl: _, ...content }: ZnodeAnswer): Content {
+  return content;
+}
+
+interface Notation {
+  readonly label: string;
+  readonly text: string;
+  readonly parse: (text: string) => Bytes;
+}
+
+/** A text area turns every line end into LF, so text with mixed line ends is edited as bytes. */
+function notationOf(bytes: Bytes): Notation {
+  const text = textOf(bytes);
+  const lineEnds = new Set(text?.match(/\r\n|\r|\n/g));
+  if (text === null || lineEnds.size > 1) {
+    return { label: 'Bytes, in hexadecimal', text: hexOf(bytes), parse: parseHex };
+  }
+  const [lineEnd = '\n'] = lineEnds;
+  const parse = (typed: string): Bytes => utf8Of(typed.replaceAll('\n', lineEnd));
+  return { label: 'Data', text: text.replaceAll(lineEnd, '\n'), parse };
+}

@@ -1,0 +1,90 @@
+/** The dialogs that take a subtree to a file and back. Each says first what it will cover. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { nameOf } from '../../../../core/tree/path.ts';
+import type { Export, ImportPlan } from '../../answers.ts';
+import { PAGE_LIMITS } from '../../limits.ts';
+import { put } from '../api.ts';
+import { download } from '../data/bytes.ts';
+import { Shown, useAnswer } from '../parts/answer.tsx';
+import { closeDialog, Form, finish } from '../parts/dialog.tsx';
+import { FileField } from '../parts/fields.tsx';
+import { PathList } from '../parts/path-list.tsx';
+import { counted, sizeText } from '../parts/words.ts';
+
+export function ExportSubtree({ path }: { readonly path: string }): VNode {
+  const answer = useAnswer<Export>('subtree', { path });
+  const save = (znodes: Export['znodes']): void => {
+    const lines = znodes.map((znode) => JSON.stringify(znode)).join(',\n');
+    download(`${nameOf(path) || 'root'}.json`, `{"znodes": [\n${lines}\n]}\n`);
+    closeDialog();
+  };
+  return (
+    <Shown answer={answer}>
+      {({ znodes, skipped }) => (
+        <Form action="Download" onSubmit={() => save(znodes)}>
+          <p>The file holds {counted(znodes.length, 'znode')}, as JSON.</p>
+          {skipped.length > 0 && <p>Left out as short-lived, locked or the server’s own:</p>}
+          <PathList paths={skipped} />
+        </Form>
+      )}
+    </Shown>
+  );
+}
+
+export function ImportSubtree({ path }: { readonly path: string }): VNode {
+  const [file, setFile] = useState<File>();
+  const [preview, setPreview] = useState<(ImportPlan & { readonly body: unknown }) | null>(null);
+  if (preview === null) {
+    const review = async (): Promise<void> => {
+      const body = file && (await jsonOf(file));
+      setPreview({ ...(await put<ImportPlan>('subtree', { path }, body)), body });
+      setFile(undefined);
+    };
+    return (
+      <Form key="choose" action="Review" isDisabled={file === undefined} onSubmit={review}>
+        <p>The top znode of the file becomes {printable(path)}. Nothing is deleted.</p>
+        <FileField label="A file made by Export" onChoose={setFile} />
+      </Form>
+    );
+  }
+  const { created, changed, equal, plan, body } = preview;
+  const count = created.length + changed.length;
+  const save = async (): Promise<void> => {
+    await put('subtree', { path, plan }, body);
+    finish(`Imported ${counted(count, 'znode')}`);
+  };
+  return (
+    <Form
+      key="review"
+      action="Import"
+      isDisabled={count === 0}
+      onSubmit={save}
+      onBack={() => setPreview(null)}
+    >
+      <h3>{created.length} new</h3>
+      <PathList paths={created} />
+      <h3>{changed.length} with other data</h3>
+      <PathList paths={changed} />
+      <h3>{equal} unchanged</h3>
+    </Form>
+  );
+}
+
+async function jsonOf(file: File): Promise<unknown> {
+  // An indented file is larger than what is sent; the peer has the exact limit.
+  if (file.size > 4 * PAGE_LIMITS.subtreeBytesMax) {
+    throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
+  }
+  const bytes = await file.arrayBuffer();
+  try {
+    // A lenient decoder would replace the letters of another encoding, and those would be stored.
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+  } catch (error) {
+    if (error instanceof TypeError) {
+      throw new Error(`The file ${file.name} has another encoding: save it as UTF-8`);
+    }
+    throw new Error(`The file ${file.name} is not JSON: choose one that Export has made`);
+  }
+}

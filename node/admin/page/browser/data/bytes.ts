@@ -1,0 +1,65 @@
+/** The data of a znode between the JSON of a call, bytes, gzip and a file. */
+import type { Content } from '../../answers.ts';
+
+export type Bytes = Uint8Array<ArrayBuffer>;
+
+/** A megabyte of gzip can unpack to a gigabyte. */
+const UNPACKED_BYTES_MAX = 4 * 1024 * 1024;
+
+export function bytesOf({ text = '', base64 }: Content): Bytes {
+  if (base64 === undefined) return utf8Of(text);
+  return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+}
+
+export function utf8Of(text: string): Bytes {
+  return new TextEncoder().encode(text);
+}
+
+export function base64Of(bytes: Bytes): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+}
+
+export function isGzip(bytes: Bytes): boolean {
+  return bytes[0] === 0x1f && bytes[1] === 0x8b;
+}
+
+/** Null where the bytes are damaged or unpack to too much. */
+export async function gunzip(bytes: Bytes): Promise<Bytes | null> {
+  let size = 0;
+  const limit = new TransformStream<Bytes, Bytes>({
+    transform(part, output) {
+      size += part.length;
+      if (size > UNPACKED_BYTES_MAX) output.error();
+      else output.enqueue(part);
+    },
+  });
+  // In small parts, because each part is unpacked whole before the limit sees it.
+  let at = 0;
+  const parts = new ReadableStream<BufferSource>({
+    pull(output) {
+      if (at >= bytes.length) return output.close();
+      output.enqueue(bytes.subarray(at, at + 4096));
+      at += 4096;
+    },
+  });
+  try {
+    return await allOf(parts.pipeThrough(new DecompressionStream('gzip')).pipeThrough(limit));
+  } catch {
+    return null;
+  }
+}
+
+export function gzip(bytes: Bytes): Promise<Bytes> {
+  return allOf(new Blob([bytes]).stream().pipeThrough(new CompressionStream('gzip')));
+}
+
+export async function allOf(source: ReadableStream | Blob): Promise<Bytes> {
+  return new Uint8Array(await new Response(source).arrayBuffer());
+}
+
+/** Under a type that no browser would show or run. */
+export function download(name: string, content: BlobPart): void {
+  const href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}

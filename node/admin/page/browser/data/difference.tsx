@@ -1,0 +1,49 @@
+/** What differs between two data, or two ACLs, line by line. */
+import { diffLines } from 'diff';
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { printableLines } from '../../../../core/printable.ts';
+import type { Values } from '../../answers.ts';
+import { counted } from '../parts/words.ts';
+import { aclText } from './acl-words.ts';
+import { comparable } from './forms.ts';
+import { useUnpacked } from './unpacked.ts';
+
+const CONTEXT_LINES = 3;
+const PART_LINES_MAX = 200;
+const EDITS_MAX = 1000;
+
+interface Part {
+  readonly value: string;
+  readonly added?: boolean;
+  readonly removed?: boolean;
+}
+
+export function Difference({ before, after }: { before: Values; after: Values }): VNode | null {
+  const from = useUnpacked(before.acl ? { text: aclText(before.acl) } : before)?.bytes;
+  const to = useUnpacked(after.acl ? { text: aclText(after.acl) } : after)?.bytes;
+  const parts = useMemo(() => from && to && partsOf(...comparable(from, to)), [from, to]);
+  if (parts === undefined) return null;
+  if (!parts.some(({ added, removed }) => added || removed)) {
+    return <p class="quiet">{to?.length === 0 ? 'No data.' : 'There is no difference.'}</p>;
+  }
+  return <pre class="difference">{parts.map(linesOf)}</pre>;
+}
+
+/** Texts with too many differences are shown as replaced whole. */
+function partsOf(before: string, after: string): readonly Part[] {
+  const whole = [
+    { value: before, removed: true },
+    { value: after, added: true },
+  ];
+  return diffLines(before, after, { maxEditLength: EDITS_MAX }) ?? whole;
+}
+
+function linesOf({ value, added, removed }: Part): VNode[] {
+  const lines = value.replace(/\n$/, '').split('\n');
+  const kept = added || removed ? PART_LINES_MAX : CONTEXT_LINES;
+  const hidden = lines.length - 2 * kept;
+  if (hidden > 1) lines.splice(kept, hidden, `… ${counted(hidden, 'more line')} …`);
+  const Line = added ? 'ins' : removed ? 'del' : 'span';
+  return lines.map((line, index) => <Line key={index}>{printableLines(line)}</Line>);
+}

@@ -1,0 +1,74 @@
+/** The forms in which data are shown and typed: indented JSON, and bytes in hexadecimal. */
+import { textOf } from '../../content.ts';
+import type { Bytes } from './bytes.ts';
+
+const BYTES_A_LINE = 8;
+const DEPTH_MAX = 20;
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
+
+/**
+ * Null unless `text` is a JSON object or array. Only white space changes: printing what was parsed
+ * would round long numbers and drop repeated keys.
+ */
+export function indentedJson(text: string): string | null {
+  if (!/^\s*[{[]/.test(text)) return null;
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  let depth = 0;
+  const newLine = (step: number): string => {
+    depth += step;
+    return `\n${'  '.repeat(Math.min(depth, DEPTH_MAX))}`;
+  };
+  return text.replace(JSON_TOKEN, (token) => {
+    if (token === '{' || token === '[') return token + newLine(1);
+    if (token === '}' || token === ']') return newLine(-1) + token;
+    if (token === ',') return token + newLine(0);
+    return token === ':' ? ': ' : token.trim();
+  });
+}
+
+/** Offset, bytes and their characters, narrow enough for a phone. */
+export function hexDump(bytes: Bytes): string {
+  const charOf = (byte: number): string =>
+    byte < 32 || byte > 126 ? '·' : String.fromCharCode(byte);
+  return linesOf(bytes, (line, at) => {
+    const chars = Array.from(line, charOf).join('');
+    return `${at.toString(16).padStart(4, '0')} ${pairsOf(line).padEnd(3 * BYTES_A_LINE)}${chars}`;
+  });
+}
+
+export function hexOf(bytes: Bytes): string {
+  return linesOf(bytes, pairsOf);
+}
+
+export function parseHex(text: string): Bytes {
+  const digits = text.replace(/\s/g, '');
+  if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) {
+    throw new Error('Write each byte as two hexadecimal digits, like 00 7f ff');
+  }
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+}
+
+/** Both in the most readable form that still shows their difference. */
+export function comparable(before: Bytes, after: Bytes): readonly [string, string] {
+  const [oldText, newText] = [textOf(before), textOf(after)];
+  if (oldText === null || newText === null) return [hexOf(before), hexOf(after)];
+  const [oldJson, newJson] = [oldText && indentedJson(oldText), newText && indentedJson(newText)];
+  const isJson = oldJson !== null && newJson !== null && oldJson !== newJson;
+  return isJson ? [oldJson, newJson] : [oldText, newText];
+}
+
+function linesOf(bytes: Bytes, write: (line: Bytes, at: number) => string): string {
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; at += BYTES_A_LINE) {
+    lines.push(write(bytes.subarray(at, at + BYTES_A_LINE), at));
+  }
+  return lines.join('\n');
+}
+
+function pairsOf(bytes: Bytes): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(' ');
+}

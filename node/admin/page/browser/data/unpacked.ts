@@ -1,0 +1,26 @@
+/** Data as people want to read them: unpacked, where a client has stored them with gzip. */
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Content } from '../../answers.ts';
+import { type Bytes, bytesOf, gunzip, isGzip } from './bytes.ts';
+
+export interface Unpacked {
+  readonly stored: Bytes;
+  /** The same array as `stored`, unless that was unpacked. */
+  readonly bytes: Bytes;
+}
+
+/** Null while the data are being unpacked. */
+export function useUnpacked(content: Content): Unpacked | null {
+  const stored = useMemo(() => bytesOf(content), [content.text, content.base64]);
+  const [done, setDone] = useState<Unpacked | null>(null);
+  useEffect(() => {
+    if (!isGzip(stored)) return;
+    let isWanted = true;
+    void gunzip(stored).then((bytes) => isWanted && setDone({ stored, bytes: bytes ?? stored }));
+    return () => {
+      isWanted = false;
+    };
+  }, [stored]);
+  if (!isGzip(stored)) return { stored, bytes: stored };
+  return done?.stored === stored ? done : null;
+}

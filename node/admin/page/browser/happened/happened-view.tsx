@@ -1,0 +1,117 @@
+/** What happened: the last changes of the tree, and the last faults, elections and warnings. */
+import type { VNode } from 'preact';
+import { printable } from '../../../../core/printable.ts';
+import type { ChangeKind, Changes, PeerEvent } from '../../answers.ts';
+import { eventSerial, newestChange, useLive } from '../live.ts';
+import { type Answer, Shown, useAnswer } from '../parts/answer.tsx';
+import { openDialog } from '../parts/dialog.tsx';
+import { Freshness } from '../parts/freshness.tsx';
+import { RowList } from '../parts/row-list.tsx';
+import { Ago } from '../parts/time.tsx';
+import { sentence } from '../parts/words.ts';
+import { linkTo } from '../route.ts';
+import { ChangeDialog } from './change-dialog.tsx';
+
+type Label = readonly [word: string, tone: string];
+
+const CHANGES: Readonly<Record<ChangeKind, Label>> = {
+  created: ['Created', 'good'],
+  data: ['Changed', 'info'],
+  acl: ['New ACL', 'warn'],
+  deleted: ['Deleted', 'bad'],
+};
+
+const EVENTS: Readonly<Record<PeerEvent['kind'], Label>> = {
+  fault: ['Fault', 'bad'],
+  recovery: ['Up', 'good'],
+  election: ['Election', 'info'],
+  warning: ['Warning', 'warn'],
+};
+
+export function HappenedView({ path }: { readonly path: string }): VNode {
+  useLive(path);
+  const answer = useAnswer<Changes>('changes', { path });
+  const newest = newestChange.value;
+  const isMissing = answer.value?.changes.every(({ id }) => id !== newest) === true;
+  return (
+    <>
+      <div class="bar">
+        <h1>
+          What happened{path !== '/' && ' to '}
+          {path !== '/' && <a href={linkTo('tree', path)}>{printable(path)}</a>}
+        </h1>
+        <Freshness hasNews={newest !== null && isMissing} />
+      </div>
+      <div class="halves">
+        <ChangesCard answer={answer} />
+        {path === '/' && <EventsCard />}
+      </div>
+    </>
+  );
+}
+
+function ChangesCard({ answer }: { readonly answer: Answer<Changes> }): VNode {
+  const { changes = [], hasMore } = answer.value ?? {};
+  const rows = changes.map(({ id, kind, path, timeMs }, index) => {
+    const [word, tone] = CHANGES[kind];
+    const open = (): void => openDialog(`${word}: ${path}`, <ChangeDialog id={id} path={path} />);
+    return (
+      <li key={id}>
+        <button type="button" tabIndex={index === 0 ? 0 : -1} onClick={open}>
+          <span class={`pill ${tone}`}>{word}</span>
+          <span class="name">{printable(path)}</span>
+          <span class="quiet age">
+            <Ago timeMs={timeMs} />
+          </span>
+        </button>
+      </li>
+    );
+  });
+  return (
+    <section class="card" aria-label="Changes in the tree">
+      <h2>Changes in the tree</h2>
+      <Shown answer={answer}>
+        {() =>
+          rows.length === 0 ? (
+            <p class="empty">This server remembers no change here that you may see.</p>
+          ) : (
+            <>
+              <p class="quiet">Open one to see or undo it.</p>
+              <RowList>{rows}</RowList>
+            </>
+          )
+        }
+      </Shown>
+      {hasMore && <p class="quiet">For older ones, open a znode and choose Last changes.</p>}
+    </section>
+  );
+}
+
+function EventsCard(): VNode {
+  const answer = useAnswer<{ events: PeerEvent[] }>('events', {}, eventSerial.value);
+  return (
+    <section class="card" aria-label="Faults, elections and warnings">
+      <h2>Faults, elections and warnings</h2>
+      <p class="quiet">As this server has seen them since it started.</p>
+      <Shown answer={answer}>
+        {({ events }) => (
+          <ul class="rows">
+            {events.map(({ timeMs, kind, text, count }) => (
+              <li key={`${timeMs} ${text}`}>
+                <div>
+                  <span class={`pill ${EVENTS[kind][1]}`}>{EVENTS[kind][0]}</span>
+                  <span class="text">
+                    {sentence(text)} {count > 1 && <span class="quiet">{count} times</span>}
+                  </span>
+                  <span class="quiet age">
+                    <Ago timeMs={timeMs} />
+                  </span>
+                </div>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Shown>
+    </section>
+  );
+}

@@ -1,0 +1,61 @@
+/**
+ * Entry of the browser's side of the page: the frame with tabs and login, around one of the views.
+ *
+ * Must never put a name or data into the document other than as text.
+ */
+import { render, type VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { printable } from '../../../core/printable.ts';
+import { verdictOf } from './boards/verdict.ts';
+import { boards, outage, startLive } from './live.ts';
+import { Dialogs } from './parts/dialog.tsx';
+import { Account } from './parts/login.tsx';
+import { sentence } from './parts/words.ts';
+import { linkTo, route } from './route.ts';
+import { VIEWS } from './views.ts';
+
+function App(): VNode {
+  const { view: name, path } = route.value;
+  const view = VIEWS.find((each) => each.name === name) ?? VIEWS[0];
+  const main = useRef<HTMLElement>(null);
+  useEffect(() => {
+    document.title = `${path === '/' ? view.title : printable(path)} · Picket`;
+    // The link that led here may be gone, and the keyboard would begin at the top again.
+    if (name !== '' && document.activeElement === document.body) main.current?.focus();
+    scrollTo(0, 0);
+  }, [view, path]);
+  return (
+    <>
+      <header>
+        <span class="brand">Picket</span>
+        <nav aria-label="Views">
+          {VIEWS.map((each) => (
+            <a key={each.name} href={linkTo(each.name)} aria-current={each === view && 'page'}>
+              {each.title}
+              {each === VIEWS[0] && <TroubleDot />}
+            </a>
+          ))}
+        </nav>
+        <Account />
+      </header>
+      {outage.value !== null && (
+        <p class="outage" role="alert">
+          {sentence(outage.value)} What you see may be out of date. Trying again…
+        </p>
+      )}
+      <main ref={main} tabIndex={-1}>
+        <view.Body key={path} path={path} />
+      </main>
+      <Dialogs />
+    </>
+  );
+}
+
+function TroubleDot(): VNode | null {
+  if (boards.value === null) return null;
+  const { tone, title } = verdictOf(boards.value);
+  return <span class={`dot ${outage.value === null ? tone : 'unknown'}`} title={title} />;
+}
+
+startLive();
+render(<App />, document.getElementById('app') ?? document.body);

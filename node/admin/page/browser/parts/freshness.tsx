@@ -1,0 +1,31 @@
+/**
+ * Whether the screen still shows the tree as it is. Nothing is replaced under the reader's eyes: a
+ * button in a place of fixed size offers what is new.
+ */
+import type { VNode } from 'preact';
+import { refresh } from '../api.ts';
+import { boards, liveZnode, outage } from '../live.ts';
+
+export function Freshness({ hasNews }: { readonly hasNews: boolean }): VNode {
+  const isLive = liveZnode.value !== null && outage.value === null;
+  return (
+    <span class="freshness" aria-live="polite">
+      {hasNews ? (
+        <button type="button" class="news" onClick={refresh}>
+          Show changes
+        </button>
+      ) : (
+        isLive && boards.value?.tree === 'current' && <span class="quiet">Up to date</span>
+      )}
+    </span>
+  );
+}
+
+export function OldTreeNote(): VNode | null {
+  if ((boards.value?.tree ?? 'current') === 'current') return null;
+  return (
+    <p class="note warn" role="status">
+      This server has no quorum. What it shows of the tree may be old, and nothing can be changed.
+    </p>
+  );
+}

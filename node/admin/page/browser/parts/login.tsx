@@ -1,0 +1,74 @@
+/** Logging in and out, and the buttons that ask for a login before they change anything. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { logIn, logOut, me } from '../api.ts';
+import { boards } from '../live.ts';
+import { closeDialog, Form, openDialog } from './dialog.tsx';
+import { Field } from './fields.tsx';
+
+export function Account(): VNode {
+  const { user } = me.value;
+  return (
+    <div class="account">
+      {user !== null && <span>{printable(user)}</span>}
+      <button type="button" onClick={user === null ? () => askForLogin() : logOut}>
+        {user === null ? 'Log in' : 'Log out'}
+      </button>
+    </div>
+  );
+}
+
+export function askForLogin(onDone?: () => void): void {
+  openDialog('Log in', <Login onDone={onDone} />);
+}
+
+interface ChangeButtonProps {
+  readonly label: string;
+  /** What the ACL says. It counts once somebody is logged in. */
+  readonly isAllowed: boolean;
+  readonly title: string;
+  readonly dialog: VNode;
+}
+
+export function ChangeButton({ label, isAllowed, title, dialog }: ChangeButtonProps): VNode | null {
+  const { user, isWritable } = me.value;
+  if (!isWritable) return null;
+  const open = (): void => openDialog(title, dialog);
+  return (
+    <button
+      type="button"
+      disabled={boards.value?.tree !== 'current' || (user !== null && !isAllowed)}
+      onClick={user === null ? () => askForLogin(open) : open}
+    >
+      {label}
+    </button>
+  );
+}
+
+function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode {
+  const [user, setUser] = useState('');
+  const [password, setPassword] = useState('');
+  const submit = async (): Promise<void> => {
+    await logIn(user, password);
+    closeDialog();
+    onDone?.();
+  };
+  return (
+    <Form action="Log in" onSubmit={submit}>
+      <p>Use the name and password of a user whom an ACL in the tree names.</p>
+      <Field label="User" autocomplete="username" value={user} onInput={setUser} />
+      <Field
+        label="Password"
+        autocomplete="current-password"
+        value={password}
+        onInput={setPassword}
+      />
+      {!isSecureContext && (
+        <p class="quiet">
+          The password is not encrypted: others on this network can read it, as on the client port.
+        </p>
+      )}
+    </Form>
+  );
+}

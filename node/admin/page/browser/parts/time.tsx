@@ -1,0 +1,25 @@
+/** A moment as an age, by the peer's clock: a board without a network may have any date. */
+import type { VNode } from 'preact';
+import { durationText } from '../../../../core/boards/board-words.ts';
+import { boards } from '../live.ts';
+
+export function Ago({ timeMs }: { readonly timeMs: number }): VNode {
+  const ageMs = (boards.value?.timeMs ?? Date.now()) - timeMs;
+  const text = ageMs < 5000 ? 'just now' : `${durationText(ageMs)} ago`;
+  return <time title={localTime(timeMs)}>{text}</time>;
+}
+
+export function Moment({ timeMs }: { readonly timeMs: number }): VNode {
+  return (
+    <>
+      <Ago timeMs={timeMs} /> <span class="quiet">· {localTime(timeMs)}</span>
+    </>
+  );
+}
+
+let format: Intl.DateTimeFormat | undefined;
+
+function localTime(timeMs: number): string {
+  format ??= new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+  return format.format(timeMs);
+}

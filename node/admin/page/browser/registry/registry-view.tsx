@@ -1,0 +1,147 @@
+/** The registry, live: a card for each system, with its CES, their services and who offers them. */
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { nameOf } from '../../../../core/tree/path.ts';
+import { PAGE_LIMITS } from '../../limits.ts';
+import { VERBATIM } from '../parts/fields.tsx';
+import { counted, sentence } from '../parts/words.ts';
+import { linkTo } from '../route.ts';
+import { follow } from '../stream.ts';
+import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';
+
+/** A quiet stream has a heartbeat every 15 seconds. */
+const SILENCE_MS = 35_000;
+
+/** What each level is called, and the mark of an entry with nothing below it. */
+const LEVELS = [
+  { kind: 'System', lack: 'incomplete: no CES', tone: 'warn' },
+  { kind: 'CES', lack: 'incomplete: no service', tone: 'warn' },
+  { kind: 'Service', lack: 'nobody offers it', tone: 'bad' },
+];
+
+interface Heard {
+  readonly tree?: RegistryTree | undefined;
+  readonly problem?: string;
+}
+
+export function RegistryView(): VNode {
+  const { tree, problem } = useRegistry();
+  const [text, setText] = useState('');
+  const [limit, setLimit] = useState<number>(PAGE_LIMITS.rowsMax);
+  const [systemCount = 0, , services = 0, instances = 0] = tree?.counts() ?? [];
+  const { systems = [], hasMore } = tree?.select(text, limit) ?? {};
+  const counts = [
+    counted(systemCount, 'system'),
+    counted(services, 'service'),
+    counted(instances, 'instance'),
+  ];
+  return (
+    <>
+      <div class="bar wraps">
+        <h1>Registry</h1>
+        {systemCount > 0 && <span class="quiet">{counts.join(' · ')}</span>}
+      </div>
+      {problem !== undefined && (
+        <p class="note warn" role="alert">
+          {sentence(problem)}
+        </p>
+      )}
+      {systemCount > 0 && (
+        <input
+          {...VERBATIM}
+          type="search"
+          aria-label="Filter"
+          placeholder="Filter by name or endpoint"
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
+        />
+      )}
+      {systems.length === 0 && problem === undefined && (
+        <p class="empty late">{systemCount > 0 ? 'Nothing matches.' : emptyText(tree)}</p>
+      )}
+      <div class={problem === undefined ? 'systems' : 'systems stale'}>
+        {systems.map((system) => (
+          <section key={system.entry.path} class="card" aria-label={nameOf(system.entry.path)}>
+            <Element {...system} depth={0} />
+          </section>
+        ))}
+      </div>
+      {hasMore && (
+        <button type="button" onClick={() => setLimit(limit + PAGE_LIMITS.rowsMax)}>
+          Show more
+        </button>
+      )}
+    </>
+  );
+}
+
+function useRegistry(): Heard {
+  const [heard, setHeard] = useState<Heard>({});
+  useEffect(() => {
+    return follow(() => {
+      let tree: RegistryTree | undefined;
+      const onEvent = (name: string, json: string): void => {
+        if (name === 'tree') tree = new RegistryTree(JSON.parse(json));
+        else for (const change of JSON.parse(json)) tree?.apply(change);
+        setHeard({ tree });
+      };
+      const onLost = (problem: string): void => setHeard({ tree, problem });
+      return { call: 'registry', query: {}, silenceMs: SILENCE_MS, onEvent, onLost };
+    });
+  }, []);
+  return heard;
+}
+
+function emptyText(tree: RegistryTree | undefined): string {
+  if (tree === undefined) return 'Loading…';
+  if (tree.isHidden) return 'You may not read the registry. Log in as a user who may.';
+  return 'No service is registered. With picket.isos.port=2058 in zoo.cfg, services can register.';
+}
+
+function Element({ entry, shown, depth }: Branch & { readonly depth: number }): VNode {
+  const level = LEVELS[depth];
+  if (level === undefined) return <InstanceLine entry={entry} />;
+  return (
+    <>
+      <div class="element">
+        <span class="quiet">{level.kind}</span>
+        <Name entry={entry} />
+        {entry.below.size === 0 && !entry.isHidden && (
+          <span class={`pill ${level.tone}`}>{level.lack}</span>
+        )}
+      </div>
+      {shown.length > 0 && (
+        <ul class="branches">
+          {shown.map((branch) => (
+            <li key={branch.entry.path}>
+              <Element {...branch} depth={depth + 1} />
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}
+
+/** The endpoint is no link: any client may have written it. */
+function InstanceLine({ entry }: { readonly entry: Entry }): VNode {
+  const { endpoint, enabled = true } = entry.instance ?? {};
+  return (
+    <div class="element instance">
+      <span class={`dot ${endpoint && enabled ? 'good' : 'unknown'}`} />
+      <Name entry={entry} />
+      {!enabled && <span class="pill unknown">out of service</span>}
+      {!entry.isHidden && <code>{printable(endpoint ?? 'no endpoint')}</code>}
+    </div>
+  );
+}
+
+function Name({ entry: { path, isHidden } }: { readonly entry: Entry }): VNode {
+  return (
+    <>
+      <a href={linkTo('tree', path)}>{printable(nameOf(path))}</a>
+      {isHidden && <span class="pill unknown">locked</span>}
+    </>
+  );
+}

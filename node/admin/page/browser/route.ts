@@ -1,0 +1,35 @@
+/**
+ * Where the reader is: `#/VIEW/PATH?SEARCH`. It all stands behind the `#`, so the page works under
+ * any path of a proxy, and bookmarks and the back button work too.
+ */
+import { signal } from '@preact/signals';
+
+export interface Route {
+  readonly view: string;
+  readonly path: string;
+  readonly search: string;
+}
+
+export const route = signal(currentRoute());
+addEventListener('hashchange', () => {
+  route.value = currentRoute();
+});
+
+export function linkTo(view: string, path = '/', search = ''): string {
+  const names = path === '/' ? '' : path.split('/').map(encodeURIComponent).join('/');
+  return `#/${view}${names}${search === '' ? '' : `?${encodeURIComponent(search)}`}`;
+}
+
+function currentRoute(): Route {
+  const [, view = '', path = '', search = ''] = /^#\/(\w*)([^?]*)\??(.*)/.exec(location.hash) ?? [];
+  return { view, path: decoded(path).replace(/\/$/, '') || '/', search: decoded(search) };
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    // Typed by hand, with a bare percent sign.
+    return text;
+  }
+}

@@ -1,0 +1,61 @@
+/** The children of a znode in the order of their names, a page at a time. */
+import type { VNode } from 'preact';
+import { Perms } from '../../../../core/tree/acl.ts';
+import { nameOf } from '../../../../core/tree/path.ts';
+import type { Children, ZnodeAnswer } from '../../answers.ts';
+import { AddChild } from '../changing/add-child.tsx';
+import { type Answer, Shown } from '../parts/answer.tsx';
+import { ChangeButton } from '../parts/login.tsx';
+import { counted } from '../parts/words.ts';
+import { ZnodeRows } from './rows.tsx';
+
+interface Props {
+  readonly znode: ZnodeAnswer;
+  readonly answer: Answer<Children>;
+  readonly pages: readonly string[];
+  readonly onPages: (pages: readonly string[]) => void;
+}
+
+export function ChildrenCard({ znode, answer, pages, onPages }: Props): VNode {
+  const { path, perms, owner } = znode;
+  const { count, rows = [], hasMore = false } = answer.value ?? {};
+  const last = nameOf(rows.at(-1)?.path ?? '');
+  const title = count === undefined ? 'Children' : counted(count, 'child', 'children');
+  return (
+    <section class="card" aria-label="Children">
+      <div class="bar">
+        <h2>{count === 0 ? 'No children' : title}</h2>
+        {owner !== 'session' && (
+          <ChangeButton
+            label="Add"
+            isAllowed={(perms & Perms.create) !== 0}
+            title={`Add a child to ${path}`}
+            dialog={<AddChild parent={path} />}
+          />
+        )}
+      </div>
+      <Shown answer={answer}>
+        {() => rows.length > 0 && <ZnodeRows key={rows[0]?.path} rows={rows} labelOf={nameOf} />}
+      </Shown>
+      {(hasMore || pages.length > 0) && (
+        <div class="bar">
+          <button
+            type="button"
+            disabled={pages.length === 0}
+            onClick={() => onPages(pages.slice(0, -1))}
+          >
+            Previous
+          </button>
+          <span class="quiet">Page {pages.length + 1}</span>
+          <button
+            type="button"
+            disabled={!hasMore}
+            onClick={() => onPages([...new Set([...pages, last])])}
+          >
+            Next
+          </button>
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,79 @@
+/** The data of a znode as JSON, text or bytes, whichever of these they can be read as. */
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { printableLines } from '../../../../core/printable.ts';
+import { Perms } from '../../../../core/tree/acl.ts';
+import { nameOf } from '../../../../core/tree/path.ts';
+import type { ZnodeAnswer } from '../../answers.ts';
+import { textOf } from '../../content.ts';
+import { EditData } from '../changing/edit-data.tsx';
+import { type Bytes, download } from '../data/bytes.ts';
+import { hexDump, indentedJson } from '../data/forms.ts';
+import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
+import { ChangeButton } from '../parts/login.tsx';
+import { sizeText } from '../parts/words.ts';
+
+/** A phone takes seconds to lay out more. */
+const SHOWN_CHARS_MAX = 200_000;
+
+export function DataCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
+  const { path, perms } = znode;
+  const data = useUnpacked(znode);
+  const isEmpty = data?.stored.length === 0;
+  return (
+    <section class="card" aria-label="Data">
+      <div class="bar">
+        <h2>{isEmpty ? 'No data' : 'Data'}</h2>
+        <ChangeButton
+          label="Edit"
+          isAllowed={(perms & Perms.write) !== 0}
+          title={`Edit ${path}`}
+          dialog={<EditData path={path} />}
+        />
+      </div>
+      {data !== null && !isEmpty && <Data {...data} name={nameOf(path) || 'root'} />}
+    </section>
+  );
+}
+
+function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VNode {
+  const forms = useMemo(() => formsOf(bytes), [bytes]);
+  const [chosen, choose] = useState('');
+  const [form, text = ''] = forms.find(([each]) => each === chosen) ?? forms[0] ?? [];
+  return (
+    <>
+      <pre class={form === 'Bytes' ? 'hex' : ''}>
+        {printableLines(text.slice(0, SHOWN_CHARS_MAX))}
+      </pre>
+      {text.length > SHOWN_CHARS_MAX && <p class="quiet">Download the data to see the rest.</p>}
+      {bytes !== stored && <p class="quiet">Stored with gzip, shown unpacked.</p>}
+      <div class="bar wraps">
+        <span class="choice">
+          {forms.map(([each]) => (
+            <button
+              key={each}
+              type="button"
+              aria-pressed={each === form}
+              onClick={() => choose(each)}
+            >
+              {each}
+            </button>
+          ))}
+        </span>
+        <button type="button" class="link" onClick={() => download(name, stored)}>
+          Download {sizeText(stored.length)}
+        </button>
+      </div>
+    </>
+  );
+}
+
+/** The most readable first. */
+function formsOf(bytes: Bytes): [form: string, text: string][] {
+  const forms: [string, string][] = [['Bytes', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
+  const text = textOf(bytes);
+  if (text === null) return forms;
+  forms.unshift(['Text', text]);
+  const json = indentedJson(text);
+  return json === null ? forms : [['JSON', json], ...forms];
+}

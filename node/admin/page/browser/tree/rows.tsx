@@ -1,0 +1,38 @@
+/** A list of znodes as links, with a mark on those at or below which something has changed. */
+import type { VNode } from 'preact';
+import { printable } from '../../../../core/printable.ts';
+import type { Row } from '../../answers.ts';
+import { changedPaths } from '../live.ts';
+import { RowList } from '../parts/row-list.tsx';
+import { counted, sizeText } from '../parts/words.ts';
+import { linkTo } from '../route.ts';
+
+interface Props {
+  readonly rows: readonly Row[];
+  readonly labelOf: (path: string) => string;
+}
+
+export function ZnodeRows({ rows, labelOf }: Props): VNode {
+  const changed = changedPaths.value.map((path) => `${path}/`);
+  const isMarked = (prefix: string): boolean => changed.some((path) => path.startsWith(prefix));
+  return (
+    <RowList>
+      {rows.map(({ path, stat }, index) => (
+        <li key={path}>
+          <a href={linkTo('tree', path)} tabIndex={index === 0 ? 0 : -1}>
+            {isMarked(`${path}/`) && <span class="dot mark" role="img" aria-label="changed" />}
+            <span class="name">{printable(labelOf(path))}</span>
+            <span class="quiet">{summaryOf(stat)}</span>
+          </a>
+        </li>
+      ))}
+    </RowList>
+  );
+}
+
+function summaryOf(stat: Row['stat']): string {
+  if (stat === null) return 'locked';
+  if (stat.children > 0) return counted(stat.children, 'child', 'children');
+  const size = stat.bytes === 0 ? 'empty' : sizeText(stat.bytes);
+  return stat.isEphemeral ? `ephemeral · ${size}` : size;
+}

@@ -1,0 +1,69 @@
+/** The search, which the peer carries out on its whole tree. */
+import type { VNode } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { validatePath } from '../../../../core/tree/path.ts';
+import type { Rows } from '../../answers.ts';
+import { Shown, useAnswer } from '../parts/answer.tsx';
+import { VERBATIM } from '../parts/fields.tsx';
+import { OldTreeNote } from '../parts/freshness.tsx';
+import { counted } from '../parts/words.ts';
+import { linkTo } from '../route.ts';
+import { ZnodeRows } from './rows.tsx';
+
+interface Props {
+  readonly path: string;
+  readonly search: string;
+}
+
+export function SearchBox({ path, search }: Props): VNode {
+  const [text, setText] = useState(search);
+  useLayoutEffect(() => setText(search), [search]);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    location.hash = linkTo('tree', path, text);
+  };
+  return (
+    <form class="search" onSubmit={submit}>
+      <input
+        {...VERBATIM}
+        type="search"
+        aria-label="Search"
+        placeholder="Name, data or /path"
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+      />
+      <button type="submit">Search</button>
+    </form>
+  );
+}
+
+export function SearchResults({ path, search }: Props): VNode {
+  const answer = useAnswer<Rows>('search', { path, text: search });
+  return (
+    <section class="card" aria-label="Search results">
+      {validatePath(search, false) === null && (
+        <a href={linkTo('tree', search)}>Go to {printable(search)}</a>
+      )}
+      <Shown answer={answer}>
+        {({ rows, hasMore }) => (
+          <>
+            <OldTreeNote />
+            <div class="bar">
+              <h2>
+                {hasMore && 'The first '}
+                {counted(rows.length, 'znode')} with “{printable(search)}”
+              </h2>
+              <a href={linkTo('tree', path)}>Clear</a>
+            </div>
+            {rows.length === 0 ? (
+              <p class="empty">It is in no name and no data that you may read here.</p>
+            ) : (
+              <ZnodeRows rows={rows} labelOf={String} />
+            )}
+          </>
+        )}
+      </Shown>
+    </section>
+  );
+}

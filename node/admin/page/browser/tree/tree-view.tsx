@@ -1,0 +1,84 @@
+/** The view of one znode: the way to it, a search below it, its children, data, ACL and times. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { printable } from '../../../../core/printable.ts';
+import { nameOf } from '../../../../core/tree/path.ts';
+import type { Children, LiveZnode, ZnodeAnswer } from '../../answers.ts';
+import { changedPaths, liveZnode, useLive } from '../live.ts';
+import { type Answer, Shown, useAnswer } from '../parts/answer.tsx';
+import { Freshness, OldTreeNote } from '../parts/freshness.tsx';
+import { linkTo, route } from '../route.ts';
+import { ChildrenCard } from './children.tsx';
+import { DataCard } from './data-card.tsx';
+import { AccessCard, DetailsCard } from './details.tsx';
+import { SearchBox, SearchResults } from './search.tsx';
+
+export function TreeView({ path }: { readonly path: string }): VNode {
+  useLive(path);
+  const { search } = route.value;
+  const live = liveZnode.value;
+  /** The last name of each page of children before the one that is shown. */
+  const [pages, setPages] = useState<readonly string[]>([]);
+  // What the reader may no longer read leaves the screen at once.
+  const znode = useAnswer<ZnodeAnswer>('znode', { path }, live === 'forbidden');
+  const query = { path, after: pages.at(-1) ?? '' };
+  const children = useAnswer<Children>('children', query, live === 'forbidden');
+  const hasNews = changedPaths.value.length > 0 || isOutdated(live, znode, children);
+  return (
+    <>
+      <div class="bar">
+        <Crumbs path={path} />
+        <Freshness hasNews={hasNews} />
+      </div>
+      <SearchBox path={path} search={search} />
+      {search !== '' ? (
+        <SearchResults key={search} path={path} search={search} />
+      ) : (
+        <Shown answer={znode}>
+          {(value) => (
+            <>
+              <OldTreeNote />
+              <div class="columns">
+                <ChildrenCard znode={value} answer={children} pages={pages} onPages={setPages} />
+                <div class="stack">
+                  <DataCard znode={value} />
+                  <AccessCard znode={value} />
+                  <DetailsCard znode={value} />
+                </div>
+              </div>
+            </>
+          )}
+        </Shown>
+      )}
+      {znode.error?.status === 404 && <a href={linkTo('happened', path)}>What happened to it?</a>}
+    </>
+  );
+}
+
+function isOutdated(
+  live: LiveZnode | null,
+  { value, error }: Answer<ZnodeAnswer>,
+  children: Answer<Children>,
+): boolean {
+  if (live === null) return false;
+  if (typeof live === 'string') return value !== undefined;
+  if (value === undefined) return error !== undefined;
+  const { pzxid } = children.value ?? live;
+  return live.mzxid !== value.mzxid || live.aversion !== value.aversion || live.pzxid !== pzxid;
+}
+
+function Crumbs({ path }: { readonly path: string }): VNode {
+  if (path === '/') return <h1 class="crumbs">Root</h1>;
+  const ancestors = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index) || '/');
+  return (
+    <h1 class="crumbs">
+      {ancestors.map((each) => (
+        <span key={each}>
+          <a href={linkTo('tree', each)}>{printable(nameOf(each)) || 'Root'}</a>
+          {' / '}
+        </span>
+      ))}
+      {printable(nameOf(path))}
+    </h1>
+  );
+}

@@ -1,0 +1,39 @@
+/** The calls below `api/`, by name and method. docs/page-calls.md describes each. */
+import type { Me } from '../answers.ts';
+import { boardsOf } from '../looking/boards.ts';
+import type { Call } from './call.ts';
+import { getChange, getChanges, undo } from './changes.ts';
+import { countSubtree, deleteSubtree } from './delete.ts';
+import { getChildren, getSearch, getZnode } from './read.ts';
+import { exportSubtree, importSubtree } from './transfer.ts';
+import { createZnode, setAcl, setData } from './write.ts';
+
+/** What a call returns is sent as JSON. Every method but GET needs a login. */
+type CallTable = Readonly<Record<string, Readonly<Record<string, (call: Call) => unknown>>>>;
+
+export const CALLS: CallTable = {
+  me: { GET: getMe },
+  boards: { GET: ({ page }) => boardsOf(page.runtime, page.view()) },
+  events: { GET: ({ page }) => ({ events: page.events.newestFirst() }) },
+  live: { GET: openStream },
+  znode: { GET: getZnode, PUT: createZnode },
+  children: { GET: getChildren },
+  search: { GET: getSearch },
+  data: { PUT: setData },
+  acl: { PUT: setAcl },
+  count: { GET: countSubtree },
+  subtree: { GET: exportSubtree, PUT: importSubtree, DELETE: deleteSubtree },
+  changes: { GET: getChanges },
+  change: { GET: getChange },
+  undo: { PUT: undo },
+  registry: { GET: ({ page, exchange }) => page.registry.live(exchange) },
+};
+
+function getMe({ caller, page }: Call): Me {
+  return { user: caller.user, isWritable: page.runtime.config.http.admin?.page !== 'read' };
+}
+
+/** A path that no znode can have is simply missing: the boards are still to be heard. */
+function openStream({ exchange, page, rights, query }: Call): void {
+  page.live.add(exchange.events(), rights, query.get('path') || null);
+}

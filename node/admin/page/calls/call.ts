@@ -1,0 +1,117 @@
+/** One call of the page: who asks, its parameters, and its ways to the tree. */
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import type { Znode } from '../../../core/tree/znode.ts';
+import type { Exchange } from '../../../http/exchange.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import type { Caller } from '../../../http/logins.ts';
+import type { Registry } from '../../../isos/registry.ts';
+import type { InnerClient } from '../../../sessions/inner-clients.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import type { LiveStreams } from '../live.ts';
+import { treeStateOf } from '../looking/boards.ts';
+import { Rights } from '../looking/rights.ts';
+import { runScan, type Scan, STEP_UNITS } from '../looking/scan.ts';
+import type { PageParts } from '../page-parts.ts';
+import { checkedPath, type Fields, fieldsOf } from './values.ts';
+
+/** Shared by all calls of a peer. */
+export interface PageState extends PageParts {
+  readonly live: LiveStreams;
+  readonly registry: Registry;
+  readonly running: { scans: number; subtrees: number };
+}
+
+const NO_QUORUM =
+  'This server has no quorum, so it does not show the tree. ' +
+  'With readonlymode.enabled=true in zoo.cfg it would show what it last knew.';
+
+export class Call {
+  readonly exchange: Exchange;
+  readonly page: PageState;
+  readonly caller: Caller;
+  readonly rights: Rights;
+  readonly query: URLSearchParams;
+
+  constructor(exchange: Exchange, page: PageState) {
+    this.exchange = exchange;
+    this.page = page;
+    this.caller = exchange.caller();
+    this.rights = new Rights(this.caller.ids, page.runtime.config.skipAcl);
+    this.query = exchange.query;
+  }
+
+  get path(): string {
+    return checkedPath(this.text('path'), 'path');
+  }
+
+  /** Never ZooKeeper's -1 for any version: the page writes only over what was read. */
+  get version(): number {
+    const text = this.text('version');
+    if (text === String(Number(text) | 0) && text !== '-1') return Number(text);
+    throw new HttpError(400, 'The parameter version must be the number that was read.');
+  }
+
+  /** Refused whenever clients may not read either. Whoever uses it has to ask `rights`. */
+  get tree(): DataTree {
+    this.expectService();
+    return this.page.runtime.replica.tree;
+  }
+
+  get client(): InnerClient {
+    this.expectService();
+    return this.page.inner.clientFor(this.caller);
+  }
+
+  text(name: string): string {
+    const text = this.query.get(name) ?? '';
+    if (text === '') throw new HttpError(400, `The parameter ${name} is missing.`);
+    return text;
+  }
+
+  async body(...known: string[]): Promise<Fields> {
+    return fieldsOf(await this.exchange.jsonBody(PAGE_LIMITS.subtreeBytesMax), 'The body', known);
+  }
+
+  /** Valid until the next `await`. Anybody may learn whether a znode exists, as from `exists`. */
+  existing(path: string): Znode {
+    const node = this.tree.get(path);
+    if (node === undefined) throw new HttpError(404, `There is no znode ${path}.`);
+    return node;
+  }
+
+  readable(path: string): Znode {
+    const node = this.existing(path);
+    if (this.rights.mayRead(node.acl)) return node;
+    throw new HttpError(403, `You may not read ${path}; log in as a user whom its ACL allows to.`);
+  }
+
+  /** Ends early when the caller goes. `size` is a guess of its units of work. */
+  scan<T>(size: number, scanOf: (tree: DataTree) => Scan<T>): Promise<T> {
+    const { tree, exchange, page } = this;
+    const check = (): void => {
+      if (!exchange.isClosed && page.runtime.replica.tree === tree) return;
+      throw new HttpError(503, 'This server has taken a new tree from its leader; ask again.');
+    };
+    const run = (): Promise<T> => runScan(page.runtime.clients.slices, scanOf(tree), size, check);
+    return size <= STEP_UNITS ? run() : this.oneOf('scans', run);
+  }
+
+  /** Runs large work unless too much of its kind is under way. */
+  async oneOf<T>(kind: keyof PageState['running'], work: () => Promise<T>): Promise<T> {
+    const { running } = this.page;
+    if (running[kind] >= PAGE_LIMITS[`${kind}Max`]) {
+      const message = `This server is busy with ${running[kind]} such requests; try again.`;
+      throw new HttpError(503, message, { 'Retry-After': '1' });
+    }
+    running[kind] += 1;
+    try {
+      return await work();
+    } finally {
+      running[kind] -= 1;
+    }
+  }
+
+  private expectService(): void {
+    if (treeStateOf(this.page.runtime) === 'closed') throw new HttpError(503, NO_QUORUM);
+  }
+}

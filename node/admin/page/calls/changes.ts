@@ -1,0 +1,154 @@
+/** The calls about remembered changes: the list, one with its values, and its undo. */
+import { createRequest } from '../../../client/create-request.ts';
+import { OpCode } from '../../../core/request/op-code.ts';
+import { CreateMode, type CreateRequest } from '../../../core/request/requests.ts';
+import { maskDigest } from '../../../core/tree/access.ts';
+import { Perms } from '../../../core/tree/acl.ts';
+import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
+import { parentOf } from '../../../core/tree/path.ts';
+import type { Znode } from '../../../core/tree/znode.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import type { Change, ChangeDetail, Changes, Values } from '../answers.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { History, idOf } from '../looking/history.ts';
+import { withoutRoutine } from '../looking/routine.ts';
+import type { RecordedChange } from '../memory/change-memory.ts';
+import { writeAll } from './batches.ts';
+import type { Call } from './call.ts';
+import { contentOf, entriesOf } from './values.ts';
+
+/** Deletes of one session that follow each other so closely count as one recursive delete. */
+const TOGETHER_MS = 2000;
+
+/** A change among the others. Valid until the next `await`. */
+interface Found {
+  readonly change: RecordedChange;
+  readonly history: History;
+  /** The later changes of its path, the oldest first. */
+  readonly later: readonly RecordedChange[];
+  /** What stands at its path now. */
+  readonly node: Znode | undefined;
+}
+
+export function getChanges({ tree, page, rights, path }: Call): Changes {
+  const changes: Change[] = [];
+  const visible = new History(tree, page.changes).visible(rights, path);
+  for (const change of withoutRoutine(visible, path)) {
+    if (changes.length === PAGE_LIMITS.rowsMax) return { changes, hasMore: true };
+    changes.push(summaryOf(change));
+  }
+  return { changes, hasMore: false };
+}
+
+export function getChange(call: Call): ChangeDetail {
+  const found = find(call);
+  const { change, later, node } = found;
+  const { kind } = change;
+  const replacing = kind === 'acl' ? 'acl' : 'data';
+  const next = later.find((each) => each.kind === replacing || each.kind === 'deleted');
+  const acls = [change.oldAcl, next?.oldAcl, node?.acl];
+  const isAdmin = acls.every((acl) => !acl || call.rights.may(acl, Perms.admin));
+  /** As they were before a change; without one, as they are now. */
+  const valuesOf = (before?: RecordedChange): Values => {
+    if (kind !== 'acl') {
+      return contentOf(before ? call.page.changes.oldData(before) : (node?.dataView ?? null));
+    }
+    const acl = before?.oldAcl ?? node?.acl ?? [];
+    return { acl: entriesOf(isAdmin ? acl : maskDigest(acl)) };
+  };
+  return {
+    ...summaryOf(change),
+    before: kind === 'created' ? null : valuesOf(change),
+    after: kind === 'deleted' ? null : valuesOf(next),
+    now: node === undefined ? null : valuesOf(),
+    isSuperseded: kind !== 'deleted' && next !== undefined,
+    version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
+    below: kind === 'deleted' ? deletedBelow(call, found).length : 0,
+    obstacle: obstacleOf(call, found),
+  };
+}
+
+export async function undo(call: Call): Promise<void> {
+  const { version } = call;
+  const found = find(call);
+  const obstacle = obstacleOf(call, found);
+  if (obstacle !== null) throw new HttpError(409, obstacle);
+  const { change } = found;
+  const { path, kind, oldAcl } = change;
+  if (kind === 'acl') await call.client.setAcl(path, oldAcl ?? [], version);
+  else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
+  else if (kind === 'data') {
+    const data = call.page.changes.oldData(change);
+    await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+  } else {
+    const creates = [change, ...deletedBelow(call, found)].map((each) => createOf(call, each));
+    await writeAll(call, creates);
+  }
+}
+
+function summaryOf(change: RecordedChange): Change {
+  const { kind, path, timeMs, zxid, session } = change;
+  return { id: idOf(change), kind, path, timeMs, zxid: formatZxid(zxid), session: String(session) };
+}
+
+/** A hidden change gets the same answer as a forgotten one. */
+function find(call: Call): Found {
+  const { tree, rights, path } = call;
+  const id = call.text('id');
+  const history = new History(tree, call.page.changes);
+  const named = history.changes.filter((each) => each.path === path && idOf(each) === id);
+  const [change] = history.visible(rights, path, named);
+  if (change === undefined) {
+    throw new HttpError(404, 'This server has forgotten that change, or you may not see it.');
+  }
+  const later = history.changes.filter((each) => each.serial > change.serial && each.path === path);
+  return { change, history, later: later.reverse(), node: tree.get(path) };
+}
+
+function obstacleOf({ tree }: Call, { change, later, node }: Found): string | null {
+  const { kind, path } = change;
+  if (kind === 'deleted') {
+    if (isEphemeral(change)) return 'It was ephemeral: only its own client can create it again.';
+    if (node !== undefined) return 'The znode has been created again since.';
+    const parent = parentOf(path);
+    return tree.get(parent) ? null : `Its parent is gone too: undo the delete of ${parent} first.`;
+  }
+  if (node === undefined || later.some((each) => each.kind === 'deleted')) {
+    return 'The znode has been deleted since.';
+  }
+  if (kind !== 'created') return null;
+  if (isEphemeral(change)) return 'It is ephemeral, and goes when the session of its client ends.';
+  return node.numChildren > 0 ? 'It has children now: open it to delete it with them.' : null;
+}
+
+/** What went with a deleted znode, parents first. */
+function deletedBelow({ rights }: Call, { change, history }: Found): RecordedChange[] {
+  const below: RecordedChange[] = [];
+  const paths = new Set([change.path]);
+  let lastMs = change.timeMs;
+  for (const each of history.visible(rights, change.path)) {
+    if (each.serial >= change.serial || !each.session.equals(change.session)) continue;
+    if (each.kind !== 'deleted' || lastMs - each.timeMs > TOGETHER_MS) break;
+    lastMs = each.timeMs;
+    if (isEphemeral(each) || paths.has(each.path) || !paths.has(parentOf(each.path))) continue;
+    paths.add(each.path);
+    below.push(each);
+  }
+  return below;
+}
+
+function createOf({ page }: Call, change: RecordedChange): CreateRequest {
+  const { path, owner, oldAcl } = change;
+  const kind = ownerKind(owner);
+  const mode =
+    kind === 'ttl'
+      ? { flags: CreateMode.persistentWithTtl, ttlMs: ttlOf(owner) }
+      : { flags: kind === 'container' ? CreateMode.container : CreateMode.persistent };
+  const data = page.changes.oldData(change);
+  return createRequest(OpCode.create, path, data, { ...mode, acl: oldAcl ?? [] });
+}
+
+function isEphemeral({ owner }: RecordedChange): boolean {
+  return ownerKind(owner) === 'session';
+}

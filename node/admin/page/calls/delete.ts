@@ -1,0 +1,53 @@
+/** The recursive delete: it takes only what was counted, and begins only if all of it may go. */
+import { OpCode } from '../../../core/request/op-code.ts';
+import type { DeleteRequest } from '../../../core/request/requests.ts';
+import { Perms } from '../../../core/tree/acl.ts';
+import { SPECIAL_PATHS } from '../../../core/tree/special-znodes.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import type { SubtreeCount } from '../answers.ts';
+import { writeAll } from './batches.ts';
+import type { Call } from './call.ts';
+import { walkSubtree } from './subtree-walk.ts';
+
+export function countSubtree(call: Call): Promise<SubtreeCount> {
+  return call.oneOf('subtrees', async () => {
+    const { ops, ephemerals, zxid } = await planOf(call);
+    return { count: ops.length, ephemerals, zxid };
+  });
+}
+
+export function deleteSubtree(call: Call): Promise<void> {
+  const counted = call.text('zxid');
+  return call.oneOf('subtrees', async () => {
+    const { ops, zxid } = await planOf(call);
+    if (zxid === counted) return await writeAll(call, ops);
+    throw new HttpError(409, 'Nothing was deleted: the subtree has changed since it was counted.');
+  });
+}
+
+interface Plan extends Omit<SubtreeCount, 'count'> {
+  /** Children first. */
+  readonly ops: readonly DeleteRequest[];
+}
+
+async function planOf(call: Call): Promise<Plan> {
+  if (SPECIAL_PATHS.includes(call.path)) {
+    throw new HttpError(400, `The znode ${call.path} is the server's own and cannot be deleted.`);
+  }
+  const ops: DeleteRequest[] = [];
+  const ephemerals: string[] = [];
+  let zxid = 0;
+  await walkSubtree(call, 'use deleteall in picket cli', (node, isReadable) => {
+    const { path, version } = node;
+    if (!isReadable || !call.rights.may(node.parent.acl, Perms.delete)) {
+      const verb = isReadable ? 'delete' : 'read';
+      throw new HttpError(403, `Nothing is deleted, because you may not ${verb} ${path}.`);
+    }
+    ops.push({ type: OpCode.delete, path, version });
+    if (node.isEphemeral) ephemerals.push(path);
+    zxid = Math.max(zxid, node.mzxid, node.pzxid);
+    return true;
+  });
+  return { ops: ops.reverse(), ephemerals, zxid: formatZxid(zxid) };
+}

@@ -1,0 +1,58 @@
+/** The calls that read the tree: one znode, a page of its children, a search below it. */
+import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import type { Children, Rows, ZnodeAnswer } from '../answers.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { childrenPage } from '../looking/children-page.ts';
+import { BYTES_A_UNIT } from '../looking/scan.ts';
+import { search } from '../looking/search.ts';
+import type { Call } from './call.ts';
+import { contentOf, entriesOf } from './values.ts';
+
+const { rowsMax, searchCharsMax } = PAGE_LIMITS;
+
+export async function getZnode(call: Call): Promise<ZnodeAnswer> {
+  const { path, rights } = call;
+  const node = call.readable(path);
+  const owner = ownerKind(node.ephemeralOwner);
+  const facts = {
+    owner,
+    session: owner === 'session' ? String(node.ephemeralOwner) : null,
+    ttlMs: owner === 'ttl' ? ttlOf(node.ephemeralOwner) : null,
+    perms: rights.permsOf(node.acl),
+    parentPerms: rights.permsOf(node.parent.acl),
+  };
+  const { client } = call;
+  const [{ data, stat }, access] = await Promise.all([client.getData(path), client.getAcl(path)]);
+  return {
+    path,
+    ...facts,
+    czxid: formatZxid(stat.czxid),
+    mzxid: formatZxid(stat.mzxid),
+    ctime: stat.ctime,
+    mtime: stat.mtime,
+    version: stat.version,
+    aversion: access.stat.aversion,
+    acl: entriesOf(access.acl),
+    ...contentOf(data),
+  };
+}
+
+export async function getChildren(call: Call): Promise<Children> {
+  const { path, rights } = call;
+  const { numChildren: count, pzxid } = call.readable(path);
+  const after = call.query.get('after') ?? '';
+  const page = await call.scan(count, (tree) => childrenPage(tree, rights, path, after, rowsMax));
+  return { ...page, count, pzxid: formatZxid(pzxid) };
+}
+
+export function getSearch(call: Call): Promise<Rows> {
+  const { path, rights } = call;
+  const text = call.text('text');
+  if (text.length > searchCharsMax) {
+    throw new HttpError(400, `Search for a text of at most ${searchCharsMax} characters.`);
+  }
+  const size = call.tree.nodeCount + call.readable(path).descendantBytes / BYTES_A_UNIT;
+  return call.scan(size, (tree) => search(tree, rights, path, text, rowsMax));
+}

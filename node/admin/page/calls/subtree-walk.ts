@@ -1,0 +1,44 @@
+/** Goes through a subtree in slices, parents first, as far as the caller may list it. */
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { childPath } from '../../../core/tree/path.ts';
+import type { Znode } from '../../../core/tree/znode.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { WorkUnits } from '../../../sessions/sliced-work.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { BYTES_A_UNIT, type Scan } from '../looking/scan.ts';
+import type { Call } from './call.ts';
+
+const { subtreeZnodesMax, subtreeBytesMax } = PAGE_LIMITS;
+
+/** `visit` says whether to go on below a znode; `remedy` is for a subtree that is too large. */
+export function walkSubtree(
+  call: Call,
+  remedy: string,
+  visit: (node: Znode, isReadable: boolean) => boolean,
+): Promise<void> {
+  const paths = [call.path];
+  const count = 1 + call.readable(call.path).descendants;
+  const tooLarge = (what: string): HttpError => {
+    return new HttpError(413, `This subtree has ${what}, too much for the page; ${remedy}.`);
+  };
+  if (count > subtreeZnodesMax) throw tooLarge(`${count} znodes (limit: ${subtreeZnodesMax})`);
+
+  function* walk(tree: DataTree): Scan<void> {
+    let chars = 0;
+    for (const path of paths) {
+      const node = tree.get(path);
+      if (node === undefined) continue;
+      const isReadable = call.rights.mayRead(node.acl);
+      if (visit(node, isReadable) && isReadable) {
+        for (const { name } of node.children()) {
+          chars += path.length + name.length;
+          if (chars > subtreeBytesMax) throw tooLarge(`over ${subtreeBytesMax} bytes of paths`);
+          if (paths.push(childPath(path, name)) > subtreeZnodesMax) throw tooLarge('grown');
+        }
+      }
+      const bytes = path.length + node.dataLength;
+      yield 2 * WorkUnits.znode + node.numChildren * WorkUnits.path + bytes / BYTES_A_UNIT;
+    }
+  }
+  return call.scan(count * WorkUnits.znode, walk);
+}

@@ -1,0 +1,149 @@
+/**
+ * A subtree as JSON, and back. An import creates znodes and replaces data; it never deletes, and
+ * never changes the ACL of a znode that exists.
+ */
+import { createHash } from 'node:crypto';
+import { createRequest } from '../../../client/create-request.ts';
+import { OpCode } from '../../../core/request/op-code.ts';
+import { CreateMode, type MultiOp } from '../../../core/request/requests.ts';
+import { fixupAcl } from '../../../core/tree/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl.ts';
+import { ownerKind } from '../../../core/tree/owner.ts';
+import { childPath, parentOf } from '../../../core/tree/path.ts';
+import type { Data } from '../../../core/tree/txn.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { WorkUnits } from '../../../sessions/sliced-work.ts';
+import type { Export, ExportedZnode, ImportPlan } from '../answers.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+import { BYTES_A_UNIT, type Scan } from '../looking/scan.ts';
+import { expectFits, writeAll } from './batches.ts';
+import type { Call } from './call.ts';
+import { walkSubtree } from './subtree-walk.ts';
+import { aclIn, checkedPath, contentOf, dataIn, entriesOf, fieldsOf } from './values.ts';
+
+const { subtreeBytesMax, subtreeZnodesMax } = PAGE_LIMITS;
+const REMEDY = 'export it in parts, or take a backup of the whole tree';
+/** An import makes more than its file holds: whole paths, and inherited ACLs. */
+const WRITTEN_BYTES_MAX = 2 * subtreeBytesMax;
+
+export function exportSubtree(call: Call): Promise<Export> {
+  const prefixLength = childPath(call.path, '').length;
+  const znodes: ExportedZnode[] = [];
+  const skipped: string[] = [];
+  // Counted as the body of an import, so that every export can be imported.
+  let bytes = JSON.stringify({ znodes }).length;
+  return call.oneOf('subtrees', async () => {
+    await walkSubtree(call, REMEDY, (node, isReadable) => {
+      const { path, acl } = node;
+      const owner = ownerKind(node.ephemeralOwner);
+      if (!isReadable || owner === 'session' || owner === 'ttl' || path === '/zookeeper') {
+        skipped.push(path);
+        return false;
+      }
+      const isPlain = acl === OPEN_ACL_UNSAFE && (znodes.length === 0 || node.parent.acl === acl);
+      const znode: ExportedZnode = {
+        path: path.slice(prefixLength),
+        ...contentOf(node.dataView),
+        ...(owner === 'container' ? { isContainer: true } : {}),
+        ...(isPlain ? {} : { acl: entriesOf(exportedAcl(call, acl)) }),
+      };
+      znodes.push(znode);
+      bytes += Buffer.byteLength(JSON.stringify(znode)) + 1;
+      if (bytes <= subtreeBytesMax) return true;
+      throw new HttpError(413, `This subtree takes over ${subtreeBytesMax} bytes; ${REMEDY}.`);
+    });
+    return { znodes, skipped };
+  });
+}
+
+/** Hashes need ADMIN. Without it, `auth` takes the users' place: whoever imports the file. */
+function exportedAcl({ rights }: Call, acl: AclList): AclList {
+  if (rights.may(acl, Perms.admin)) return acl;
+  return acl.map((it) =>
+    it.id.scheme === 'digest' ? { ...it, id: { scheme: 'auth', id: '' } } : it,
+  );
+}
+
+/** Without the parameter `plan` it only says what it would do. */
+export async function importSubtree(call: Call): Promise<ImportPlan> {
+  const { znodes } = await call.body('znodes', 'skipped');
+  if (!Array.isArray(znodes) || znodes.length > subtreeZnodesMax) {
+    throw new HttpError(400, `The field znodes must list at most ${subtreeZnodesMax} znodes.`);
+  }
+  return await call.oneOf('subtrees', async () => {
+    const size = znodes.length * WorkUnits.znode;
+    const { ops, plan } = await call.scan(size, () => planOf(call, znodes));
+    const agreed = call.query.get('plan');
+    if (agreed === plan) await writeAll(call, ops);
+    else if (agreed !== null) {
+      throw new HttpError(409, 'Nothing was imported: the tree has changed since the review.');
+    }
+    const changed = ops.filter(({ type }) => type === OpCode.setData).map(({ path }) => path);
+    const created = ops.filter(({ type }) => type !== OpCode.setData).map(({ path }) => path);
+    return { created, changed, equal: znodes.length - ops.length, plan };
+  });
+}
+
+function* planOf(call: Call, znodes: readonly unknown[]): Scan<{ ops: MultiOp[]; plan: string }> {
+  const ops: MultiOp[] = [];
+  const hash = createHash('sha256');
+  const acls = new Map<string, AclList>();
+  let written = 0;
+  for (const [index, value] of znodes.entries()) {
+    const { path, data, flags, acl: given } = znodeIn(call, value, `znodes[${index}]`);
+    if (acls.has(path)) throw new HttpError(400, `znodes[${index}] names ${path} a second time.`);
+    const node = call.tree.get(path) && call.readable(path);
+    const parentAcl = acls.get(parentOf(path)) ?? call.existing(parentOf(path)).acl;
+    const acl = node?.acl ?? given ?? parentAcl;
+    acls.set(path, acl);
+    if (node === undefined) {
+      if (!call.rights.may(parentAcl, Perms.create)) throw forbidden('create', path);
+      ops.push(createRequest(OpCode.create, path, data, { acl, flags }));
+    } else if (Buffer.compare(node.dataView ?? EMPTY, data ?? EMPTY) !== 0) {
+      if (!call.rights.may(acl, Perms.write)) throw forbidden('change', path);
+      ops.push({ type: OpCode.setData, path, data, version: node.version });
+    }
+    hash.update(`${path}\n${node?.mzxid}\n`);
+    const bytes = expectFits(call, { path, data, acl });
+    written += bytes;
+    if (written > WRITTEN_BYTES_MAX) {
+      throw new HttpError(413, `This makes over ${WRITTEN_BYTES_MAX} bytes; import it in parts.`);
+    }
+    yield 4 * WorkUnits.znode + bytes / BYTES_A_UNIT;
+  }
+  return { ops, plan: hash.digest('hex') };
+}
+
+const EMPTY = new Uint8Array(0);
+
+interface Imported {
+  readonly path: string;
+  readonly data: Data;
+  readonly flags: number;
+  readonly acl: AclList | undefined;
+}
+
+function znodeIn(call: Call, value: unknown, field: string): Imported {
+  const fields = fieldsOf(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
+  const { path: below, isContainer, acl: entries } = fields;
+  if (typeof below !== 'string' || below.startsWith('/')) {
+    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the top.`);
+  }
+  const acl =
+    entries === undefined
+      ? undefined
+      : fixupAcl(aclIn(entries, `${field}.acl`, null), call.caller.ids);
+  if (typeof acl === 'number') {
+    throw new HttpError(400, `${field}.acl needs entries for world:anyone, an ip or a digest id.`);
+  }
+  return {
+    path: below === '' ? call.path : checkedPath(childPath(call.path, below), `${field}.path`),
+    data: dataIn(fields, field),
+    flags: isContainer === true ? CreateMode.container : CreateMode.persistent,
+    acl,
+  };
+}
+
+function forbidden(verb: string, path: string): HttpError {
+  return new HttpError(403, `Nothing is imported, because you may not ${verb} ${path}.`);
+}

@@ -1,0 +1,82 @@
+/** Paths, data and ACLs between the JSON of a call and the tree. `field` names them in errors. */
+import { isValidId } from '../../../core/tree/access.ts';
+import { type AclList, Perms } from '../../../core/tree/acl.ts';
+import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
+import type { Data } from '../../../core/tree/txn.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { digestOf } from '../../../sessions/authentication.ts';
+import type { AclEntry, Content } from '../answers.ts';
+import { textOf } from '../content.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+export function contentOf(data: Data): Content {
+  if (data === null) return {};
+  const text = textOf(data);
+  return text === null ? { base64: Buffer.from(data).toString('base64') } : { text };
+}
+
+export function entriesOf(acl: AclList): AclEntry[] {
+  return acl.map(({ id: { scheme, id }, perms }) => ({ scheme, id, perms }));
+}
+
+/** An unknown field is refused: with `data` written for `text`, the znode would be emptied. */
+export function fieldsOf(value: unknown, field: string, known: readonly string[]): Fields {
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+  if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as Fields;
+  throw new HttpError(400, `${field} must be an object with no fields but ${known.join(', ')}.`);
+}
+
+export function checkedPath(path: string, field: string): string {
+  const isLong = path.length > PATH_LENGTH_MAX;
+  const problem = isLong
+    ? `path has over ${PATH_LENGTH_MAX} characters`
+    : validatePath(path, false);
+  if (problem === null) return path;
+  throw new HttpError(400, `The value of ${field} cannot name a znode: the ${problem}.`);
+}
+
+export function dataIn({ text, base64 }: Fields, field: string): Data {
+  if (text === undefined && base64 === undefined) return null;
+  if (typeof text === 'string' && base64 === undefined) return Buffer.from(text);
+  if (typeof base64 === 'string' && text === undefined) {
+    const data = Buffer.from(base64, 'base64');
+    if (data.toString('base64') === base64) return data;
+  }
+  throw new HttpError(400, `${field} must have either a string text or a valid base64.`);
+}
+
+/** With an `algorithm`, an entry may give a user and a password in place of their hash. */
+export function aclIn(value: unknown, field: string, algorithm: string | null): AclList {
+  const { aclEntriesMax } = PAGE_LIMITS;
+  if (!Array.isArray(value) || value.length > aclEntriesMax) {
+    throw new HttpError(400, `The field ${field} must list at most ${aclEntriesMax} entries.`);
+  }
+  return value.map((entry: unknown, index) => {
+    const name = `${field}[${index}]`;
+    const { scheme, id, perms, password } = fieldsOf(entry, name, [
+      'scheme',
+      'id',
+      'perms',
+      'password',
+    ]);
+    const isPerms = typeof perms === 'number' && (perms & Perms.all) === perms;
+    if (typeof scheme !== 'string' || typeof id !== 'string' || !isPerms) {
+      throw new HttpError(400, `${name} needs a scheme, an id, and perms from 0 to 31.`);
+    }
+    if (scheme === 'ip' && !isValidId({ scheme, id })) {
+      const remedy = 'write it like 192.168.1.7, or a range like 192.168.1.0/24';
+      throw new HttpError(400, `In ${name}, "${id.slice(0, 50)}" is no address; ${remedy}.`);
+    }
+    if (password === undefined) return { perms, id: { scheme, id } };
+    if (algorithm === null) throw new HttpError(400, `${name} needs a hash, not a password.`);
+    if (scheme !== 'digest' || typeof password !== 'string' || id.includes(':')) {
+      throw new HttpError(
+        400,
+        `${name}: a password needs scheme digest and a user without a colon.`,
+      );
+    }
+    return { perms, id: { scheme, id: digestOf(`${id}:${password}`, algorithm) } };
+  });
+}

@@ -1,0 +1,48 @@
+/** The calls that change one znode. */
+import { createRequest } from '../../../client/create-request.ts';
+import { OpCode } from '../../../core/request/op-code.ts';
+import { fixupAcl } from '../../../core/tree/access.ts';
+import { Perms } from '../../../core/tree/acl.ts';
+import { parentOf } from '../../../core/tree/path.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import { HttpError } from '../../../http/http-error.ts';
+import { expectFits, writeAll } from './batches.ts';
+import type { Call } from './call.ts';
+import { aclIn, dataIn } from './values.ts';
+
+/** With its parent's ACL, so that what is added to a closed subtree is closed too. */
+export async function createZnode(call: Call): Promise<void> {
+  const { path } = call;
+  const data = dataIn(await call.body('text', 'base64'), 'The body');
+  const { acl } = call.existing(parentOf(path));
+  await writeAll(call, [createRequest(OpCode.create, path, data, { acl })]);
+}
+
+export async function setData(call: Call): Promise<void> {
+  const { path, version } = call;
+  const data = dataIn(await call.body('text', 'base64'), 'The body');
+  expectSameZnode(call);
+  await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
+}
+
+export async function setAcl(call: Call): Promise<void> {
+  const { path, version, caller, rights } = call;
+  const { acl: entries } = await call.body('acl');
+  const acl = aclIn(entries, 'acl', call.page.runtime.config.digestAlgorithm);
+  expectFits(call, { path, acl });
+  const stored = fixupAcl(acl, caller.ids);
+  const isKept = (perm: number): boolean => typeof stored === 'number' || rights.may(stored, perm);
+  if (!isKept(Perms.read) || !isKept(Perms.admin)) {
+    const remedy = 'keep an entry that lets you read the znode and change its ACL';
+    throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
+  }
+  expectSameZnode(call);
+  await call.client.setAcl(path, acl, version);
+}
+
+/** A znode that was deleted and created again may have the very version that was read. */
+function expectSameZnode(call: Call): void {
+  const { path, query } = call;
+  if (!query.has('czxid') || query.get('czxid') === formatZxid(call.readable(path).czxid)) return;
+  throw new HttpError(409, `Somebody has deleted ${path} and created it anew; read it again.`);
+}

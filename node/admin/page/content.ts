@@ -1,0 +1,13 @@
+/** Whether data are text, by one rule for the server and the browser. */
+
+const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** Null unless the bytes are UTF-8 without control characters other than tabs and line ends. */
+export function textOf(bytes: Uint8Array): string | null {
+  try {
+    const text = DECODER.decode(bytes);
+    return /[^\P{Cc}\t\n\r]/u.test(text) ? null : text;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,25 @@
+/** The boards as the page shows them, from what this peer knows without asking another. */
+import { lethalText, sharedText } from '../../../core/boards/domains.ts';
+import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
+import type { ServerView } from '../../view/view-types.ts';
+import type { Boards } from '../answers.ts';
+
+export function boardsOf(runtime: PeerRuntime, view: ServerView): Boards {
+  const { timeMs, askedSid, leaderSid, mayFail, boards, domains, waitsFor = null } = view.boards;
+  const risks = [...domains.lethal.map(lethalText), ...domains.shared.map(sharedText)];
+  return {
+    timeMs,
+    askedSid,
+    leaderSid,
+    mayFail,
+    waitsFor,
+    boards,
+    risks,
+    tree: treeStateOf(runtime),
+  };
+}
+
+export function treeStateOf({ peer, clients }: PeerRuntime): Boards['tree'] {
+  if (peer.isServing) return 'current';
+  return clients.isReadOnly ? 'old' : 'closed';
+}

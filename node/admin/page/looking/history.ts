@@ -1,0 +1,88 @@
+/**
+ * Which of the remembered changes a caller may see. The caller names a znode, the top. A change at
+ * or below it is shown only if every znode from the top down to the changed one has been readable
+ * for that caller all the time, from just before the change until now.
+ *
+ * Valid until the next transaction. What does not depend on the caller is worked out once.
+ */
+import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl.ts';
+import type { DataTree } from '../../../core/tree/data-tree.ts';
+import { parentOf } from '../../../core/tree/path.ts';
+import { formatZxid } from '../../../core/zxid.ts';
+import type { ChangeMemory, RecordedChange } from '../memory/change-memory.ts';
+import type { Rights } from './rights.ts';
+
+/** A path that has, or has had, another ACL than the open one. */
+interface Guard {
+  readonly pathLength: number;
+  /** Each ACL with the serial number of the change that ended it; Infinity for the present one. */
+  readonly acls: ReadonlyMap<AclList, number>;
+  readonly above: Guard | null;
+}
+
+/**
+ * Looking up all ancestors of very deep paths would hold the peer up. Past this many characters,
+ * changes count as hidden. That also keeps the recursion within about a thousand calls.
+ */
+const LOOKED_UP_CHARS_MAX = 1_000_000;
+
+export class History {
+  /** The newest first. */
+  readonly changes: readonly RecordedChange[];
+  private readonly tree: DataTree;
+  private readonly oldAcls = new Map<string, Map<AclList, number>>();
+  private readonly guards = new Map<string, Guard | null>();
+  private lookedUpChars = 0;
+
+  constructor(tree: DataTree, memory: ChangeMemory, since = 0) {
+    this.tree = tree;
+    this.changes = [...memory.newestFirst(since)];
+    for (const { path, oldAcl, serial } of this.changes) {
+      if (oldAcl === null || oldAcl === OPEN_ACL_UNSAFE) continue;
+      const acls = this.oldAcls.get(path) ?? new Map<AclList, number>();
+      if (!acls.has(oldAcl)) this.oldAcls.set(path, acls.set(oldAcl, serial));
+    }
+  }
+
+  /** Those of `changes` that the caller may see, in their order. */
+  *visible(rights: Rights, top: string, changes = this.changes): Generator<RecordedChange> {
+    const judged = new Map<Guard, number>();
+    const lastHiddenBy = (guard: Guard | null): number => {
+      if (guard === null || guard.pathLength < top.length) return -1;
+      let last = judged.get(guard);
+      if (last !== undefined) return last;
+      last = lastHiddenBy(guard.above);
+      for (const [acl, serial] of guard.acls)
+        if (serial > last && !rights.mayRead(acl)) last = serial;
+      judged.set(guard, last);
+      return last;
+    };
+    const prefix = top === '/' ? top : `${top}/`;
+    for (const change of changes) {
+      if (change.path !== top && !change.path.startsWith(prefix)) continue;
+      const guard = this.guardOf(change.path);
+      if (guard !== undefined && change.serial > lastHiddenBy(guard)) yield change;
+    }
+  }
+
+  /** The nearest at or above `path`: null for none, undefined where finding out takes too long. */
+  private guardOf(path: string): Guard | null | undefined {
+    const known = this.guards.get(path);
+    if (known !== undefined) return known;
+    this.lookedUpChars += path.length;
+    if (this.lookedUpChars > LOOKED_UP_CHARS_MAX) return undefined;
+    const above = path === '/' ? null : this.guardOf(parentOf(path));
+    if (above === undefined) return undefined;
+    const present = this.tree.get(path)?.acl ?? OPEN_ACL_UNSAFE;
+    const old = this.oldAcls.get(path);
+    const acls = present === OPEN_ACL_UNSAFE ? old : new Map(old).set(present, Infinity);
+    const guard = acls === undefined ? above : { pathLength: path.length, acls, above };
+    this.guards.set(path, guard);
+    return guard;
+  }
+}
+
+/** With the zxid, because serial numbers begin anew when the peer starts again. */
+export function idOf({ zxid, serial }: RecordedChange): string {
+  return `${formatZxid(zxid)}-${serial}`;
+}

@@ -1,0 +1,36 @@
+/** What a caller may do under an ACL, by the function that judges every client. */
+import type { Ids } from '../../../core/request/requests.ts';
+import { checkAcl } from '../../../core/tree/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl.ts';
+import type { Znode } from '../../../core/tree/znode.ts';
+import type { Row } from '../answers.ts';
+
+export class Rights {
+  private readonly ids: Ids;
+  private readonly skipAcl: boolean;
+
+  constructor(ids: Ids, skipAcl: boolean) {
+    this.ids = ids;
+    this.skipAcl = skipAcl;
+  }
+
+  may(acl: AclList, perm: number): boolean {
+    return acl === OPEN_ACL_UNSAFE || this.skipAcl || checkAcl(acl, perm, this.ids);
+  }
+
+  mayRead(acl: AclList): boolean {
+    return this.may(acl, Perms.read);
+  }
+
+  permsOf(acl: AclList): number {
+    let perms = 0;
+    for (let bit = 1; bit < Perms.all; bit *= 2) if (this.may(acl, bit)) perms |= bit;
+    return perms;
+  }
+
+  /** For a znode whose parent the caller may list. Like `exists`, its stat needs READ. */
+  rowOf(node: Znode): Row {
+    const { path, dataLength: bytes, numChildren: children, isEphemeral } = node;
+    return { path, stat: this.mayRead(node.acl) ? { bytes, children, isEphemeral } : null };
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The last changes of the tree, each with what stood there before. Every write passes through here,
+ * so a change reuses a slot and copies its old data into one ring of bytes.
+ *
+ * Must never have a gap between its oldest change and the tree: what a change wrote, and who could
+ * read the znode since, are worked out from the later changes.
+ */
+import { NO_SESSION, type SessionId } from '../../../core/session-id.ts';
+import { aclBytes } from '../../../core/tree/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl.ts';
+import type { Data, TxnHeader } from '../../../core/tree/txn.ts';
+import type { Znode } from '../../../core/tree/znode.ts';
+import type { Zxid } from '../../../core/zxid.ts';
+import type { ChangeRecorder } from '../../../replica/replica.ts';
+import type { ChangeKind } from '../answers.ts';
+import { PAGE_LIMITS } from '../limits.ts';
+
+/** Valid until the next transaction, which may reuse its slot. */
+export type RecordedChange = Readonly<Slot>;
+
+class Slot {
+  serial = 0;
+  kind: ChangeKind = 'created';
+  path = '';
+  zxid: Zxid = 0;
+  timeMs = 0;
+  session: SessionId = NO_SESSION;
+  owner: SessionId = NO_SESSION;
+  /** The ACL that this change has replaced or deleted; null for the other kinds. */
+  oldAcl: AclList | null = null;
+  dataAt = 0;
+  /** -1 for null data, and where the change has left the data alone. */
+  dataLength = -1;
+  bytes = 0;
+}
+
+export class ChangeMemory implements ChangeRecorder {
+  /** The serial number that the next change gets. */
+  end = 0;
+  private start = 0;
+  private readonly countMax: number;
+  private readonly bytesMax: number;
+  private readonly slots: Slot[] = [];
+  private bytes = 0;
+  private ring = new Uint8Array(0);
+  private ringAt = 0;
+  /** Measuring a long ACL anew for each of many deleted znodes would hold the peer up. */
+  private measured = { acl: OPEN_ACL_UNSAFE, bytes: aclBytes(OPEN_ACL_UNSAFE) };
+
+  constructor(
+    countMax: number = PAGE_LIMITS.changesMax,
+    bytesMax: number = PAGE_LIMITS.changesBytesMax,
+  ) {
+    this.countMax = countMax;
+    this.bytesMax = bytesMax;
+  }
+
+  record(kind: ChangeKind, node: Znode, header: TxnHeader): void {
+    const { path } = node;
+    const data = kind === 'data' || kind === 'deleted' ? node.dataView : null;
+    const oldAcl = kind === 'acl' || kind === 'deleted' ? node.acl : null;
+    const bytes = 2 * path.length + (data?.length ?? 0) + this.bytesOf(oldAcl);
+    if (bytes > this.bytesMax) return this.clear();
+    while (this.end - this.start === this.countMax || this.bytes + bytes > this.bytesMax) {
+      this.forgetOldest();
+    }
+    const slot = this.slotOf(this.end);
+    slot.serial = this.end;
+    slot.kind = kind;
+    slot.path = path;
+    slot.zxid = header.zxid;
+    slot.timeMs = header.timeMs;
+    slot.session = header.session;
+    slot.owner = node.ephemeralOwner;
+    slot.oldAcl = oldAcl;
+    slot.dataAt = this.ringAt;
+    slot.dataLength = data?.length ?? -1;
+    slot.bytes = bytes;
+    if (data !== null && data.length > 0) this.keep(data);
+    this.bytes += bytes;
+    this.end += 1;
+  }
+
+  clear(): void {
+    while (this.start < this.end) this.forgetOldest();
+  }
+
+  /** From the newest back to the serial number `since`. */
+  *newestFirst(since = 0): Generator<RecordedChange> {
+    const oldest = Math.max(since, this.start);
+    for (let serial = this.end - 1; serial >= oldest; serial -= 1) yield this.slotOf(serial);
+  }
+
+  /** A copy of the data that a change has replaced or deleted. */
+  oldData({ dataAt, dataLength }: RecordedChange): Data {
+    if (dataLength < 0) return null;
+    const head = this.ring.subarray(dataAt, dataAt + dataLength);
+    return Buffer.concat([head, this.ring.subarray(0, dataLength - head.length)]);
+  }
+
+  private keep(data: Uint8Array): void {
+    if (this.ring.length === 0) this.ring = new Uint8Array(this.bytesMax);
+    const room = this.bytesMax - this.ringAt;
+    if (data.length <= room) this.ring.set(data, this.ringAt);
+    else {
+      this.ring.set(data.subarray(0, room), this.ringAt);
+      this.ring.set(data.subarray(room));
+    }
+    this.ringAt = (this.ringAt + data.length) % this.bytesMax;
+  }
+
+  private forgetOldest(): void {
+    const slot = this.slotOf(this.start);
+    this.bytes -= slot.bytes;
+    slot.path = '';
+    slot.oldAcl = null;
+    this.start += 1;
+  }
+
+  private slotOf(serial: number): Slot {
+    const index = serial % this.countMax;
+    this.slots[index] ??= new Slot();
+    return this.slots[index];
+  }
+
+  private bytesOf(acl: AclList | null): number {
+    if (acl === null) return 0;
+    if (acl !== this.measured.acl) this.measured = { acl, bytes: aclBytes(acl) };
+    return this.measured.bytes;
+  }
+}

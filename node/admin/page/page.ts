@@ -1,0 +1,71 @@
+/**
+ * Entry of `admin/page`, the page to look at. Requests come in; the files of `browser/` and the
+ * answers of `calls/` go out. `memory/` keeps what happened, `looking/` reads it and the tree.
+ *
+ * Must never show what an ACL hides from the caller, change the tree other than through the
+ * caller's inner client, or write anything for a caller who only looks.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { gunzipSync } from 'node:zlib';
+import type { Exchange } from '../../http/exchange.ts';
+import { HttpError } from '../../http/http-error.ts';
+import type { Site } from '../../http/http-service.ts';
+import { Registry } from '../../isos/registry.ts';
+import { BROWSER_FILES } from './browser-files.js';
+import { Call, type PageState } from './calls/call.ts';
+import { CALLS } from './calls/call-table.ts';
+import { LiveStreams } from './live.ts';
+import type { PageParts } from './page-parts.ts';
+
+const API = '/api/';
+/** A peer that has had no leader for longer is not just in an election. */
+const ELECTION_MS = 1000;
+const POLL_MS = 25;
+
+export class Page implements Site {
+  private readonly state: PageState;
+  private readonly calls = new Map(Object.entries(CALLS));
+
+  constructor(parts: PageParts) {
+    this.state = {
+      ...parts,
+      live: new LiveStreams(parts),
+      registry: new Registry(parts.runtime, parts.inner),
+      running: { scans: 0, subtrees: 0 },
+    };
+  }
+
+  async answer(exchange: Exchange): Promise<void> {
+    const { path, method } = exchange;
+    const methods = path.startsWith(API) ? this.calls.get(path.slice(API.length)) : undefined;
+    if (methods === undefined) return sendFile(exchange);
+    exchange.allow(...Object.keys(methods));
+    const call = new Call(exchange, this.state);
+    if (method !== 'GET' && call.caller.user === null) {
+      throw new HttpError(401, 'Log in to change the tree.');
+    }
+    await electionOver(this.state);
+    const answer = await methods[method]?.(call);
+    if (!exchange.response.headersSent) exchange.json(200, answer ?? {});
+  }
+}
+
+/** Like a client's request, a call pauses through an election and does not fail. */
+async function electionOver({ runtime }: PageParts): Promise<void> {
+  for (let ms = runtime.roleMs; ms < ELECTION_MS && !runtime.peer.isServing; ms += POLL_MS) {
+    await delay(POLL_MS, null, { ref: false });
+  }
+}
+
+function sendFile(exchange: Exchange): void {
+  const file = BROWSER_FILES.find(({ name }) => exchange.path === `/${name}`);
+  if (file === undefined) throw new HttpError(404, 'Nothing is at this address; the page is at /.');
+  exchange.allow('GET');
+  const packed = Buffer.from(file.gzip, 'base64');
+  const takesGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));
+  exchange.send(200, file.type, takesGzip ? packed : gunzipSync(packed), {
+    Vary: 'Accept-Encoding',
+    ...(takesGzip ? { 'Content-Encoding': 'gzip' } : {}),
+    ...(file.name === '' ? {} : { 'Cache-Control': 'max-age=31536000, immutable' }),
+  });
+}

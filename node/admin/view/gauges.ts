@@ -1,0 +1,69 @@
+/**
+ * The present state of a server in numbers, by ZooKeeper's names where it has them. Both mntr and
+ * Prometheus show these gauges.
+ */
+import type { Health } from '../../core/boards/board-report.ts';
+import type { ServerView } from './view-types.ts';
+
+/** Names without `zk_`. Those of a leader are there only while this server leads. */
+export function* gaugesOf(view: ServerView): Generator<readonly [name: string, value: number]> {
+  yield ['ephemerals_count', view.ephemeralCount];
+  yield ['num_alive_connections', view.connections.length];
+  yield ['avg_latency', view.latencyMs.avg];
+  yield ['min_latency', view.latencyMs.min];
+  yield ['max_latency', view.latencyMs.max];
+  yield ['outstanding_requests', view.outstandingRequests];
+  yield ['znode_count', view.nodeCount];
+  yield ['global_sessions', view.globalSessions];
+  yield ['local_sessions', view.localSessions];
+  yield ['packets_received', view.packetsReceived];
+  yield ['packets_sent', view.packetsSent];
+  yield ['last_client_response_size', view.clientResponseBytes.last];
+  yield ['min_client_response_size', view.clientResponseBytes.min];
+  yield ['max_client_response_size', view.clientResponseBytes.max];
+  yield ['watch_count', view.watchCount];
+  yield ['approximate_data_size', view.approximateDataBytes];
+  yield ['auth_failed_count', view.authFailedCount];
+  yield ['open_file_descriptor_count', view.openFileDescriptors];
+  yield ['max_file_descriptor_count', view.maxFileDescriptors];
+  yield ['uptime', view.uptimeMs];
+  yield ['connection_drop_probability', view.connectionDropProbability];
+  yield* absentFeatures();
+  const { quorum } = view.conf;
+  // A read-only server of ZooKeeper counts itself out of the quorum.
+  if (quorum !== undefined && view.mode !== 'read-only') yield ['quorum_size', quorum.size];
+  yield* leaderGauges(view);
+  yield* view.flash;
+  yield* view.board;
+  yield* boardGauges(view);
+}
+
+const HEALTH: Readonly<Record<Health, number>> = { sound: 0, degraded: 1, failed: 2 };
+
+/** Of this board, and, where this server leads, of the ensemble. */
+function* boardGauges({ boards: view }: ServerView): Generator<[name: string, value: number]> {
+  const health = view.boards.find(({ sid }) => sid === view.askedSid)?.health ?? null;
+  if (health !== null) yield ['board_health', HEALTH[health]];
+  if (view.leaderSid !== view.askedSid || view.mayFail === null) return;
+  yield ['boards_that_may_fail', view.mayFail];
+}
+
+/** Picket has no TLS, but dashboards ask for its gauges. */
+function* absentFeatures(): Generator<[name: string, value: number]> {
+  yield ['non_mtls_remote_conn_count', 0];
+  yield ['non_mtls_local_conn_count', 0];
+  yield ['outstanding_tls_handshake', 0];
+}
+
+function* leaderGauges({ leader }: ServerView): Generator<[name: string, value: number]> {
+  if (leader === undefined) return;
+  yield ['learners', leader.learners];
+  yield ['synced_followers', leader.syncedFollowers];
+  yield ['synced_non_voting_followers', leader.syncedNonVotingFollowers];
+  yield ['synced_observers', leader.syncedObservers];
+  yield ['pending_syncs', leader.pendingSyncs];
+  yield ['leader_uptime', leader.uptimeMs];
+  yield ['last_proposal_size', leader.proposalBytes.last];
+  yield ['min_proposal_size', leader.proposalBytes.min];
+  yield ['max_proposal_size', leader.proposalBytes.max];
+}

@@ -1,0 +1,39 @@
+/**
+ * What four-letter words do to a running peer: they set its statistics back, keep a mask, and show
+ * the digests of its tree.
+ */
+import type { DigestAt } from '../../core/tree/digest-log.ts';
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import type { ServerControl } from './view-types.ts';
+
+/** ZooKeeper's default: client requests, packets of servers, sessions and warnings. */
+const TRACE_MASK_DEFAULT = 306n;
+
+export class PeerControl implements ServerControl {
+  traceMask = TRACE_MASK_DEFAULT;
+  private readonly runtime: PeerRuntime;
+
+  constructor(runtime: PeerRuntime) {
+    this.runtime = runtime;
+  }
+
+  resetConnections(): void {
+    for (const { stats } of this.runtime.clientPort.connections) stats.reset();
+  }
+
+  resetStatistics(): void {
+    const { clients, clientPort, metrics, leaderInfo } = this.runtime;
+    clients.latency.reset();
+    clients.responseBytes.reset();
+    clientPort.stats.reset();
+    metrics.reset();
+    leaderInfo?.proposalBytes.reset();
+  }
+
+  digests(): readonly DigestAt[] {
+    const { digests, tree } = this.runtime.replica;
+    const { checkpoints } = digests;
+    if (checkpoints.at(-1)?.zxid === tree.lastZxid) return checkpoints;
+    return [...checkpoints, { zxid: tree.lastZxid, digest: tree.digest.text }];
+  }
+}

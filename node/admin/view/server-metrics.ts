@@ -1,0 +1,55 @@
+/**
+ * The counters and summaries of a running peer as mntr and Prometheus show them: those of the
+ * runtime, those of its client port, and zeros for ZooKeeper's metrics of what Picket does not
+ * have.
+ */
+
+import type { SummarySet } from '../../metrics/summary.ts';
+import type { ClientPort } from '../../net/client-port.ts';
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import type { MetricsView, SummarySetView } from './view-types.ts';
+
+interface Counting extends Pick<PeerRuntime, 'metrics'> {
+  readonly clientPort: Pick<ClientPort, 'stats'>;
+}
+
+export function metricsView(runtime: Counting): MetricsView {
+  const { metrics } = runtime;
+  return {
+    counters: countersOf(runtime),
+    summaries: Object.entries(metrics.summaries),
+    detailed: Object.entries(metrics.detailed),
+    sets: setsOf(metrics.namespaces),
+    detailedSets: setsOf(metrics.peers),
+  };
+}
+
+function setsOf(sets: Readonly<Record<string, SummarySet>>): readonly SummarySetView[] {
+  return Object.entries(sets).map(([name, { byKey }]) => [name, byKey]);
+}
+
+function* countersOf({ metrics, clientPort }: Counting): Generator<[string, number]> {
+  yield* Object.entries(metrics.counters);
+  const { stats } = clientPort;
+  yield ['bytes_received_count', stats.bytesReceived];
+  yield ['connection_rejected', stats.refused + stats.endings.throttled];
+  yield ['connection_drop_count', stats.endings.client];
+  yield ['sessionless_connections_expired', stats.endings.noSession];
+  for (const name of ABSENT) yield [name, 0];
+}
+
+/**
+ * These metrics are always zero, because Picket has no TLS, no SASL, no admin server, no cache of
+ * replies, no thread that cleans up after dead watchers, and halts at a fault. They are shown
+ * because dashboards ask for them. docs/metrics.md lists the metrics without a counterpart here,
+ * which are left out.
+ */
+const ABSENT = [
+  ...['ensemble_auth_success', 'ensemble_auth_fail', 'ensemble_auth_skip'],
+  ...['tls_handshake_exceeded', 'unsuccessful_handshake', 'insecure_admin_count'],
+  ...['response_packet_cache_hits', 'response_packet_cache_misses'],
+  'response_packet_get_children_cache_hits',
+  'response_packet_get_children_cache_misses',
+  ...['dead_watchers_queued', 'dead_watchers_cleared', 'add_dead_watcher_stall_time'],
+  ...['unrecoverable_error_count', 'quit_leading_due_to_disloyal_voter'],
+];

@@ -1,0 +1,64 @@
+/**
+ * Sessions, what they own and what they watch, read off a running peer for dump, wchc and wchp.
+ */
+import type { SessionId } from '../../core/session-id.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
+import type { Watcher } from '../../core/tree/watches.ts';
+import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
+import { ClientSession } from '../../sessions/client-session.ts';
+import type { SessionsView } from './view-types.ts';
+
+const PATHS_AT_ONCE = 1000;
+
+export function sessionsView(runtime: PeerRuntime): SessionsView {
+  const { clients, config, leaderInfo, replica } = runtime;
+  const { localSessions } = clients;
+  // Where only inner clients have local sessions, these are shown only while there are any.
+  const isUsual = config.localSessions !== 'off' || clients.isReadOnly;
+  const hasLocal = localSessions !== null && (isUsual || localSessions.size > 0);
+  return {
+    global:
+      leaderInfo === null
+        ? { kind: 'known', sessions: replica.tree.sessions.entries() }
+        : { kind: 'tracked', sets: leaderInfo.sessionSets() },
+    local: hasLocal ? localSessions.sets : null,
+  };
+}
+
+export function* ephemeralsOf({ replica }: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+  const { tree } = replica;
+  for (const [id] of tree.sessions.entries()) {
+    if (tree.ephemeralsCountOf(id) > 0) yield [id, pathsOf(tree, id)];
+  }
+}
+
+/** The tree may change between two paths. */
+function* pathsOf(tree: DataTree, id: SessionId): Generator<string> {
+  const paths: string[] = [];
+  const sink = { string: (path: string) => paths.push(path), latin1: () => undefined };
+  const walk = tree.listEphemerals(id);
+  try {
+    do {
+      walk.write(PATHS_AT_ONCE, sink);
+      yield* paths.splice(0);
+    } while (walk.remaining > 0);
+  } finally {
+    walk.close();
+  }
+}
+
+export function* watchesBySession({
+  replica,
+}: PeerRuntime): Generator<[SessionId, Iterable<string>]> {
+  for (const [watcher, paths] of replica.watches.byWatcher()) {
+    for (const id of sessionIdsOf([watcher])) yield [id, paths];
+  }
+}
+
+export function* watchesByPath({ replica }: PeerRuntime): Generator<[string, Iterable<SessionId>]> {
+  for (const [path, watchers] of replica.watches.byPath()) yield [path, sessionIdsOf(watchers)];
+}
+
+function* sessionIdsOf(watchers: Iterable<Watcher>): Generator<SessionId> {
+  for (const watcher of watchers) if (watcher instanceof ClientSession) yield watcher.id;
+}

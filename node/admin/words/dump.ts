@@ -1,0 +1,113 @@
+/**
+ * The answers to dump, dirs, wchs, wchc and wchp, in ZooKeeper's layout to the byte. Only where
+ * ZooKeeper lists a hash table, the order is Picket's own: the oldest entry first.
+ */
+import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
+import type {
+  ConnectionView,
+  ServerView,
+  SessionSetView,
+  SessionsView,
+} from '../view/view-types.ts';
+import { formatJavaDate } from './java-date.ts';
+import { addressText } from './stat.ts';
+
+export function dirsText({ conf }: ServerView): string {
+  return `datadir_size: ${conf.dataDirBytes}\nlogdir_size: ${conf.dataLogBytes}\n`;
+}
+
+/** In pieces, like the other long answers: there may be a hundred thousand lines. */
+export function* dumpText(view: ServerView): Generator<string> {
+  yield 'SessionTracker dump:\n';
+  yield* sessionsText(view.sessions);
+  yield 'ephemeral nodes dump:\n';
+  yield* ephemeralsText(view.ephemerals);
+  yield 'Connections dump:\n';
+  yield* connectionsText(view.connections);
+}
+
+export function* wchcText({ watchesBySession }: ServerView): Generator<string> {
+  yield* groupsText(watchesBySession, String, String);
+  yield '\n';
+}
+
+export function* wchpText({ watchesByPath }: ServerView): Generator<string> {
+  yield* groupsText(watchesByPath, String, String);
+  yield '\n';
+}
+
+export function wchsText({ watchSummary }: ServerView): string {
+  const { connections, paths, watches } = watchSummary;
+  return `${connections} connections watching ${paths} paths\nTotal watches:${watches}\n`;
+}
+
+function* sessionsText({ local, global }: SessionsView): Generator<string> {
+  if (local !== null) {
+    yield 'Local ';
+    yield* sessionSetsText(local);
+  }
+  if (global.kind === 'known') {
+    const sessions = Array.from(global.sessions);
+    yield `Global Sessions(${sessions.length}):\n`;
+    for (const [id, timeoutMs] of sessions) yield `${id}\t${timeoutMs}ms\n`;
+    return;
+  }
+  // A leader names the kind of sessions only where there are two kinds.
+  if (local !== null) yield 'Global ';
+  yield* sessionSetsText(global.sets);
+}
+
+function* sessionSetsText(sets: readonly SessionSetView[]): Generator<string> {
+  const items = sets.map(({ expiresAtMs, ids }) => ({ expiresAtMs, items: ids }));
+  yield 'Session ';
+  yield* setsText(items, String);
+}
+
+function* ephemeralsText(ephemerals: ServerView['ephemerals']): Generator<string> {
+  const owners = Array.from(ephemerals);
+  yield `Sessions with Ephemerals (${owners.length}):\n`;
+  yield* groupsText(owners, (id) => `${id}:`, String);
+}
+
+function* connectionsText(connections: readonly ConnectionView[]): Generator<string> {
+  const byTime = new Map<number, ConnectionView[]>();
+  for (const connection of connections) {
+    const set = byTime.get(connection.expiresAtMs);
+    if (set === undefined) byTime.set(connection.expiresAtMs, [connection]);
+    else set.push(connection);
+  }
+  const sets = Array.from(byTime, ([expiresAtMs, items]) => ({ expiresAtMs, items }));
+  sets.sort((a, b) => a.expiresAtMs - b.expiresAtMs);
+  yield 'Connections ';
+  yield* setsText(sets, connectionText);
+}
+
+function connectionText(connection: ConnectionView): string {
+  const id: SessionId = connection.session?.id ?? NO_SESSION;
+  return `ip: ${addressText(connection)} sessionId: ${id}`;
+}
+
+/** Items that expire together, in the form in which ZooKeeper dumps its expiry queue. */
+function* setsText<T>(
+  sets: ReadonlyArray<{ readonly expiresAtMs: number; readonly items: readonly T[] }>,
+  textOf: (item: T) => string,
+): Generator<string> {
+  const total = sets.reduce((sum, { items }) => sum + items.length, 0);
+  yield `Sets (${sets.length})/(${total}):\n`;
+  for (const { expiresAtMs, items } of sets) {
+    yield `${items.length} expire at ${formatJavaDate(expiresAtMs)}:\n`;
+    for (const item of items) yield `\t${textOf(item)}\n`;
+  }
+}
+
+/** A title for each group, and its members indented below it. */
+function* groupsText<T, M>(
+  groups: Iterable<readonly [title: T, members: Iterable<M>]>,
+  titleOf: (title: T) => string,
+  memberOf: (member: M) => string,
+): Generator<string> {
+  for (const [title, members] of groups) {
+    yield `${titleOf(title)}\n`;
+    for (const member of members) yield `\t${memberOf(member)}\n`;
+  }
+}

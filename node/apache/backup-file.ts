@@ -1,0 +1,82 @@
+/**
+ * Reads a backup: the one file that the AdminServer's command `snapshot` sends, Picket's or
+ * ZooKeeper's. It may have any name, because its zxid stands at its end, and no log belongs to it.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { TreeImage } from '../core/tree/tree-image.ts';
+import { epochOf } from '../core/zxid.ts';
+import { ApacheDataDamagedError, NotApacheDataError } from './errors.ts';
+import { isApacheLog, VERSION_DIRECTORY } from './files.ts';
+import { prepareToServe, type RestoredTree, type RestoreOptions } from './restore.ts';
+import { readApacheSnapshot, SNAPSHOT_MAGIC } from './snapshot-file.ts';
+
+const FETCH_AGAIN = 'Fetch the backup again, with curl --fail';
+const HEAD_BYTES = 512;
+
+/** By the first bytes of the file. Throws where a refusal was saved in place of a backup. */
+export function isBackupFile(file: string): boolean {
+  const head = Buffer.alloc(HEAD_BYTES);
+  const fd = fs.openSync(file, 'r');
+  try {
+    fs.readSync(fd, head);
+  } finally {
+    fs.closeSync(fd);
+  }
+  const refusal = /^\{[^}]*"error" ?: ?(".*"|null)/.exec(head.toString())?.[1];
+  if (refusal === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;
+  throw new NotApacheDataError(`${file} is no backup but a refusal: ${refusal}`, FETCH_AGAIN);
+}
+
+/** Throws NotApacheDataError or ApacheDataDamagedError. */
+export async function restoreBackup(
+  file: string,
+  { mustMatchDigests, onProgress }: Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>,
+): Promise<RestoredTree> {
+  const image = new TreeImage();
+  const { size } = fs.statSync(file);
+  let bytes = 0;
+  const onBytes = (count: number): void => {
+    bytes += count;
+    onProgress(file, bytes / size);
+  };
+  const reading = readApacheSnapshot(file, image, onBytes, 'none');
+  const { digest, writtenUntil, exportEpoch } = await reading.catch((error: unknown) => {
+    if (!(error instanceof ApacheDataDamagedError)) throw error;
+    throw new ApacheDataDamagedError(error.problem, FETCH_AGAIN);
+  });
+  if (isInDataDirectory(file) || (exportEpoch === null && writtenUntil === 0)) {
+    throw new NotApacheDataError(
+      `${file} is a snapshot from a data directory, and lacks what the log holds`,
+      "Name the server's zoo.cfg or its dataDir",
+    );
+  }
+  const tree = image.finish(writtenUntil);
+  const { high, low } = tree.digest;
+  const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
+  const difference = `the tree in ${file} differs from its digest: it changed while it was saved`;
+  if (hasDifference && mustMatchDigests) {
+    const remedy = 'Fetch one while nobody writes, or take it as it is with --ignore-digests';
+    throw new ApacheDataDamagedError(difference, remedy);
+  }
+  const epoch = Math.max(exportEpoch ?? 0, epochOf(writtenUntil));
+  return {
+    tree,
+    acceptedEpoch: epoch,
+    currentEpoch: epoch,
+    sid: null,
+    snapshot: file,
+    transactions: 0,
+    digestsMatched: 0,
+    comparedUntil: digest?.zxid ?? 0,
+    hasDifference,
+    warnings: [...(hasDifference ? [difference] : []), ...prepareToServe(tree)],
+  };
+}
+
+function isInDataDirectory(file: string): boolean {
+  const directory = path.dirname(path.resolve(file));
+  return (
+    path.basename(directory) === VERSION_DIRECTORY || fs.readdirSync(directory).some(isApacheLog)
+  );
+}

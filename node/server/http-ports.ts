@@ -1,0 +1,159 @@
+/**
+ * The HTTP ports of one peer: where they listen, and what the log says of them. What they serve is
+ * loaded at the first connection, by `http-services.ts`.
+ */
+import { isIPv6 } from 'node:net';
+import os from 'node:os';
+import { ChangeMemory } from '../admin/page/memory/change-memory.ts';
+import type { EventMemory } from '../admin/page/memory/event-memory.ts';
+import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
+import { type AdminConfig, isOnNetwork } from '../config/http-keys.ts';
+import type { PeerConfig } from '../config/peer-config.ts';
+import type { Log } from '../core/log-sink.ts';
+import { errorMessage } from '../core/system-error.ts';
+import { HttpPort } from '../http/http-port.ts';
+import type { HttpService } from '../http/http-service.ts';
+import { HTTP_LIMITS } from '../http/limits.ts';
+import type { Listener } from '../net/listener.ts';
+import { isLoopback } from '../net/names.ts';
+import { openFilesMax } from '../net/open-files.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+import type { HttpServices } from './http-services.ts';
+
+export interface HttpParts {
+  readonly runtime: PeerRuntime;
+  readonly view: () => ServerView;
+  readonly control: ServerControl;
+  readonly events: EventMemory;
+  readonly log: Log;
+}
+
+const LOOPBACK = '127.0.0.1';
+const EVERY_ADDRESS = '';
+
+export class HttpPorts {
+  private readonly parts: HttpParts;
+  private readonly ports: HttpPort[] = [];
+  private services: HttpServices | null = null;
+  private isClosed = false;
+
+  constructor(parts: HttpParts) {
+    this.parts = parts;
+  }
+
+  /** Call it when the peer's other ports are open: the default 8080 must not take one of them. */
+  async start(): Promise<void> {
+    const { admin, isosPort } = this.parts.runtime.config.http;
+    if (isosPort !== undefined) await this.startRegistry(isosPort);
+    if (admin !== undefined) await this.startAdmin(admin);
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all(this.ports.map((port) => port.close()));
+  }
+
+  private async startRegistry(number: number): Promise<void> {
+    const { runtime, log } = this.parts;
+    const { config } = runtime;
+    const { keepOwnEntry } = await import('../isos/own-entry.ts');
+    const { Registry } = await import('../isos/registry.ts');
+    const registry = new Registry(runtime, await runtime.openInner());
+    const host = listenHost(config.clientPortAddress);
+    const at = { host, port: number, purpose: 'registry', setting: 'picket.isos.port', log };
+    let listener: Listener;
+    try {
+      listener = await this.newPort((services) => services.serve(registry)).listen(at);
+    } catch (error) {
+      return log.warn(`${errorMessage(error)}; this peer goes on without the registry`);
+    }
+    const url = (): string =>
+      `${urlOf(host === EVERY_ADDRESS ? ownHost(config) : host, number)}/ISoS`;
+    log.info(`the registry is at ${url()}`);
+    void keepOwnEntry(registry, {
+      sid: config.sid,
+      endpoint: () => (listener.isOpen && runtime.role !== 'looking' ? url() : null),
+      isWanted: () => !this.isClosed,
+      log,
+    });
+  }
+
+  private async startAdmin(admin: AdminConfig): Promise<void> {
+    const { runtime, log } = this.parts;
+    const changes = new ChangeMemory();
+    const port = this.newPort((services) => services.admin(admin, changes));
+    const host = adminHost(admin, runtime.config);
+    const at = { purpose: 'admin', setting: 'admin.serverPort or admin.serverAddress', log };
+    let number: number;
+    try {
+      number = (await port.listen({ ...at, host, port: admin.port })).port;
+    } catch (error) {
+      return log.warn(`${errorMessage(error)}; this peer goes on without AdminServer and page`);
+    }
+    if (admin.page !== 'off') runtime.replica.recorders.push(changes);
+    if (host !== EVERY_ADDRESS && !isLocal(host)) {
+      // The super user logs in over loopback only.
+      await port.listen({ ...at, host: LOOPBACK, port: number }).catch((error: unknown) => {
+        log.warn(errorMessage(error));
+      });
+    }
+    log.info(whereToLook(admin, host, number, runtime.config), { adminPort: number });
+  }
+
+  private newPort(serviceOf: (services: HttpServices) => HttpService): HttpPort {
+    const open = async (): Promise<HttpService> => {
+      const { HttpServices } = await import('./http-services.ts');
+      this.services ??= new HttpServices(this.parts);
+      return serviceOf(this.services);
+    };
+    const port = new HttpPort({ connectionsMax: connectionsMax(), open, log: this.parts.log });
+    this.ports.push(port);
+    return port;
+  }
+}
+
+/** The descriptors that HTTP connections may take, and that clients therefore may not. */
+export function filesForHttp({ http }: PeerConfig): number {
+  return [http.admin, http.isosPort].filter((port) => port !== undefined).length * connectionsMax();
+}
+
+function connectionsMax(): number {
+  const share = Math.floor((openFilesMax() ?? Number.POSITIVE_INFINITY) / 16);
+  return Math.min(HTTP_LIMITS.connectionsMax, share);
+}
+
+/** Without an address of its own, a page that is open listens where the client port does. */
+function adminHost({ address, page }: AdminConfig, { clientPortAddress }: PeerConfig): string {
+  return listenHost(address ?? (isOnNetwork(page) ? clientPortAddress : LOOPBACK));
+}
+
+function urlOf(name: string, port: number): string {
+  return `http://${isIPv6(name) ? `[${name}]` : name}:${port}`;
+}
+
+function listenHost(host = EVERY_ADDRESS): string {
+  return host === '0.0.0.0' || host === '::' ? EVERY_ADDRESS : host;
+}
+
+function isLocal(host: string): boolean {
+  return host === 'localhost' || isLoopback(host);
+}
+
+function whereToLook(admin: AdminConfig, host: string, port: number, config: PeerConfig): string {
+  const near = urlOf(isLocal(host) ? host : LOOPBACK, port);
+  const far = urlOf(host === EVERY_ADDRESS ? ownHost(config) : host, port);
+  const base = admin.address === undefined ? near : far;
+  const commands = `the AdminServer is at ${base}${admin.commandUrl}`;
+  if (admin.page === 'off') return commands;
+  if (isOnNetwork(admin.page)) return `the page is at ${far}/ and ${commands}`;
+  const hint = 'picket.page=read or write opens the page to other machines';
+  return `the page is at ${near}/ and ${commands}; ${hint}`;
+}
+
+/** How other machines reach this one: by its server line, or else by an address of its own. */
+function ownHost({ servers, sid }: PeerConfig): string {
+  const named = servers.find((server) => server.sid === sid)?.host;
+  if (named !== undefined && !isLocal(named) && named !== '0.0.0.0') return named;
+  const addresses = Object.values(os.networkInterfaces()).flat();
+  return addresses.find((it) => it?.family === 'IPv4' && !it.internal)?.address ?? os.hostname();
+}

@@ -1,0 +1,41 @@
+/** What the HTTP ports of one peer serve, and the logins and host names that they share. */
+import { AdminSite } from '../admin/admin-site.ts';
+import { CommandSite } from '../admin/commands/command-site.ts';
+import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';
+import type { AdminConfig } from '../config/http-keys.ts';
+import { localNames } from '../config/local-names.ts';
+import { HttpService, type Site } from '../http/http-service.ts';
+import type { HttpLimits } from '../http/limits.ts';
+import { Logins } from '../http/logins.ts';
+import { OwnNames } from '../http/own-names.ts';
+import { systemTimers } from '../net/system-clock.ts';
+import { openPage } from './http-page.ts';
+import type { HttpParts } from './http-ports.ts';
+
+export class HttpServices {
+  private readonly parts: HttpParts;
+  private readonly logins: Logins;
+  private readonly names: OwnNames;
+
+  constructor(parts: HttpParts) {
+    const { config, replica } = parts.runtime;
+    const isNamed = (digest: string): boolean => replica.tree.namesDigest(digest);
+    const hosts = config.servers.flatMap(({ host, clientHost }) => [host, clientHost]);
+    const own = [...localNames(), config.clientPortAddress, config.http.admin?.address];
+    const boards = [...own, ...hosts].filter((name) => name !== undefined);
+    this.parts = parts;
+    this.logins = new Logins({ config, isNamed, timers: systemTimers });
+    this.names = new OwnNames(boards, config.http.names);
+  }
+
+  admin(config: AdminConfig, changes: ChangeMemory): HttpService {
+    const commands = new CommandSite(config, this.parts);
+    const site = new AdminSite(config, commands, () => openPage({ ...this.parts, changes }));
+    return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
+  }
+
+  serve(site: Site, limits: Partial<HttpLimits> = {}): HttpService {
+    const { logins, names } = this;
+    return new HttpService({ site, logins, names, limits, log: this.parts.log });
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * `npm run bench:page`: how soon the page is usable on a slow board, what a hundred open pages cost
+ * writers, and what a million znodes cost the reader and everybody else. One peer, alone.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { adminPortOf } from '../helpers/admin-port.ts';
+import { openBrowser } from '../helpers/browser.ts';
+import { anasClient, PAGE_CONFIG, PageCaller } from '../helpers/page.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { bytes, create } from '../helpers/tree-driver.ts';
+import { Bystander } from './bystander.ts';
+import { cpuSeconds } from './process-usage.ts';
+import { medianOf } from './results.ts';
+import { useScratchDirectory } from './scratch.ts';
+
+interface Peer {
+  readonly pid: number;
+  readonly clientPort: number;
+  readonly adminPort: number;
+  readonly client: ZooKeeperClient;
+}
+
+const PARTS = new Map(Object.entries({ start, writers, million }));
+const HELP = `usage: npm run bench:page -- [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
+const DATA = bytes('a reading of some sensor '.repeat(4));
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { rounds: { type: 'string', default: '5' }, help: { type: 'boolean', default: false } },
+});
+const rounds = Number(values.rounds);
+
+/** From the request until the boards are on the screen, with nothing in the browser's cache. */
+async function start({ pid, adminPort }: Peer): Promise<void> {
+  const browser = await openBrowser();
+  const endSlowness = slowToAQuarter(pid);
+  try {
+    const times: number[] = [];
+    while (times.length <= rounds) {
+      const page = await browser.newPage();
+      await page.addInitScript(`new MutationObserver(() => {
+        if (document.querySelector('article')) window.usableMs ??= performance.now();
+      }).observe(document, { childList: true, subtree: true })`);
+      await page.goto(`http://127.0.0.1:${adminPort}/`);
+      await page.getByRole('article').waitFor();
+      times.push(Number(await page.evaluate('window.usableMs')));
+      await page.close();
+    }
+    print(`usable with a quarter of a core: ${median(times.slice(1))} ms`);
+    print(`  at the first request since the peer started: ${median(times.slice(0, 1))} ms`);
+  } finally {
+    await endSlowness();
+    await browser.close();
+  }
+}
+
+/** Stops the process for three times as long as it has run, again and again. */
+function slowToAQuarter(pid: number): () => Promise<void> {
+  let isOver = false;
+  const slowing = (async () => {
+    while (!isOver) {
+      const sinceMs = performance.now();
+      await delay(4);
+      process.kill(pid, 'SIGSTOP');
+      await delay(3 * (performance.now() - sinceMs));
+      process.kill(pid, 'SIGCONT');
+    }
+  })();
+  return () => {
+    isOver = true;
+    return slowing;
+  };
+}
+
+/** An open page is its stream: it asks for nothing else by itself. Every write concerns each. */
+async function writers({ pid, adminPort, client }: Peer): Promise<void> {
+  await client.multi(Array.from({ length: 1000 }, (_, i) => create(`/n${i}`)));
+  const measure = async (pages: number): Promise<{ rate: number; cpuUs: number }> => {
+    const streams = await Promise.all(
+      Array.from({ length: pages }, () => new PageCaller(adminPort).live('/')),
+    );
+    const [sinceMs, cpu] = [performance.now(), cpuSeconds([pid])];
+    let count = 0;
+    const write = async (): Promise<void> => {
+      while (performance.now() - sinceMs < 3000) await client.setData(`/n${count++ % 1000}`, DATA);
+    };
+    await Promise.all(Array.from({ length: 200 }, write));
+    const rate = (1000 * count) / (performance.now() - sinceMs);
+    const cpuUs = (1e6 * (cpuSeconds([pid]) - cpu)) / count;
+    for (const stream of streams) stream.close();
+    return { rate, cpuUs };
+  };
+  await measure(100);
+  const pairs = [];
+  while (pairs.length < rounds) pairs.push({ none: await measure(0), hundred: await measure(100) });
+  for (const pages of ['none', 'hundred'] as const) {
+    const rate = median(pairs.map((pair) => pair[pages].rate));
+    const cpuUs = median(pairs.map((pair) => pair[pages].cpuUs));
+    print(`open pages, ${pages}: ${rate} writes a second, ${cpuUs} µs of the processor each`);
+  }
+  print(
+    `  writers lose ${median(pairs.map((it) => 100 - (100 * it.hundred.rate) / it.none.rate))} %`,
+  );
+}
+
+async function million({ pid, clientPort, adminPort, client }: Peer): Promise<void> {
+  await client.multi([create('/big'), create('/bystander')]);
+  for (let done = 0; done < 1_000_000; done += 2000) {
+    await client.multi(
+      Array.from({ length: 2000 }, (_, i) => ({
+        ...create(`/big/sensor-${done + i}`),
+        data: DATA,
+      })),
+    );
+  }
+  const caller = new PageCaller(adminPort);
+  await caller.get('me');
+  const bystander = await Bystander.start(clientPort, '/bystander');
+  const works = {
+    'nothing asked': () => delay(1000, {}),
+    'a page of a million children': () => caller.get('children?path=/big&after=sensor-5'),
+    'a search through them, 100 bytes each': () => caller.get('search?path=/&text=sensor-999999'),
+  };
+  for (const [title, work] of Object.entries(works)) {
+    const [times, waits]: [number[], number[]] = [[], []];
+    const cpu = cpuSeconds([pid]);
+    while (times.length < rounds) {
+      await bystander.waits();
+      const sinceMs = performance.now();
+      const { error } = await work();
+      if (error !== undefined) throw new Error(error);
+      times.push(performance.now() - sinceMs);
+      waits.push(Math.max(...Object.values(await bystander.waits())));
+    }
+    const cpuMs = Math.round((1000 * (cpuSeconds([pid]) - cpu)) / rounds);
+    print(`${title}: ${median(times)} ms, ${cpuMs} ms of the processor`);
+    print(`  longest wait of another client: ${median(waits)} ms`);
+  }
+  await bystander.stop();
+}
+
+function median(figures: number[]): string {
+  return (medianOf(figures) ?? Number.NaN).toFixed(1);
+}
+
+function print(text: string): void {
+  process.stdout.write(`${text}\n`);
+}
+
+async function main(): Promise<void> {
+  useScratchDirectory();
+  for (const [name, part] of PARTS) {
+    if (positionals.length > 0 && !positionals.includes(name)) continue;
+    const ensemble = await PicketEnsemble.start(1, {
+      config: PAGE_CONFIG,
+      tickTimeMs: 2000,
+      nodeFlags: [],
+    });
+    const client = await anasClient(ensemble);
+    try {
+      const { clientPort } = ensemble.server(1);
+      await part({
+        pid: Number(ensemble.pid(1)),
+        clientPort,
+        adminPort: await adminPortOf(ensemble, 1),
+        client,
+      });
+    } finally {
+      await client.close();
+      await ensemble.stop();
+    }
+  }
+}
+
+if (!values.help && rounds >= 1 && positionals.every((name) => PARTS.has(name))) await main();
+else {
+  print(HELP);
+  process.exitCode = values.help ? 0 : 2;
+}

@@ -1,0 +1,32 @@
+/**
+ * Chromium without a window, for the tests of pages. It is the system's own, and asks nothing of
+ * the network by itself.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import type { Browser } from 'playwright-core';
+
+export function chromiumPath(): string | undefined {
+  const { PATH = '' } = process.env;
+  return PATH.split(path.delimiter)
+    .map((folder) => path.join(folder, 'chromium'))
+    .find((file) => fs.existsSync(file));
+}
+
+/** Every name that ends in `.test` leads to loopback, and no other name leads anywhere. */
+export async function openBrowser(): Promise<Browser> {
+  const executablePath = chromiumPath();
+  if (executablePath === undefined) throw new Error('chromium is not in PATH');
+  const { chromium } = await import('playwright-core');
+  const names = 'MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.*';
+  return await chromium.launch({
+    executablePath,
+    args: [
+      '--disable-gpu',
+      '--disable-quic',
+      '--no-proxy-server',
+      `--host-resolver-rules=${names}`,
+    ],
+  });
+}

@@ -1,0 +1,139 @@
+/** The command `snapshot`, and `picket import` of what it sends. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { after, before, describe, it } from 'node:test';
+import { isBackupFile, restoreBackup } from '../../node/apache/backup-file.ts';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl.ts';
+import { digestOf } from '../../node/sessions/authentication.ts';
+import {
+  ADMIN_CONFIG,
+  adminPortOf,
+  ask,
+  type HttpCall,
+  loggedIn,
+  open,
+  SUPER_LOGIN,
+} from '../helpers/admin-port.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { eventually } from '../helpers/ports.ts';
+import { run, until } from '../helpers/processes.ts';
+import { MAIN, ServerHome } from '../helpers/server-home.ts';
+import { LOAD, Writer } from '../helpers/writer.ts';
+
+const SNAPSHOT = '/commands/snapshot?streaming=true';
+const SUPER = loggedIn(SUPER_LOGIN);
+/** Far more megabytes than the kernel buffers, so a reader that waits stops the stream. */
+const LARGE = Array.from({ length: 20 }, (_, i) => `/large${i}`);
+
+describe('a backup over HTTP', () => {
+  const home = new ServerHome();
+  const file = path.join(home.dir, 'any name.gz');
+  let source: PicketEnsemble;
+  let client: ZooKeeperClient;
+  let port: number;
+  const status = async (call: HttpCall) => (await ask(port, SNAPSHOT, call)).status;
+  const fill = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
+  const empty = () => Promise.all(LARGE.map((it) => client.delete(it)));
+  /** The peer may not have noticed yet that the backup before has ended. */
+  const begin = (): Promise<IncomingMessage> =>
+    until('a backup to begin', 10_000, async () => {
+      const response = await open(port, SNAPSHOT, SUPER);
+      return response.statusCode === 200 && response;
+    });
+
+  before(async () => {
+    const limits = ['admin.rateLimiterIntervalInMS=0', 'picket.tree.bytesMax=32000000'];
+    source = await PicketEnsemble.start(1, { config: [...ADMIN_CONFIG, ...limits] });
+    port = await adminPortOf(source, 1);
+    client = new ZooKeeperClient({ connectString: source.connectString });
+    await client.connect();
+  });
+  after(async () => {
+    await client.close();
+    await source.stop();
+    home.remove();
+  });
+
+  it('is for those whom the ACL of the root names with all permissions', async () => {
+    const id = { scheme: 'digest', id: digestOf('ana:pw', 'sha1') };
+    const grant = (perms: number) => client.setAcl('/', [...OPEN_ACL_UNSAFE, { perms, id }]);
+    const ana = loggedIn('ana:pw');
+    assert.deepEqual([await status({}), await status(ana)], [401, 401]);
+    assert.equal(await status({ headers: { authorization: 'ip' } }), 403);
+    await grant(Perms.all - Perms.delete);
+    assert.equal(await status(ana), 403);
+    await grant(Perms.all);
+    assert.equal(await status(ana), 200);
+    const afar = { headers: { ...ana.headers, Via: '1.1 proxy' } };
+    assert.equal(await status(afar), 200);
+    const bob = { scheme: 'digest', id: digestOf('bob:his', 'sha1') };
+    await client.create('/bob', 'secret', { acl: [{ perms: Perms.all, id: bob }] });
+    assert.deepEqual([await status(afar), await status(ana)], [403, 200]);
+    await client.setAcl('/', OPEN_ACL_UNSAFE);
+    assert.equal(await status(ana), 401);
+  });
+
+  it('is not imported if it is cut short, a refusal, or part of a data directory', async () => {
+    const reading = { mustMatchDigests: true, onProgress: () => undefined };
+    const whole = await buffer(await begin());
+    fs.writeFileSync(file, whole.subarray(0, whole.length - 100));
+    await assert.rejects(restoreBackup(file, reading), /damaged.*Fetch the backup again/s);
+    fs.writeFileSync(file, (await ask(port, SNAPSHOT)).text);
+    assert.throws(() => isBackupFile(file), /a refusal: "Auth info is missing/);
+    const inner = path.join(home.dir, 'version-2/snapshot.1');
+    fs.mkdirSync(path.dirname(inner));
+    fs.writeFileSync(inner, whole);
+    await assert.rejects(restoreBackup(inner, reading), /lacks what the log holds/);
+  });
+
+  it('is given up when too much changes while its reader waits', async () => {
+    await fill();
+    const response = await begin();
+    await empty();
+    await eventually('the warning', () => source.log(1).includes('gave up a backup'));
+    await assert.rejects(buffer(response));
+  });
+
+  it('taken under load gives a new ensemble the digest of its header', async (t) => {
+    await fill();
+    await client.create(LOAD, 'before');
+    const writer = new Writer('ü', source.connectString);
+    t.after(() => writer.client.close());
+    await writer.start();
+    let writesMax = Number.POSITIVE_INFINITY;
+    const load = writer.run(() => writer.acknowledged < writesMax);
+    await eventually('load', () => writer.acknowledged > 20);
+    const response = await begin();
+    writesMax = writer.acknowledged + 100;
+    await Promise.all([load, client.setData(LOAD, 'after'), client.delete('/large10')]);
+    assert.equal(await status(SUPER), 429);
+    fs.writeFileSync(file, await buffer(response));
+    const { last_zxid: zxid, snapshot_size: size, tree_digest: digest } = response.headers;
+    assert.equal(fs.statSync(file).size, Number(size));
+
+    const dataDirs = ['1', '2'].map((sid) => path.join(home.dir, sid));
+    for (const dir of dataDirs) {
+      const args = [MAIN, 'import', file, '--to', dir, '--sid', path.basename(dir)];
+      const report = await run(process.execPath, args);
+      assert.match(report, new RegExp(`zxid ${zxid}\ndigest +${digest}, equal to the backup's`));
+    }
+    const config = [...ADMIN_CONFIG, 'admin.rateLimiterIntervalInMS=600000'];
+    const restored = await PicketEnsemble.start(2, { dataDirs, config });
+    t.after(() => restored.stop());
+    for (const { sid } of restored.servers) {
+      const there = await adminPortOf(restored, sid);
+      const { digests } = JSON.parse((await ask(there, '/commands/hash')).text);
+      assert.equal(digests.at(-1).digest, Number(`0x${digest}`));
+      assert.equal((await ask(there, SNAPSHOT, { ...SUPER, method: 'HEAD' })).status, 200);
+      assert.match((await ask(there, SNAPSHOT, SUPER)).text, /rateLimiterIntervalInMS/);
+    }
+    const reader = new ZooKeeperClient({ connectString: restored.connectString });
+    await reader.connect();
+    const { data } = await reader.getData(LOAD).finally(() => reader.close());
+    assert.equal(String(data), 'before');
+  });
+});

@@ -1,0 +1,70 @@
+/**
+ * Who reaches commands and page under which keys. Each peer runs in a network namespace of its own,
+ * where it has the default port and an address that is not loopback.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { describe, it, type TestContext } from 'node:test';
+import { ADMIN_CONFIG, adminPortOf, SUPER_LOGIN } from '../helpers/admin-port.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { until } from '../helpers/processes.ts';
+
+/** That of Home Assistant's supervisor. A connection to it also comes from it. */
+const FAR = '172.30.32.2';
+const NEAR = '127.0.0.1';
+const SET_UP = `ip link set lo up && ip address add ${FAR}/32 dev lo && exec "$@"`;
+const UNSHARE = ['-n', 'sh', '-c', SET_UP, 'sh'];
+const skip = spawnSync('unshare', [...UNSHARE, 'curl', '-V']).status !== 0 && 'needs root and curl';
+const CLOSED = 0;
+
+async function start(t: TestContext, ...lines: string[]) {
+  const defaults = ADMIN_CONFIG.filter((line) => !line.startsWith('admin.serverPort'));
+  const config = [...defaults, 'clientPortAddress=0.0.0.0', ...lines];
+  const within = () => ['unshare', ...UNSHARE];
+  const peer = await PicketEnsemble.start(1, { config, within, wait: false });
+  t.after(() => peer.stop());
+  await adminPortOf(peer, 1);
+  const curl = (host: string, path: string, ...more: string[]): string => {
+    const call = ['curl', '-si', '--noproxy', '*', ...more, `http://${host}:8080${path}`];
+    return String(spawnSync('nsenter', ['-t', String(peer.pid(1)), '-n', ...call]).stdout);
+  };
+  await until('the peer to serve', 20_000, () => curl(NEAR, '/commands/ruok').includes(': null'));
+  const status = (...call: Parameters<typeof curl>) => Number(curl(...call).slice(9, 12));
+  const reach = (host: string) => [status(host, '/commands/ruok'), status(host, '/')];
+  return { curl, status, reach, log: peer.log(1) };
+}
+
+describe('commands and page', { skip }, () => {
+  it('are on loopback by default, and the page not behind a proxy', async (t) => {
+    const { reach, status, log } = await start(t);
+    assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, CLOSED, CLOSED]);
+    assert.equal(status(NEAR, '/', '-H', 'Via: 1.1 proxy'), 404);
+    assert.match(log, /the page is at http:\/\/127.0.0.1:8080\/ .*picket.page=read/);
+  });
+
+  it('admin.serverAddress opens the commands alone', async (t) => {
+    const { reach, status } = await start(t, `admin.serverAddress=${FAR}`);
+    assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, 200, 404]);
+    const backups = [FAR, NEAR].map((host) => status(host, '/commands/snap', '-u', SUPER_LOGIN));
+    assert.deepEqual(backups, [401, 200]);
+  });
+
+  it('picket.page opens the page alone', async (t) => {
+    const { reach, curl } = await start(t, 'picket.page=read');
+    assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, 403, 200]);
+    assert.match(curl(NEAR, '/', '-X', 'DELETE', '-u', SUPER_LOGIN), /The page only reads/);
+    assert.match(curl(FAR, '/', '-H', 'X-Ingress-Path: /a'), /frame-ancestors 'self'/);
+  });
+
+  it('a proxy on the board gets the page, and not the commands with it', async (t) => {
+    const { reach, status } = await start(t, 'picket.page=write', `admin.serverAddress=${NEAR}`);
+    const proxied = ['/commands/dump', '/'].map((path) => status(NEAR, path, '-H', 'Via: 1.1 a'));
+    assert.deepEqual([...proxied, ...reach(FAR)], [403, 200, CLOSED, CLOSED]);
+  });
+
+  it('page and backups can be switched off', async (t) => {
+    const { reach, status } = await start(t, 'picket.page=off', 'admin.snapshot.enabled=false');
+    assert.deepEqual(reach(NEAR), [200, 404]);
+    assert.equal(status(NEAR, '/commands/snap', '-u', SUPER_LOGIN), 503);
+  });
+});

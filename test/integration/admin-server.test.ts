@@ -1,0 +1,110 @@
+/** The AdminServer of real peers: what its answers hold, and what they never hold. */
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { CreateMode } from '../../node/core/request/requests.ts';
+import { ADMIN_CONFIG, adminPortOf, ask } from '../helpers/admin-port.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { eventually } from '../helpers/ports.ts';
+import { until } from '../helpers/processes.ts';
+import { codesIn, rowsOf } from '../manual/pages.ts';
+import { readFile } from '../tidy/source-files.ts';
+
+describe('the AdminServer', () => {
+  let alone: PicketEnsemble;
+  let port: number;
+  const text = async (command: string) => (await ask(port, `/zk/${command}`)).text;
+
+  before(async () => {
+    const secrets = ['ssl.keyStore.password=hunter2', '# hunter2'];
+    const config = [
+      ...ADMIN_CONFIG,
+      'admin.commandURL=/zk',
+      'fsync.warningthresholdms=0',
+      ...secrets,
+    ];
+    alone = await PicketEnsemble.start(1, { config, env: { TOKEN: 'hunter2' } });
+    port = await adminPortOf(alone, 1);
+  });
+  after(() => alone.stop());
+
+  it('has the 28 commands of the manual, and none of them shows a secret', async () => {
+    const rows = rowsOf(readFile('docs/admin-server.md').text, 'name');
+    assert.deepEqual(rows.flatMap(([names]) => codesIn(names)).sort(), COMMAND_NAMES.flat().sort());
+    assert.equal((await text('')).match(/<a href="\/zk\//g)?.length, 28);
+    for (const names of COMMAND_NAMES) {
+      for (const name of names) {
+        const answer = await text(name);
+        assert.equal(JSON.parse(answer).command, names[0]);
+        assert.doesNotMatch(answer, /hunter2|super:/);
+      }
+    }
+  });
+
+  it('writes 64-bit numbers and long lists whole', async (t) => {
+    const client = new ZooKeeperClient({ connectString: alone.connectString });
+    t.after(() => client.close());
+    await client.connect();
+    const paths = Array.from({ length: 500 }, (_, i) => `/"ü\\${i}`.padEnd(200, '.')).sort();
+    await Promise.all(paths.map((it) => client.create(it, '', { flags: CreateMode.ephemeral })));
+    const owners = JSON.parse(await text('dump')).session_id_to_ephemeral_paths;
+    assert.deepEqual(owners[String(client.sessionId)].sort(), paths);
+    assert.ok((await text('cons')).includes(`"session_id" : ${client.sessionId},`));
+    await text('stmk?traceMask=9223372036854775807');
+    assert.match(await text('stmk?traceMask=9223372036854775808'), /requires long/);
+    assert.match(await text('gtmk'), /"tracemask" : 9223372036854775807,/);
+  });
+
+  it('counts flushes beyond the threshold', async () => {
+    assert.match(await text('srvr'), /"fsync_threshold_exceed_count" : [1-9]/);
+  });
+
+  it('says what to do in place of a restore', async () => {
+    const answer = await ask(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
+    assert.equal(answer.status, 503);
+    assert.match(answer.text, /picket import/);
+  });
+
+  it('leaves a peer serving whose port is taken', async (t) => {
+    const config = [...ADMIN_CONFIG, `admin.serverPort=${port}`];
+    const second = await PicketEnsemble.start(1, { config });
+    t.after(() => second.stop());
+    await eventually('the warning', () =>
+      /is taken.*admin.serverPort or admin.serverAddress/.test(second.log(1)),
+    );
+    await second.kill(1, 'SIGTERM');
+    assert.equal(second.exitCode(1), 0);
+  });
+
+  it("answers on a peer whose registry's port is taken", async (t) => {
+    const config = [...ADMIN_CONFIG, `picket.isos.port=${port}`];
+    const second = await PicketEnsemble.start(1, { config });
+    t.after(() => second.stop());
+    await eventually('the warning', () => /is taken.*without the registry/.test(second.log(1)));
+    assert.equal((await ask(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
+  });
+
+  it('knows leader and observers, and says when the quorum has gone', async (t) => {
+    const three = await PicketEnsemble.start(3, { observers: 1, config: ADMIN_CONFIG });
+    t.after(() => three.stop());
+    const leader = (await three.leader()) ?? 0;
+    const get = async (sid: number, name: string) =>
+      JSON.parse((await ask(await adminPortOf(three, sid), `/commands/${name}`)).text);
+    const client = new ZooKeeperClient({ connectString: `127.0.0.1:${three.clientPorts[2]}` });
+    await client.connect();
+    await client.close();
+    assert.equal((await get(3, 'leader')).leader_id, leader);
+    assert.deepEqual(Object.keys((await get(3, 'voting_view')).current_config), ['1', '2']);
+    const zxid = Number((await get(leader, 'zabstate')).last_zxid);
+    const [observer] = (await get(leader, 'observers')).observers;
+    assert.deepEqual([observer.sid, observer.requests, observer.last_zxid], [3, 2, zxid]);
+    await get(leader, 'orst');
+    assert.equal((await get(leader, 'observers')).observers[0].requests, 0);
+    await three.kill(2);
+    await until('the error', 20_000, async () =>
+      /not currently/.test((await get(1, 'ruok')).error),
+    );
+    assert.equal((await ask(await adminPortOf(three, 1), '/commands/snap')).status, 503);
+  });
+});

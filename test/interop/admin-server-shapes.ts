@@ -1,0 +1,41 @@
+/**
+ * What is compared of two AdminServers' answers, and what may differ. `docs/admin-server.md` gives
+ * the reason for each difference.
+ */
+import { codesIn, rowsOf } from '../manual/pages.ts';
+import { readFile } from '../tidy/source-files.ts';
+
+const ABSENT_METRICS = rowsOf(readFile('docs/metrics.md').text, 'not there').flatMap(([names]) =>
+  codesIn(names),
+);
+
+/** A difference reads `MODE COMMAND lacks|adds PATH:TYPE`. */
+const KNOWN: readonly RegExp[] = [
+  /^\w+ environment (lacks \.java\.|adds \.(node|v8)\.)/,
+  /^\w+ system_properties (lacks \.(?!os\.|user\.(name|home|dir))|adds \.(node|v8)\.)/,
+  /^\w+ monitor adds /,
+  // ZooKeeper counts setting /zookeeper/config as a write.
+  /^\w+ monitor lacks \.\w+_zookeeper_write_per_namespace:/,
+  /^looking monitor status 500$/,
+  new RegExp(`^\\w+ monitor lacks \\.\\w*(${ABSENT_METRICS.join('|')}):`),
+];
+
+export function isKnownDifference(difference: string): boolean {
+  return KNOWN.some((pattern) => pattern.test(difference));
+}
+
+/** `PATH:TYPE` of every value. Ids and times as keys count as one key; a double is its own type. */
+export function shapeOf(json: string): Set<string> {
+  const marked = json.replace(/ : -?\d+\.\d+(E-?\d+)?(,?)$/gm, ' : 0.5$2');
+  return new Set(pathsOf(JSON.parse(marked), ''));
+}
+
+function* pathsOf(value: unknown, path: string): Generator<string> {
+  if (typeof value === 'number') yield `${path}:${Number.isInteger(value) ? 'long' : 'double'}`;
+  else if (value === null) yield `${path}:null`;
+  else yield `${path}:${Array.isArray(value) ? 'array' : typeof value}`;
+  if (typeof value !== 'object' || value === null) return;
+  for (const [key, inner] of Object.entries(value)) {
+    yield* pathsOf(inner, `${path}.${key.replace(/^-?\d+$/, 'N')}`);
+  }
+}

@@ -1,0 +1,124 @@
+/** The page of three boards in Chromium, on a phone, while one after the other fails. */
+import assert from 'node:assert/strict';
+import { adminPortOf } from '../helpers/admin-port.ts';
+import { openBrowser } from '../helpers/browser.ts';
+import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
+import { anasClient, PAGE_CONFIG, textAt } from '../helpers/page.ts';
+import { until } from '../helpers/processes.ts';
+import { startRegistries } from '../helpers/registry.ts';
+import { interopTest } from './harness.ts';
+import { PHONE, Visitor } from './page-visitor.ts';
+
+const RACKS = ['picket.domain.1=rack=a', 'picket.domain.2=rack=a', 'picket.domain.3=rack=b'];
+const SERVICE = '/ISoS/Vectors/Math/Sum';
+
+interopTest('the page of an ensemble', ['chromium'], async (t) => {
+  const third = ownBoardsMissing() === undefined ? new OwnBoard() : null;
+  third?.heat(61);
+  const { ensemble, at } = await startRegistries(3, {
+    config: [...PAGE_CONFIG, ...RACKS],
+    configOf: (sid) => [sid === 1 ? 'readonlymode.enabled=true' : 'picket.page=read'],
+    within: (sid) => (sid === 3 ? (third?.within ?? []) : []),
+  });
+  t.after(() => ensemble.stop().then(() => third?.remove()));
+  const browser = await openBrowser();
+  const baseOf = async (sid: number): Promise<string> =>
+    `http://board.test:${await adminPortOf(ensemble, sid)}/`;
+  t.after(() => browser.close());
+  const visitor = await Visitor.at(t, browser, await baseOf(1), PHONE);
+  const client = await anasClient(ensemble);
+  await client.create('/heating', '{"target":21}');
+
+  await t.test(
+    'shows what another board has told',
+    { skip: ownBoardsMissing() ?? false },
+    async () => {
+      await visitor.sees('61 °C', '[aria-label="Server 3"]');
+      await visitor.sees('voltage good', '[aria-label="Server 3"]');
+    },
+  );
+
+  await t.test('offers no change where it is set up for reading', async (t) => {
+    const reader = await Visitor.at(t, browser, await baseOf(2));
+    await reader.sees('any one more board may fail');
+    await reader.sees('If rack=a fails');
+    await reader.goTo('tree');
+    await reader.sees('reading only');
+    assert.equal(await reader.button(/Edit|Add|Import/).count(), 0);
+  });
+
+  await t.test(
+    'the registry: a silent service goes, a renewed one outlives its board',
+    async (t) => {
+      await visitor.link('Registry').tap();
+      await at(3).put('/ISoS/Vectors');
+      await visitor.sees('incomplete: no CES');
+      await at(3).put('/ISoS/Vectors/Math');
+      await visitor.sees('incomplete: no service');
+      const register = (sid: number, id: string): Promise<unknown> => {
+        return at(sid).put(`${SERVICE}/${id}?ttl=3`, { endpoint: `http://${id}.test:1/sum` });
+      };
+      await register(3, 'renewed');
+      const renewing = setInterval(() => register(1, 'renewed').catch(() => undefined), 400);
+      t.after(() => clearInterval(renewing));
+      await register(3, 'silent');
+      await visitor.sees('http://silent.test:1/sum');
+      await visitor.seesNo('incomplete');
+      await ensemble.kill(3, 'SIGPWR');
+      await visitor.seesNo('silent');
+      await visitor.page.getByLabel('Filter').fill('RENEWED');
+      await visitor.seesNo('ISystem0');
+      await visitor.sees('http://renewed.test:1/sum');
+    },
+  );
+
+  await t.test(
+    'a newcomer finds the failed board and the last change, and undoes it',
+    async (t) => {
+      const newcomer = await Visitor.at(t, browser, visitor.base, PHONE);
+      await newcomer.sees('Server 3 is stopped', 'h1');
+      await newcomer.sees('no further board may fail');
+      await newcomer.sees('the power is failing', 'article:first-child');
+      await newcomer.sees('not known', 'article:first-child');
+      // Leases that run out are changes too: shut away, they cannot come after the mistake.
+      await client.setAcl('/ISoS', [{ perms: 16, id: { scheme: 'auth', id: '' } }]);
+      await client.setData('/heating', '{"target":210}');
+      await newcomer.link('What happened').tap();
+      await newcomer.page.getByLabel('Changes in the tree').getByRole('button').first().tap();
+      await newcomer.sees('"target": 210', 'ins');
+      await newcomer.button('Log in to undo').tap();
+      await newcomer.logIn();
+      await newcomer.button('Undo').tap();
+      await newcomer.sees('Undid the change of /heating');
+      assert.equal(await textAt(client, '/heating'), '{"target":21}');
+    },
+  );
+  await client.close();
+
+  await t.test('without a quorum boards and events go on, and the tree is called old', async () => {
+    await ensemble.kill(2);
+    await visitor.link('Boards').tap();
+    await visitor.sees('No quorum', 'h1');
+    await visitor.link('What happened').tap();
+    await visitor.sees('Server 3 stopped');
+    await visitor.goTo('tree/heating');
+    await visitor.sees('"target": 21');
+    await visitor.sees('may be old');
+    assert.ok(await visitor.button('Edit').isDisabled());
+  });
+
+  await t.test('says when its own board is gone; without read-only mode, no tree', async (t) => {
+    await ensemble.kill(1);
+    await visitor.link('Boards').tap();
+    await visitor.sees('No news from server 1');
+    const former = await baseOf(2);
+    await ensemble.restart(2, false);
+    await until('the new port', 30_000, async () => (await baseOf(2)) !== former);
+    const reader = await Visitor.at(t, browser, await baseOf(2));
+    await reader.sees('No quorum', 'h1');
+    await reader.goTo('tree?heating');
+    await reader.sees('does not show the tree');
+    await ensemble.restart(1, false);
+    await reader.sees('/heating');
+  });
+});

@@ -1,0 +1,122 @@
+/** Somebody in front of the page, at a phone or a desk, and the other sites of a page's test. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream';
+import type { TestContext } from 'node:test';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { ANAS_PASSWORD } from '../helpers/page.ts';
+
+export const DESK = { viewport: { width: 1200, height: 900 } };
+export const PHONE = {
+  viewport: { width: 360, height: 640 },
+  isMobile: true,
+  hasTouch: true,
+  colorScheme: 'dark',
+} as const;
+
+export class Visitor {
+  readonly page: Page;
+  readonly base: string;
+
+  /** The test fails at its end if a script has failed, or asked for anything outside `base`. */
+  static async at(
+    t: TestContext,
+    browser: Browser,
+    base: string,
+    device: BrowserContextOptions = DESK,
+  ): Promise<Visitor> {
+    const page = await browser.newPage(device);
+    const mishaps: string[] = [];
+    page.on('pageerror', (error) => mishaps.push(String(error)));
+    page.on('console', (it) => /Content.Security/.test(it.text()) && mishaps.push(it.text()));
+    page.on('request', (it) => it.url().startsWith(base) || mishaps.push(it.url()));
+    t.after(async () => {
+      await page.close();
+      assert.deepEqual(mishaps, []);
+    });
+    await page.goto(base);
+    return new Visitor(page, base);
+  }
+
+  private constructor(page: Page, base: string) {
+    this.page = page;
+    this.base = base;
+  }
+
+  async goTo(route: string): Promise<void> {
+    await this.page.goto(`${this.base}#/${route}`);
+  }
+
+  /** The last is that of the topmost dialog. */
+  button(name: string | RegExp): Locator {
+    return this.page.getByRole('button', { name, exact: true }).last();
+  }
+
+  link(name: string): Locator {
+    return this.page.getByRole('link', { name }).first();
+  }
+
+  async click(...names: (string | RegExp)[]): Promise<void> {
+    for (const name of names) await this.button(name).click();
+  }
+
+  async fill(label: string | RegExp, text: string): Promise<void> {
+    await this.page.getByRole('dialog').getByLabel(label).last().fill(text);
+  }
+
+  /** Waits for a text, which must not make the page wider than its window. */
+  async sees(text: string | RegExp, within = 'body'): Promise<void> {
+    await this.page.locator(within).getByText(text).first().waitFor();
+    const width = await this.page.evaluate('document.documentElement.scrollWidth');
+    assert.equal(width, this.page.viewportSize()?.width);
+  }
+
+  async seesNo(text: string): Promise<void> {
+    await this.page.getByText(text).first().waitFor({ state: 'detached' });
+  }
+
+  /** In the login dialog, which is open. */
+  async logIn(password = ANAS_PASSWORD): Promise<void> {
+    await this.fill('User', 'ana');
+    await this.fill('Password', password);
+    await this.click('Log in');
+    if (password === ANAS_PASSWORD) await this.sees('Log out');
+  }
+
+  async tabTo(target: Locator): Promise<void> {
+    await target.waitFor();
+    for (let presses = 0; presses < 30; presses += 1) {
+      if ((await target.and(this.page.locator(':focus')).count()) === 1) return;
+      await this.page.keyboard.press('Tab');
+    }
+    assert.fail(`Tab does not reach ${target}`);
+  }
+}
+
+/** The port of a site on loopback that lasts as long as the test. */
+export async function siteFor(t: TestContext, answer: http.RequestListener): Promise<number> {
+  const server = http.createServer(answer).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return (server.address() as AddressInfo).port;
+}
+
+/** Passes what is below `prefix` on to `port`, with the headers of Home Assistant's ingress. */
+export function proxyTo(port: number, prefix: string): http.RequestListener {
+  return (request, response) => {
+    const { method, url = '' } = request;
+    const added = { 'x-ingress-path': prefix, 'x-forwarded-host': request.headers.host };
+    const headers = { ...request.headers, ...added, host: `127.0.0.1:${port}` };
+    const options = { host: '127.0.0.1', port, method, headers, path: url.slice(prefix.length) };
+    const onward = http.request({ ...options, agent: false }, (answer) => {
+      pipeline(
+        answer,
+        response.writeHead(answer.statusCode ?? 502, answer.headers),
+        () => undefined,
+      );
+    });
+    request.pipe(onward).on('error', () => response.destroy());
+  };
+}

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { EventMemory } from '../../../../node/admin/page/memory/event-memory.ts';
+import type { BoardView } from '../../../../node/core/boards/board-report.ts';
+import { createLogger } from '../../../../node/runtime/logger.ts';
+import { board, ensemble } from '../../../helpers/board-views.ts';
+import { SetFaults } from '../../../helpers/set-board.ts';
+
+const OFFLINE = { role: 'offline', health: null } as const;
+
+test('faults and elections are told once each, and joining late is no fault', () => {
+  let nowMs = 0;
+  const events = new EventMemory(() => nowMs);
+  const see = (afterMs: number, leaderSid: number | null, third: Partial<BoardView> = {}): void => {
+    nowMs += afterMs;
+    events.boards(ensemble({ leaderSid, boards: [board(1), board(2), board(3, third)] }));
+  };
+  see(0, 2, OFFLINE);
+  see(9000, 2);
+  see(9000, 2, { health: 'degraded', reason: '84 °C' });
+  see(1000, 2, { health: 'degraded', reason: '85 °C' });
+  see(9000, 2, OFFLINE);
+  see(1000, 2, { health: null });
+  see(9000, null, { role: null, health: null });
+  see(50, 1, OFFLINE);
+  see(1000, 1);
+  assert.deepEqual(
+    events.newestFirst().map(({ text }) => text),
+    [
+      'Server 1 was elected leader',
+      'Server 2 no longer leads; an election began',
+      'Server 3 is well again',
+      'Server 3 went offline',
+      'Server 3 began to fail: 84 °C',
+      'Server 2 was elected leader',
+    ],
+  );
+});
+
+test('a flood of warnings is bounded, and leaves the fault of the last run', () => {
+  const events = new EventMemory(() => 100_000);
+  const faults = new SetFaults(() => 70);
+  faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });
+  events.started(faults);
+  const log = events.hearing(createLogger({ level: 'silent' }));
+  for (let i = 0; i < 1000; i += 1) log.warn(`warning ${i >> 1}`);
+  const all = events.newestFirst();
+  assert.equal(all.filter(({ count }) => count === 2).length, 100);
+  assert.deepEqual(all.at(-1), {
+    timeMs: 40_000,
+    kind: 'fault',
+    text: 'This server stopped: hot',
+    count: 1,
+  });
+});

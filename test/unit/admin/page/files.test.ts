@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BROWSER_FILES } from '../../../../node/admin/page/browser-files.js';
+import { CALLS } from '../../../../node/admin/page/calls/call-table.ts';
+import { filesIn, readFile } from '../../../tidy/source-files.ts';
+
+test('the whole page takes at most 60 KB, compressed', () => {
+  const bytes = BROWSER_FILES.reduce((sum, { gzip }) => sum + Buffer.byteLength(gzip, 'base64'), 0);
+  assert.ok(bytes > 10_000 && bytes <= 60_000, `${bytes} bytes`);
+});
+
+test('no file of the page makes HTML of a text', () => {
+  const files = filesIn('node/admin/page/browser', '.ts', '.tsx');
+  const unsafe = files.filter(({ text }) =>
+    /(inner|outer|adjacent)HTML|document\.write/i.test(text),
+  );
+  assert.ok(files.length > 20);
+  assert.deepEqual(
+    unsafe.map(({ name }) => name),
+    [],
+  );
+});
+
+test('the manual lists exactly the calls of the page', () => {
+  const calls = Object.entries(CALLS).flatMap(([name, methods]) =>
+    Object.keys(methods).map((method) => `${method} ${name}`),
+  );
+  const listed = readFile('docs/page-calls.md').text.match(/(?<=^\| `)[A-Z]+ \w+/gm);
+  assert.deepEqual(listed?.sort(), calls.sort());
+});
