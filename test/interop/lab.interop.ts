@@ -1,27 +1,48 @@
-/**
- * Real peers in network namespaces: each fault of the lab once, one after the other, with the
- * simulator's clients and checkers. Needs root, iproute2 and nftables.
- */
+/** The lab's boards where they need root or the supervisor's firmware. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { labMissing } from '../lab/commands.ts';
-import { runInLab } from '../lab/lab.ts';
-import { KINDS } from '../lab/lab-plan.ts';
+import path from 'node:path';
+import { describe, it } from 'node:test';
+import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
+import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
+import { localBoardsContract } from '../contract/local-boards-contract.ts';
+import { Program, run } from '../helpers/processes.ts';
+import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
+import { eachFaultOnce, KINDS } from '../lab/lab-plan.ts';
+import { runPlan } from '../lab/lab-run.ts';
+import { missing as supervisorMissing } from '../supervised/space.ts';
 
-const missing = labMissing();
+const BY_RELAYS = path.join(import.meta.dirname, '../supervised/lab.js');
 const { PICKET_REQUIRE_INTEROP } = process.env;
 
-test('real peers keep their promises under each fault', {
-  skip: PICKET_REQUIRE_INTEROP === '1' ? false : (missing ?? false),
-  timeout: 300_000,
-}, async () => {
-  assert.equal(missing, undefined);
-  const { code, output } = await runInLab(3, ['each', '1'], () => undefined);
-  assert.equal(code, 0, output);
-  // Each fault has struck, and where it had to, the peer has ended as it should.
-  for (const kind of KINDS) assert.match(output, new RegExp(`\\b${kind} 1\\b`), output);
-  const ends = output.slice(output.indexOf('; ends'));
-  for (const end of ['SIGKILL', '0', '21', '26']) {
-    assert.match(ends, new RegExp(`[: ]${end}\\b`), output);
-  }
+function skipFor(missing: string | undefined): string | false {
+  return PICKET_REQUIRE_INTEROP !== '1' && (missing ?? false);
+}
+
+// These mostly wait, so they do that side by side.
+describe('boards that need root', { concurrency: true, skip: skipFor(virtualMissing()) }, () => {
+  it('real peers keep their promises under each fault', { timeout: 300_000 }, async () => {
+    const output = await runPlan(eachFaultOnce(1));
+    // Each fault has struck, and where it had to, the peer has ended as it should.
+    for (const kind of KINDS) assert.match(output, new RegExp(`\\b${kind} 1\\b`), output);
+    const ends = output.slice(output.indexOf('; ends'));
+    for (const end of ['SIGKILL', '0', '21', '26']) {
+      assert.match(ends, new RegExp(`[: ]${end}\\b`), output);
+    }
+  });
+
+  localBoardsContract('virtual');
+  describe('the guardian', () => killedRuns(localSubject('virtual'), 'few'));
+
+  it('names the packages of missing programs', async () => {
+    const args = [PICKET_MAIN, 'lab', 'run', 'leader-unplugged', '--boards', 'virtual'];
+    const lab = new Program(process.execPath, args, { env: { PATH: import.meta.dirname } });
+    assert.equal((await lab.ended).code, 2);
+    assert.match(lab.output, /need ip, nft, .*: apt-get install iproute2 nftables util-linux/);
+  });
+
+  it('real boards, by relays', { skip: skipFor(supervisorMissing()) }, async () => {
+    // With this variable it would report in the test runner's binary format.
+    const args = ['-u', 'NODE_TEST_CONTEXT', process.execPath, BY_RELAYS];
+    assert.match(await run('env', args, { timeoutMs: 300_000 }), /fail 0/);
+  });
 });

@@ -25,9 +25,9 @@ export async function measureGaps(run: LabRun, rounds: number): Promise<string> 
     const writers = survivors.map((board, index) => new GapWriter(run, 10 * round + index, board));
     await written(writers);
     for (const writer of writers) writer.longestMs = 0;
-    run.network.unplug(leader.sid);
+    const pulled = await run.lab.inject({ kind: 'cable', sids: [leader.sid] });
     await written(writers);
-    run.network.plug(leader.sid);
+    await pulled.undo();
     for (const writer of writers) {
       gapsMs.push(writer.longestMs);
       writer.client.stop();

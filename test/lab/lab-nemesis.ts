@@ -1,17 +1,30 @@
-/** Carries the faults of a plan out on real boards, and takes each back when its time is over. */
+/** Carries the faults of a plan out, and takes each back when its time is over. */
+
+import type { Boards } from '../../node/lab/boards/boards.ts';
+import type { Fault } from '../../node/lab/boards/faults.ts';
 import type { SimClient } from '../sim/world/sim-client.ts';
 import type { LabBoard } from './lab-board.ts';
-import type { LabNetwork } from './lab-network.ts';
 import type { LabFault, LabPlan, TimedLabFault } from './lab-plan.ts';
 import type { RealTime } from './real-time.ts';
 
+const NO_LEADER_MS = 1000;
 const DISK_KINDS: ReadonlySet<string> = new Set(['powerCut', 'fullDisk', 'readOnlyDisk']);
 
-type Undo = () => void | Promise<void>;
+type Undo = () => unknown;
+
+/** The lab's names for faults of the simulator. */
+const LAB_KINDS = {
+  kill: 'kill',
+  hang: 'hang',
+  stop: 'stop',
+  isolate: 'cable',
+  powerCut: 'power',
+  readOnlyDisk: 'readOnlyCard',
+} as const;
 
 export interface LabScene {
   readonly plan: LabPlan;
-  readonly network: LabNetwork;
+  readonly lab: Boards;
   readonly boards: readonly LabBoard[];
   readonly clients: readonly SimClient[];
   readonly time: RealTime;
@@ -22,6 +35,7 @@ export class LabNemesis {
   /** How often each kind was carried out. */
   readonly counts = new Map<string, number>();
   private readonly scene: LabScene;
+  private readonly undos = new Set<Undo>();
   private isOver = false;
   /** Faults are begun and taken back one at a time. */
   private turn: Promise<void> = Promise.resolve();
@@ -41,14 +55,9 @@ export class LabNemesis {
     this.isOver = true;
     await this.turn;
     if (this.failure !== undefined) throw this.failure;
-    const { network, boards, note } = this.scene;
-    note('all is healed');
-    network.healAll(boards.length);
-    for (const board of boards) {
-      board.signal('SIGCONT');
-      await board.mendDisk();
-      board.start();
-    }
+    for (const undo of this.undos) await undo();
+    await this.scene.lab.start();
+    this.scene.note('all is healed');
   }
 
   private inTurn(what: () => Promise<void>): void {
@@ -62,80 +71,73 @@ export class LabNemesis {
     const undo = await this.carryOut(fault);
     if (undo === null) return;
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
+    this.undos.add(undo);
     const { time } = this.scene;
     time.at(time.nowMs + fault.forMs, () => {
       this.inTurn(async () => {
-        if (!this.isOver) await undo();
+        if (!this.isOver && this.undos.delete(undo)) await undo();
       });
     });
   }
 
   /** Null when the fault meets nobody; otherwise what takes it back. */
-  private async carryOut(fault: LabFault): Promise<Undo | null> {
-    const { clients, note } = this.scene;
+  private async carryOut(fault: TimedLabFault): Promise<Undo | null> {
+    const { clients, note, time } = this.scene;
     if (fault.kind === 'moveClients') {
       note('clients move');
       for (const client of clients) client.move();
       return () => undefined;
     }
     const board = await this.find(fault.target);
-    if (board === undefined) return null;
-    const isOfDisk = DISK_KINDS.has(fault.kind);
-    if (isOfDisk && board.disk.isUseless) return null;
-    note(`${fault.kind} of peer ${board.sid}`);
-    switch (fault.kind) {
-      case 'cut':
-      case 'cutOneWay':
-        return this.cut(board.sid, fault.other, fault.kind === 'cut');
-      case 'isolate':
-        this.scene.network.unplug(board.sid);
-        return () => this.scene.network.plug(board.sid);
-      default:
-        return this.strike(fault.kind, board);
+    if (board === undefined) {
+      // A fault for the leader waits until there is one.
+      time.at(time.nowMs + NO_LEADER_MS, () => this.inTurn(() => this.begin(fault)));
+      return null;
     }
-  }
-
-  private cut(sid: number, other: number, bothWays: boolean): Undo {
-    const { network, note } = this.scene;
-    network.cut(sid, other);
-    if (bothWays) network.cut(other, sid);
+    if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;
+    // The stop would wait for the end of the hang, whose turn comes after it.
+    if (fault.kind === 'stop' && board.has('hang')) return null;
+    note(`${fault.kind} of peer ${board.sid}`);
+    board.began(fault);
+    const undo = await this.strike(fault, board);
     return () => {
-      note(`peers ${sid} and ${other} are joined`);
-      network.heal(sid, other);
-      network.heal(other, sid);
+      note(`${fault.kind} of peer ${board.sid} is over`);
+      board.ended(fault);
+      return undo();
     };
   }
 
-  private strike(
-    kind: Exclude<LabFault['kind'], 'cut' | 'cutOneWay' | 'isolate' | 'moveClients'>,
+  private async strike(
+    fault: Exclude<LabFault, { kind: 'moveClients' }>,
     board: LabBoard,
-  ): Undo | Promise<Undo> {
-    const start = (): void => board.start();
-    switch (kind) {
-      case 'kill':
-        board.signal('SIGKILL');
-        return start;
-      case 'stop':
-        board.signal('SIGTERM');
-        return start;
-      case 'failStop':
-        board.signal('SIGPWR');
-        return start;
+  ): Promise<Undo> {
+    const { lab } = this.scene;
+    const sids = [board.sid];
+    const inject = async (made: Fault): Promise<Undo> => (await lab.inject(made)).undo;
+    switch (fault.kind) {
+      case 'cut':
+        return await inject({ kind: 'partition', groups: [sids, [fault.other]] });
+      case 'cutOneWay':
+        return await inject({ kind: 'oneWay', from: sids, to: [fault.other] });
       case 'handOver':
-        board.signal('SIGUSR2');
+        board.local.peer.signal('SIGUSR2');
         return () => undefined;
-      case 'hang':
-        board.signal('SIGSTOP');
-        return () => board.signal('SIGCONT');
-      case 'powerCut':
-        return board.cutPower().then(() => start);
-      case 'fullDisk':
-      case 'readOnlyDisk':
-        board.breakDisk(kind);
+      case 'failStop':
+        board.local.peer.signal('SIGPWR');
         return async () => {
-          await board.mendDisk();
-          board.start();
+          const start = await inject({ kind: 'kill', sids });
+          board.local.clearMemory();
+          await start();
         };
+      case 'fullDisk': {
+        const free = board.fillCard();
+        return () => {
+          free();
+          return lab.start();
+        };
+      }
+      default:
+        return await inject({ kind: LAB_KINDS[fault.kind], sids });
     }
   }
 

@@ -1,21 +1,19 @@
 /**
- * One run inside the clients' namespace: peers and clients, a phase with faults, then everything is
+ * One run on the lab's virtual boards: peers and clients, a phase with faults, then everything is
  * healed and must work within a bound, and the checkers judge what was heard and what is kept.
  */
-import fs from 'node:fs';
-import path from 'node:path';
 import { Prng } from '../../node/core/prng.ts';
 import type { Zxid } from '../../node/core/zxid.ts';
+import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
+import { openLocal } from '../../node/lab/boards/local/open-local.ts';
+import { isWrite } from '../../node/lab/checkers/attribution.ts';
+import { Violation } from '../../node/lab/checkers/violation.ts';
+import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { until } from '../helpers/processes.ts';
-import { isWrite } from '../sim/checkers/attribution.ts';
-import { Violation } from '../sim/checkers/checker.ts';
 import { Workload } from '../sim/workload.ts';
-import { ClientHistory } from '../sim/world/history.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
-import { boardDirOf } from './lab.ts';
 import { LabBoard } from './lab-board.ts';
 import { LabNemesis, type LabScene, leaderOf } from './lab-nemesis.ts';
-import { LabNetwork } from './lab-network.ts';
 import type { LabPlan } from './lab-plan.ts';
 import { RealTime, realNetwork } from './real-time.ts';
 import { judge } from './verdict.ts';
@@ -23,18 +21,41 @@ import { judge } from './verdict.ts';
 const START_TIMEOUT_MS = 60_000;
 /** From the moment when everything is healed: starts, elections, sessions that run out. */
 const SETTLE_MS = 90_000;
+const LOG_LINES = 60;
 
-export interface LabRunOptions {
-  /** Of the process that has made the lab. */
-  readonly pid: number;
-  readonly dir: string;
-  readonly plan: LabPlan;
-  readonly note: (text: string) => void;
+/** Resolves to what `play` says. A failure comes with the story of the run and the peers' logs. */
+export async function runPlan(
+  plan: LabPlan,
+  play = (run: LabRun): Promise<string> => run.execute(),
+): Promise<string> {
+  const config = { tickTime: `${plan.tickTimeMs}`, 'picket.journal.segmentBytes': '65536' };
+  const lab = await openLocal({
+    kind: 'virtual',
+    layout: { boards: Array.from({ length: plan.boards }, () => ({})), config },
+    onEvent: (event) => {
+      if (event.type === 'ended') run.note(`peer ${event.sid} has ended with ${event.how}`);
+      run.boards[event.sid - 1]?.heard(event);
+    },
+  });
+  const story: string[] = [];
+  const run: LabRun = new LabRun(plan, lab, (text) => story.push(text));
+  try {
+    return await play(run);
+  } catch (cause) {
+    for (const { sid } of lab.all) {
+      const log = lab.log(sid, LOG_LINES);
+      story.push(`--- peer ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
+    }
+    throw new Error([...story, String(cause)].join('\n'), { cause });
+  } finally {
+    run.time.isStopped = true;
+    await lab.close();
+  }
 }
 
 export class LabRun implements LabScene {
   readonly plan: LabPlan;
-  readonly network: LabNetwork;
+  readonly lab: LocalBoards;
   readonly boards: readonly LabBoard[];
   readonly clients: readonly SimClient[];
   readonly time = new RealTime();
@@ -44,19 +65,12 @@ export class LabRun implements LabScene {
   private startedMs = 0;
   private readonly workload: Workload;
 
-  constructor({ pid, dir, plan, note }: LabRunOptions) {
+  constructor(plan: LabPlan, lab: LocalBoards, note: (text: string) => void) {
     this.plan = plan;
-    this.network = new LabNetwork(pid);
+    this.lab = lab;
     this.note = (text) => note(`${(this.time.nowMs / 1000).toFixed(2)} ${text}`);
     this.workload = new Workload({ ...plan, workload: 'mixed', dataBytesMax: 8 });
-    const keyFile = path.join(dir, 'key');
-    fs.writeFileSync(keyFile, 'a key that all peers of this lab share\n');
-    this.boards = Array.from({ length: plan.boards }, (_, index) => {
-      const sid = index + 1;
-      const common = { boards: plan.boards, tickTimeMs: plan.tickTimeMs, keyFile };
-      const seen = { network: this.network, note: this.note };
-      return new LabBoard({ sid, dir: boardDirOf(dir, sid), ...common, ...seen });
-    });
+    this.boards = lab.all.map((board) => new LabBoard(board));
     this.clients = Array.from({ length: plan.clients }, (_, index) => {
       return this.client(index, this.boards, () => undefined);
     });
@@ -77,8 +91,7 @@ export class LabRun implements LabScene {
     const settledMs = this.time.nowMs - healedMs;
     await this.compareDigests();
     const ends = this.boards.map(({ sid, ends }) => `${sid}: ${ends.join(' ')}`).join('; ');
-    for (const board of this.boards) await board.kill();
-    const committed = judge(this.history, this.boards, last);
+    const committed = await judge(this, this.history, last);
     const faults = [...nemesis.counts].map(([kind, n]) => `${kind} ${n}`).join(', ');
     const { length } = this.history.operations;
     return (
@@ -89,7 +102,7 @@ export class LabRun implements LabScene {
 
   /** Peers that serve, clients that work. */
   async begin(): Promise<void> {
-    for (const board of this.boards) board.start();
+    await this.lab.start();
     await until('a leader', START_TIMEOUT_MS, () => leaderOf(this.boards));
     for (const client of this.clients) {
       client.start();
@@ -113,7 +126,7 @@ export class LabRun implements LabScene {
       time,
       network: realNetwork,
       prng,
-      servers: servers.map(({ sid }) => LabNetwork.addressOf(sid)),
+      servers: servers.map(({ local }) => `${local.client.port}`),
       timeoutMs: plan.tickTimeMs * (2 + prng.below(9)),
       history,
       onIdle,
@@ -137,10 +150,9 @@ export class LabRun implements LabScene {
     try {
       return await until(what, SETTLE_MS, condition);
     } catch (error) {
-      const states = this.boards.map(({ sid, isRunning }) => `${sid} ${isRunning ? 'up' : 'down'}`);
       const waiting = this.clients.map(({ name, pending }) => `${name} ${pending}`);
       const text = error instanceof Error ? error.message : String(error);
-      throw new Violation('progress', `${text}: peers ${states.join()}; ${waiting.join()}`);
+      throw new Violation('progress', `${text}: ${waiting.join()}`);
     }
   }
 

@@ -4,9 +4,10 @@
  * N times instead and prints how long writes had to wait.
  */
 import { parseArgs } from 'node:util';
-import { labMissing } from './commands.ts';
-import { runInLab } from './lab.ts';
-import { labPlanOf } from './lab-plan.ts';
+import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
+import { measureGaps } from './gap.ts';
+import { eachFaultOnce, labPlanOf } from './lab-plan.ts';
+import { runPlan } from './lab-run.ts';
 
 function print(text: string): void {
   process.stdout.write(text);
@@ -26,20 +27,24 @@ async function soak(seed: number, minutes: number): Promise<void> {
   for (let next = seed; next === seed || performance.now() < endMs; next += 1) {
     const elapsed = ((performance.now() - startMs) / 60_000).toFixed(1);
     print(`[${elapsed} of ${minutes} min] seed ${next}: `);
-    const { code } = await runInLab(labPlanOf(next).boards, ['run', `${next}`], print);
-    if (code === 0) continue;
-    print(`seed ${next} failed; again with: npm run test:lab -- --seed ${next} --minutes 0\n`);
-    process.exitCode = 1;
-    return;
+    try {
+      print(`${await runPlan(labPlanOf(next))}\n`);
+    } catch (error) {
+      print(`${error}\n`);
+      print(`seed ${next} failed; again with: npm run test:lab -- --seed ${next} --minutes 0\n`);
+      process.exitCode = 1;
+      return;
+    }
   }
 }
 
-const missing = labMissing();
+const missing = virtualMissing();
 if (missing !== undefined) {
   print(`no lab on this machine: ${missing}\n`);
   process.exitCode = 1;
 } else if (values.gap !== undefined) {
-  process.exitCode = (await runInLab(3, ['gap', values.gap], print)).code ?? 1;
+  const plan = { ...eachFaultOnce(1), clients: 0, tickTimeMs: 2000, faults: [] };
+  print(`${await runPlan(plan, (run) => measureGaps(run, Number(values.gap)))}\n`);
 } else {
   await soak(Number(values.seed), Number(values.minutes));
 }

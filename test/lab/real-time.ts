@@ -4,6 +4,7 @@ import type { Timeline } from '../helpers/virtual-time.ts';
 import type { ClientNetwork } from '../sim/world/sim-client.ts';
 
 export class RealTime implements Timeline {
+  isStopped = false;
   private readonly startedAtMs = performance.now();
 
   get nowMs(): number {
@@ -11,12 +12,14 @@ export class RealTime implements Timeline {
   }
 
   at(atMs: number, run: () => void): void {
-    setTimeout(run, Math.max(0, atMs - this.nowMs));
+    setTimeout(() => this.isStopped || run(), Math.max(0, atMs - this.nowMs)).unref();
   }
 }
 
-/** All clients share the address of this process's namespace. */
+/** A server is named by its port on the loopback address. */
 export const realNetwork: ClientNetwork = {
   add: () => undefined,
-  of: () => ({ connect: (to) => net.connect({ ...to, noDelay: true }) }),
+  of: () => ({
+    connect: ({ host }) => net.connect({ host: '127.0.0.1', port: Number(host), noDelay: true }),
+  }),
 };

@@ -1,8 +1,8 @@
 /** Simulated boards without any plan of faults: what happens to them is up to the test. */
 import { setImmediate } from 'node:timers/promises';
+import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { planOf } from './plan.ts';
-import { ClientHistory } from './world/history.ts';
 import { SimClient } from './world/sim-client.ts';
 
 export interface Traits {

@@ -4,9 +4,9 @@
  * made of messages, flushes and timers alone, so a timer on the way stands out.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
+import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { planOf } from './plan.ts';
-import { ClientHistory } from './world/history.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 

@@ -4,14 +4,17 @@
  */
 import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
+import { checkDoneOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
+import { Violation } from '../../node/lab/checkers/violation.ts';
+import { Watches } from '../../node/lab/checkers/watches.ts';
+import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { AckedDurable } from './checkers/acked-durable.ts';
 import { Agreement } from './checkers/agreement.ts';
 import { Amnesia } from './checkers/amnesia.ts';
 import { Announced } from './checkers/announced.ts';
-import { type Checker, type Scene, Violation } from './checkers/checker.ts';
+import type { Checker, Scene } from './checkers/checker.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
-import { Durability } from './checkers/durability.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { Outlive } from './checkers/outlive.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
@@ -24,13 +27,11 @@ import { type Sighting, Sightings } from './checkers/sightings.ts';
 import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { Transients } from './checkers/transients.ts';
-import { Watches } from './checkers/watches.ts';
 import { addressOf, SimEnsemble } from './ensemble.ts';
 import { Nemesis } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
 import { Workload } from './workload.ts';
-import { ClientHistory } from './world/history.ts';
 import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 
@@ -97,7 +98,8 @@ class Run {
     this.checkers = [
       this.agreement,
       new PrimaryOrder(scene, this.agreement),
-      new Durability(scene, this.agreement),
+      { finished: () => checkDoneOnce(history.operations, this.agreement.committed) },
+      { finished: () => checkNothingLost(history.operations, this.agreement.committed) },
       new AckedDurable(scene),
       new Digests(this.agreement),
       new Silence(),

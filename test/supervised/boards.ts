@@ -3,18 +3,20 @@
  * firmware's pin and its supply behind the firmware's relay. A board that loses its power is silent
  * from one moment to the next: nothing says goodbye, as the kernel of a killed process would.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
+import { addressOf, onBoard, setCable } from '../../node/lab/boards/virtual/network.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { FORGETS_FAULTS } from '../helpers/forgets-faults.ts';
 import { fourLetter, parseSrvr } from '../helpers/four-letter.ts';
 import { REPO_DIR } from '../helpers/picket.ts';
-import { SOURCE_MAPS, until } from '../helpers/processes.ts';
+import { endWithUs, SOURCE_MAPS, until } from '../helpers/processes.ts';
 import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { BoardNetwork } from './space.ts';
+import { command } from '../helpers/system-commands.ts';
+import { BOARDS } from './space.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
@@ -24,9 +26,10 @@ const ANSWER_MS = 1000;
 const RESTART_MS = 1000;
 
 export interface BoardsOptions {
-  readonly count?: number;
   /** The peer is started beside its host, as systemd does it; else by the host. */
   readonly hasOwnPeer?: boolean;
+  /** The sid of a board whose relay no `zoo.cfg` names. */
+  readonly unwired?: number;
 }
 
 export class SupervisedBoard {
@@ -35,21 +38,19 @@ export class SupervisedBoard {
   readonly configFile: string;
   isPlugged = false;
   host: ChildProcess | null = null;
-  private readonly network: BoardNetwork;
   private readonly hasOwnPeer: boolean;
 
-  constructor(sid: number, root: string, network: BoardNetwork, hasOwnPeer: boolean) {
+  constructor(sid: number, root: string, hasOwnPeer: boolean) {
     this.sid = sid;
     this.directory = path.join(root, `board${sid}`);
     this.configFile = path.join(this.directory, 'zoo.cfg');
-    this.network = network;
     this.hasOwnPeer = hasOwnPeer;
     fs.mkdirSync(this.dataDir, { recursive: true });
     fs.writeFileSync(path.join(this.dataDir, 'myid'), `${sid}\n`);
   }
 
   get address(): string {
-    return BoardNetwork.addressOf(this.sid);
+    return addressOf(this.sid);
   }
 
   get dataDir(): string {
@@ -91,7 +92,7 @@ export class SupervisedBoard {
     const pids = [this.peerPid, this.host?.pid].filter((pid) => pid !== undefined);
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
     onSilent();
-    this.network.setCable(this.sid, false);
+    command(...setCable(this.sid, false));
     for (const pid of pids) process.kill(pid, 'SIGKILL');
     this.isPlugged = false;
   }
@@ -100,7 +101,7 @@ export class SupervisedBoard {
     await until(`the last run of board ${this.sid} to be gone`, START_MS, () => {
       return this.peerPid === undefined;
     });
-    this.network.setCable(this.sid, true);
+    command(...setCable(this.sid, true));
     this.isPlugged = true;
     if (this.hasOwnPeer) this.startPeer();
     this.startHost();
@@ -111,14 +112,14 @@ export class SupervisedBoard {
     return parseSrvr(await fourLetter(CLIENT_PORT, 'srvr', ANSWER_MS, this.address))?.mode;
   }
 
-  private spawn(...command: readonly string[]): ChildProcess {
+  private spawn(...words: readonly string[]): ChildProcess {
     const log = fs.openSync(path.join(this.directory, 'log'), 'a');
-    const args = [process.execPath, ...SOURCE_MAPS, MAIN, ...command, this.configFile];
-    const child = this.network.spawn(this.sid, args, log, {
-      ...FORGETS_FAULTS,
-      PICKET_LOG: 'json',
-      PICKET_LOG_LEVEL: 'info',
+    const [program, ...args] = onBoard(this.sid, [process.execPath, ...SOURCE_MAPS, MAIN]);
+    const child = spawn(program, [...args, ...words, this.configFile], {
+      stdio: ['ignore', log, log],
+      env: { ...process.env, ...FORGETS_FAULTS, PICKET_LOG: 'json', PICKET_LOG_LEVEL: 'info' },
     });
+    endWithUs(child);
     fs.closeSync(log);
     return child;
   }
@@ -131,23 +132,22 @@ export class SupervisedBoards {
 
   /** All boards have power; resolves when they are an ensemble. */
   static async start(options: BoardsOptions = {}): Promise<SupervisedBoards> {
-    const { count = 3, hasOwnPeer = false } = options;
     const supervisor = await SupervisorBoard.start();
-    const boards = new SupervisedBoards(supervisor, count, hasOwnPeer);
+    const boards = new SupervisedBoards(supervisor, options);
     await Promise.all(boards.boards.map((board) => board.boot()));
     await boards.together();
     return boards;
   }
 
-  private constructor(supervisor: SupervisorBoard, count: number, hasOwnPeer: boolean) {
+  private constructor(supervisor: SupervisorBoard, { hasOwnPeer = false, unwired }: BoardsOptions) {
     this.supervisor = supervisor;
     this.root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervised-'));
     process.once('exit', () => fs.rmSync(this.root, { recursive: true, force: true }));
     fs.writeFileSync(path.join(this.root, 'key'), 'a key that all boards of this test share\n');
-    const network = new BoardNetwork(count);
-    const sids = Array.from({ length: count }, (_, index) => index + 1);
-    this.boards = sids.map((sid) => new SupervisedBoard(sid, this.root, network, hasOwnPeer));
-    for (const board of this.boards) fs.writeFileSync(board.configFile, this.configOf(board));
+    const sids = Array.from({ length: BOARDS }, (_, index) => index + 1);
+    this.boards = sids.map((sid) => new SupervisedBoard(sid, this.root, hasOwnPeer));
+    for (const board of this.boards)
+      fs.writeFileSync(board.configFile, this.configOf(board, unwired));
     supervisor.on('relay', (sid, isOn) => this.switched(sid, isOn));
   }
 
@@ -190,9 +190,10 @@ export class SupervisedBoards {
   }
 
   /** The supervisor's line reaches two boards. */
-  private configOf({ sid, dataDir }: SupervisedBoard): string {
+  private configOf({ sid, dataDir }: SupervisedBoard, unwired?: number): string {
     const port = this.supervisor.ports[sid - 1];
-    const power = this.boards.map((board) => {
+    const wired = this.boards.filter((board) => board.sid !== unwired);
+    const power = wired.map((board) => {
       return `picket.power.${board.sid}=supervisor,board=${board.sid}`;
     });
     const lines = [

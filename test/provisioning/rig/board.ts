@@ -4,12 +4,13 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { cutCardPower } from '../../../node/lab/boards/virtual/card.ts';
+import { addressOf, namespaceFile, setCable } from '../../../node/lab/boards/virtual/network.ts';
 import { REPO_DIR } from '../../helpers/picket.ts';
 import { Program, run, until } from '../../helpers/processes.ts';
-import { powerCutCommand } from '../../lab/board-disk.ts';
-import { CGROUP_ROOT, cgroupOfLab, removeCgroupCommand } from '../../lab/cgroups.ts';
-import { LabNetwork } from '../../lab/lab-network.ts';
+import { command } from '../../helpers/system-commands.ts';
 import type { CardImage } from './card-image.ts';
+import { CGROUP_ROOT, cgroupOfLab, removeCgroupCommand } from './cgroups.ts';
 import { quoted, type SshAccess } from './ssh.ts';
 
 const BOOT = path.join(REPO_DIR, 'test/provisioning/rig/boot-board.sh');
@@ -28,7 +29,6 @@ export class Board {
   readonly name: string;
   readonly address: string;
   private readonly options: BoardOptions;
-  private readonly network: LabNetwork;
   private readonly card: string;
   private readonly mountPoint: string;
   private readonly cgroup: string;
@@ -38,9 +38,8 @@ export class Board {
   constructor(number: number, options: BoardOptions) {
     this.number = number;
     this.name = `board${number}`;
-    this.address = LabNetwork.addressOf(number);
+    this.address = addressOf(number);
     this.options = options;
-    this.network = new LabNetwork(options.labPid);
     this.card = path.join(options.dir, `${this.name}.img`);
     this.mountPoint = path.join(options.dir, `${this.name}.mount`);
     this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
@@ -62,7 +61,7 @@ export class Board {
   async cutPower(): Promise<void> {
     const { system } = this;
     // With the link still up, the kernel would close the connections of the killed processes.
-    this.network.unplug(this.number);
+    command(...setCable(this.number, false));
     if (system !== undefined) {
       await this.stopCard(system);
       await system.stop();
@@ -99,18 +98,16 @@ export class Board {
 
   private async stopCard(system: Program): Promise<void> {
     const mounted = path.join('/proc', `${system.pid}`, 'root', this.mountPoint);
-    // Only the card has this folder. Before the card is mounted, the mount point itself belongs to
-    // this machine's file system, which must never be the one that is stopped.
-    const onCard = path.join(mounted, 'lost+found');
-    if (!fs.existsSync(onCard)) return;
-    const [program, ...args] = powerCutCommand(onCard);
+    // The card may not be mounted yet.
+    if (!fs.existsSync(path.join(mounted, 'lost+found'))) return;
+    const [program, ...args] = cutCardPower(mounted);
     await run(program, args);
   }
 
   private boot(): Program {
     const { image, ssh, binds } = this.options;
     const options = [
-      `--network-namespace-path=${this.network.fileOf(this.number)}`,
+      `--network-namespace-path=${namespaceFile(this.number)}`,
       ...[`${image.repositoryDir}:/srv/apt`, ...binds].map((bind) => `--bind-ro=${bind}`),
     ];
     const env = {
@@ -121,7 +118,7 @@ export class Board {
       CGROUP_ROOT,
       PUBLIC_KEY: ssh.publicKeyFile,
     };
-    this.network.plug(this.number);
+    command(...setCable(this.number, true));
     const system = new Program('unshare', ['--mount', 'sh', BOOT, ...options], { env });
     this.system = system;
     void system.ended.then(() => {

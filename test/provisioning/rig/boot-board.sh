@@ -32,6 +32,8 @@ while [ $code = $REBOOT ]; do
   code=0
   # nspawn withholds the clock and swap, and mounts /proc/sys read-only. Without CAP_MKNOD a board
   # cannot make itself a node for this machine's watchdog or disks either.
+  # nspawn also fakes the boot id, but a sandboxed unit mounts its own /proc and reads the real one.
+  # So, unlike on a Pi, a command in a shell finds the peer's lock but cannot name its process.
   systemd-nspawn --quiet --boot --keep-unit --register=no --directory="$TREE" --machine="$NAME" \
     --resolv-conf=off --timezone=off --link-journal=no --console=pipe \
     --drop-capability=CAP_MKNOD,CAP_SYS_TIME "$@" || code=$?

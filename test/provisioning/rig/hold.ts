@@ -5,7 +5,6 @@
 import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
-import { LabNetwork } from '../../lab/lab-network.ts';
 import { ansibleEnvironment } from './play.ts';
 import { Rig } from './rig.ts';
 import { quoted } from './ssh.ts';
@@ -38,7 +37,7 @@ http
   })
   .listen(socket);
 
-const nsenter = `nsenter ${new LabNetwork(Number(pid)).inside('clients')}`;
+const nsenter = `nsenter --target=${process.pid} --net`;
 const variables = Object.entries(ansibleEnvironment(rig.dir, rig.ssh)).map(([name, value]) =>
   quoted(`${name}=${value}`),
 );

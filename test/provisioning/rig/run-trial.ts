@@ -1,15 +1,15 @@
 /** Runs a trial from another test, and says whether this machine can run one. */
 import path from 'node:path';
+import { virtualMissing } from '../../../node/lab/boards/virtual/requirements.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/processes.ts';
 import { softwareMissing } from '../../interop/software.ts';
-import { labMissing } from '../../lab/commands.ts';
 
 const MAIN = path.join(import.meta.dirname, '../main.js');
 const TRIAL_TIMEOUT_MS = 60 * 60_000;
 
 /** Why there can be no rig on this machine; undefined when there can. */
 export function rigMissing(): string | undefined {
-  return softwareMissing(['boards']) ?? labMissing();
+  return softwareMissing(['boards']) ?? virtualMissing();
 }
 
 /**

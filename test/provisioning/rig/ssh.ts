@@ -1,8 +1,8 @@
 /** How tests and Ansible log in to the boards: as `pi`, with a key made for this rig. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
 import { run } from '../../helpers/processes.ts';
-import { LabNetwork } from '../../lab/lab-network.ts';
 
 export interface SshAccess {
   /** For `ssh -F`. It knows the boards by name, too. */
@@ -27,7 +27,7 @@ export async function makeSshAccess(dir: string, numbers: readonly number[]): Pr
     'ConnectTimeout 5',
     'ServerAliveInterval 1',
     'ServerAliveCountMax 5',
-    ...numbers.flatMap((n) => [`Host board${n}`, `  HostName ${LabNetwork.addressOf(n)}`]),
+    ...numbers.flatMap((n) => [`Host board${n}`, `  HostName ${addressOf(n)}`]),
   ];
   const configFile = path.join(dir, 'ssh-config');
   fs.writeFileSync(configFile, `${lines.join('\n')}\n`);

@@ -70,7 +70,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
     name: 'reborn-znode-cleared',
     what: 'the sweep clears the state of a znode that was made again since it heard of it',
     file: 'mqtt/orphan-sweep',
-    from: '!this.exists(orphan.path)',
+    from: '!this.exists(orphan)',
     to: 'true',
     test: 'unit/mqtt/orphan-sweep',
     seedsMax: 0,

@@ -12,6 +12,8 @@ const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers'];
 const TEST_PARTS = ['test/unit', 'test/scenario'];
 
 export interface Mutant {
+  /** Its `picket` command, which has the bug only if the build was not bundled. */
+  readonly main: string;
   /** Its worker process's program. */
   readonly worker: string;
   /** Where a compiled test of it is, by its name in `Bug`. */
@@ -19,25 +21,30 @@ export interface Mutant {
   readonly remove: () => void;
 }
 
-/** Throws when the bug no longer fits the product. */
-export function makeMutant(bug: Bug): Mutant {
+/** `built` is the compiled root to copy. Throws when the bug no longer fits the product. */
+export function makeMutant(bug: Bug, built = DIST): Mutant {
   const patches = bug.also === undefined ? [bug] : [bug, bug.also];
   const texts = patches.map((patch) => {
     const file = path.join('node', `${patch.file}.js`);
-    return { file, text: patched(bug.name, patch, fs.readFileSync(path.join(DIST, file), 'utf8')) };
+    return {
+      file,
+      text: patched(bug.name, patch, fs.readFileSync(path.join(built, file), 'utf8')),
+    };
   });
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bug-'));
   const dist = path.join(root, 'dist');
   for (const part of bug.test === undefined ? PARTS : [...PARTS, ...TEST_PARTS]) {
     const filter = (file: string): boolean => !file.endsWith('.map');
-    fs.cpSync(path.join(DIST, part), path.join(dist, part), { recursive: true, filter });
+    fs.cpSync(path.join(built, part), path.join(dist, part), { recursive: true, filter });
   }
   fs.copyFileSync(path.join(DIST, '..', 'package.json'), path.join(root, 'package.json'));
   fs.symlinkSync(path.join(DIST, '..', 'node_modules'), path.join(root, 'node_modules'));
   // What tests read stands beside the compiled root.
-  fs.symlinkSync(path.join(DIST, '..', 'test'), path.join(root, 'test'));
+  for (const part of ['test', 'deploy'])
+    fs.symlinkSync(path.join(DIST, '..', part), path.join(root, part));
   for (const { file, text } of texts) fs.writeFileSync(path.join(dist, file), text);
   return {
+    main: path.join(dist, 'node/cli/main.js'),
     worker: path.join(dist, 'test/sim/campaign/worker.js'),
     testFile: (name) => path.join(dist, 'test', `${name}.test.js`),
     remove: () => fs.rmSync(root, { recursive: true, force: true }),

@@ -9,11 +9,12 @@ import { InvariantError } from '../../../node/core/invariant.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { isWrite } from '../../../node/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { Operation } from '../../../node/lab/clients/history.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import type { Operation } from '../world/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { isWrite } from './attribution.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'durable when acknowledged';
 /** From one look to the next, at the least. */

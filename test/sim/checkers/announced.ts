@@ -3,8 +3,9 @@
  * that works or is merely busy.
  */
 import type { Run } from '../../../firmware-host/host/last-words.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, Violation } from './checker.ts';
+import type { Checker } from './checker.ts';
 
 const RULE = 'announced';
 /** A peer that has answered nothing for so long hangs. A crystal may be a little fast. */

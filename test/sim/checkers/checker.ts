@@ -7,23 +7,13 @@ import type { Run } from '../../../firmware-host/host/last-words.ts';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
+import type { ClientHistory, Operation } from '../../../node/lab/clients/history.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimEnsemble } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
-import type { ClientHistory, Operation } from '../world/history.ts';
 import type { SimHost } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { SimClient } from '../world/sim-client.ts';
-
-/** The run has shown a fault. `rule` is the checker's name: shrinking keeps to it. */
-export class Violation extends Error {
-  readonly rule: string;
-
-  constructor(rule: string, text: string) {
-    super(`${rule}: ${text}`);
-    this.rule = rule;
-  }
-}
 
 export interface Scene {
   readonly plan: Plan;

@@ -6,11 +6,12 @@
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { decodedOf } from '../../../node/lab/checkers/decoded.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import { type Checker, Violation } from './checker.ts';
-import { decodedOf } from './decoded.ts';
+import type { Checker } from './checker.ts';
 
 const RULE = 'equal digests';
 const EVERY = 256;

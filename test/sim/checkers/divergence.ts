@@ -5,9 +5,10 @@
 import { treeDigest } from '../../../node/core/tree/digest.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'divergence';
 

@@ -6,8 +6,9 @@
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { Operation } from '../world/history.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { Operation } from '../../../node/lab/clients/history.ts';
+import type { Checker, Scene } from './checker.ts';
 import { type Interval, linearize, type Spec } from './wing-gong.ts';
 
 const RULE = 'linearizable writes';

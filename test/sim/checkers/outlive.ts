@@ -4,13 +4,14 @@
  * elected, no client loses a connection to a server that lives.
  */
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { attributionOf } from '../../../node/lab/checkers/attribution.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { Loss, Operation } from '../../../node/lab/clients/history.ts';
 import { addressOf } from '../ensemble.ts';
 import type { Plan } from '../plan.ts';
-import type { Loss, Operation } from '../world/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import { attributionOf } from './attribution.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'outlive';
 /** A process that ends takes its connections with it; its clients may hear of that first. */

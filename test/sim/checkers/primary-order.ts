@@ -8,9 +8,10 @@ import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Leader } from '../../../node/core/zab/leader/leader.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'primary order';
 

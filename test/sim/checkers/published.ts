@@ -4,7 +4,8 @@
  * may leave events out. In the end the broker retains the state of the tree.
  */
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { Checker, Scene } from './checker.ts';
 import type { Results } from './results.ts';
 
 const RULE = 'published';

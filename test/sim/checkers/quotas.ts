@@ -4,9 +4,10 @@
  * finds.
  */
 import type { Znode } from '../../../node/core/tree/znode.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'quotas';
 const ROOT = '/zookeeper/quota';

@@ -2,7 +2,9 @@
  * Last words that lie may cost elections while they come, and nothing after that: where nothing
  * else goes wrong, all boards serve soon after the last of them.
  */
-import { type Checker, type Scene, Violation } from './checker.ts';
+
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'relief';
 /** For an election and a synchronisation. */

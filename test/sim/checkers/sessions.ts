@@ -10,11 +10,12 @@ import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { SessionRecord } from '../../../node/lab/clients/history.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { Plan } from '../plan.ts';
-import type { SessionRecord } from '../world/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'sessions';
 /** Trees are searched for ephemerals without an owner once in so many transactions. */

@@ -6,14 +6,14 @@ import type { Run } from '../../../firmware-host/host/last-words.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { epochOf, type Zxid } from '../../../node/core/zxid.ts';
+import { decodedOf } from '../../../node/lab/checkers/decoded.ts';
+import { parentOf } from '../../../node/lab/checkers/znode-model.ts';
+import type { Operation, SessionRecord } from '../../../node/lab/clients/history.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
-import type { Operation, SessionRecord } from '../world/history.ts';
 import type { SimBoard } from '../world/sim-board.ts';
 import type { Agreement } from './agreement.ts';
 import type { Checker, Scene } from './checker.ts';
-import { decodedOf } from './decoded.ts';
 import type { Published } from './published.ts';
-import { parentOf } from './znode-model.ts';
 
 /** What only boards with hosts have. */
 export const HOST_SIGHTINGS = [

@@ -2,9 +2,11 @@
  * After the word that it halts nothing leaves a process: whatever it says then may rest on what is
  * not on its medium. Closing its connections is all that it may do.
  */
+
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { SimHost } from '../world/host.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, Violation } from './checker.ts';
+import type { Checker } from './checker.ts';
 
 const RULE = 'silence';
 

@@ -2,9 +2,11 @@
  * A board that stops because it is hot, or because its voltage sags, leaves the others a majority
  * that could still lose one more.
  */
+
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'soft-faults';
 /** Words of the policy for faults after which a board has to ask. */

@@ -6,9 +6,10 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { ownerKind } from '../../../node/core/tree/owner.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';
-import { type Checker, type Scene, Violation } from './checker.ts';
+import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'transients';
 /** What a clock may be ahead after a second: of a crystal, and of one that is made to run fast. */

@@ -66,7 +66,8 @@ export class SimBroker {
       url: 'mqtt://10.0.2.1:1883',
       sid,
       log: this.log.of(sid),
-      source: treeSource(() => peer.replica.tree),
+      // The checkers know only the writes of clients, so no leader writes an id here.
+      source: { ...treeSource(() => peer.replica.tree), ensembleId: () => '0123456789abcdef' },
       limits: LIMITS,
       clock,
       newLink: (events) => this.connect(board, events),
@@ -192,6 +193,10 @@ class SimLink implements BrokerLink {
     this.filters.clear();
     this.events.onDown();
     this.host.later(RECONNECT_MS, () => this.start());
+  }
+
+  reconnect(): void {
+    this.drop('reconnecting');
   }
 
   stop(): Promise<void> {

@@ -1,362 +1,43 @@
-/**
- * A ZooKeeper client of the simulation: one session after the other, taken from server to server
- * over connections that break, with requests in flight. It keeps everything that it asked and heard
- * in its history, and judges nothing: that is for the checkers.
- */
-import type { Prng } from '../../../node/core/prng.ts';
-import { OpCode } from '../../../node/core/request/op-code.ts';
-import type { Request } from '../../../node/core/request/requests.ts';
-import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
-import type { Zxid } from '../../../node/core/zxid.ts';
+/** The lab's recording client on a machine of the simulation. */
 import {
-  decodeConnectResponse,
-  encodeConnectRequest,
-  PASSWORD_BYTES,
-} from '../../../node/jute/connect.ts';
-import { FrameParser } from '../../../node/jute/frame-parser.ts';
-import { JuteReader } from '../../../node/jute/reader.ts';
-import { decodeReplyHeader, decodeWatcherEvent } from '../../../node/jute/reply-decoder.ts';
-import { encodeRequestFrame } from '../../../node/jute/requests.ts';
-import { JuteWriter } from '../../../node/jute/writer.ts';
-import type { Network, Socket } from '../../../node/net/network.ts';
+  RecordingClient,
+  type RecordingClientOptions,
+} from '../../../node/lab/clients/recording-client.ts';
+import type { Network } from '../../../node/net/network.ts';
 import type { Timeline } from '../../helpers/virtual-time.ts';
-import { decodeReplyOf } from './decode-reply.ts';
-import type { ClientHistory, Operation, SessionRecord } from './history.ts';
 import { SimHost } from './host.ts';
-import { OwnWatches } from './own-watches.ts';
-import { userOf, type Who } from './who.ts';
 
 const CLIENT_PORT = 2181;
-const FRAME_BYTES_MAX = 4 * 1024 * 1024;
-const CONNECT_TIMEOUT_MS = 1000;
-const RECONNECT_PAUSE_MS = 20;
-const WATCHER_EVENT_XID = -1;
-const PING_XID = -2;
-const AUTH_XID = -4;
-const SET_WATCHES_XID = -8;
 
-/** What a client needs of a network; the real one fits it, too. */
+/** What a client needs of a network. */
 export interface ClientNetwork {
   add(host: SimHost): void;
   of(host: SimHost): Pick<Network, 'connect'>;
 }
 
-export interface SimClientOptions {
-  readonly name: string;
-  readonly address: string;
+export interface SimClientOptions extends Omit<RecordingClientOptions, 'surroundings' | 'onIdle'> {
   readonly time: Timeline;
   readonly network: ClientNetwork;
-  readonly prng: Prng;
-  /** Of the servers. */
-  readonly servers: readonly string[];
-  readonly timeoutMs: number;
-  readonly history: ClientHistory;
-  /** `name:password`, which it proves on each connection. */
-  readonly credentials?: string | undefined;
-  /** On a new connection it sets the watches again that it had, as ZooKeeper's own clients do. */
-  readonly restoresWatches?: boolean;
-  /** It numbers its requests from 1 on each connection, whatever the session. */
-  readonly countsAnew?: boolean;
   /** The client may send another request. */
   readonly onIdle: (client: SimClient) => void;
 }
 
-export class SimClient {
-  readonly name: string;
+export class SimClient extends RecordingClient {
   readonly host: SimHost;
-  readonly prng: Prng;
-  readonly history: ClientHistory;
-  private readonly options: SimClientOptions;
-  private socket: Socket | null = null;
-  private parser = new FrameParser(FRAME_BYTES_MAX);
-  private session: SessionRecord | null = null;
-  private password = new Uint8Array(PASSWORD_BYTES);
-  private isEstablished = false;
-  private lastZxid: Zxid = 0;
-  /** Of answers, not of events: what changed with them may not all have been told. */
-  private answeredZxid: Zxid = 0;
-  private readonly watches = new OwnWatches();
-  private readonly who: Who;
-  private nextXid = 1;
-  private connection = 0;
-  private server = '';
-  private readonly inFlight: Operation[] = [];
-  private lastHeardMs = 0;
-  private establishedMs = 0;
-  private isStopped = false;
-  private isClosing = false;
 
-  constructor(options: SimClientOptions) {
-    this.options = options;
-    const { address, credentials } = options;
-    this.who = { address, user: credentials === undefined ? null : userOf(credentials) };
-    this.name = options.name;
-    this.prng = options.prng;
-    this.history = options.history;
-    this.host = new SimHost(options.time, options.address);
-    this.host.startProcess();
-    options.network.add(this.host);
-  }
-
-  get isConnected(): boolean {
-    return this.isEstablished;
-  }
-
-  /** It has hung up for good. */
-  get hasLeft(): boolean {
-    return this.isStopped;
-  }
-
-  get pending(): number {
-    return this.inFlight.length;
-  }
-
-  get countsAnew(): boolean {
-    return this.options.countsAnew === true;
-  }
-
-  /** The session as this client knows it; null before the first and after an expiry. */
-  get sessionId(): SessionId | null {
-    return this.session?.id ?? null;
-  }
-
-  get sessionRecord(): SessionRecord | null {
-    return this.session;
-  }
-
-  start(): void {
-    this.connect();
-  }
-
-  /** Hangs up for good; the session is left to expire. */
-  stop(): void {
-    this.isStopped = true;
-    this.disconnect();
-  }
-
-  /** Hangs up and goes to another server. */
-  move(): void {
-    if (this.socket === null) return;
-    this.disconnect();
-    this.reconnectSoon();
-  }
-
-  /** Sends a request; its fate stands in the history. */
-  request(request: Request): Operation | null {
-    if (!this.isEstablished || this.socket === null || this.session === null) return null;
-    if (this.isClosing) return null;
-    const xid = this.nextXid;
-    this.nextXid += 1;
-    return this.ask(this.session, xid, request);
-  }
-
-  private ask(session: SessionRecord, xid: number, request: Request): Operation {
-    const operation: Operation = {
-      client: this.name,
-      session,
-      connection: this.connection,
-      xid,
-      request,
-      invokedMs: this.options.time.nowMs,
-      seenZxid: this.lastZxid,
-      doneMs: Number.POSITIVE_INFINITY,
-      outcome: { type: 'pending' },
-    };
-    this.history.operations.push(operation);
-    this.inFlight.push(operation);
-    if (request.type === OpCode.closeSession) this.isClosing = true;
-    this.send(xid, request);
-    return operation;
-  }
-
-  private send(xid: number, request: Request): void {
-    const writer = new JuteWriter();
-    encodeRequestFrame(writer, xid, request);
-    this.socket?.write(writer.take());
-  }
-
-  private connect(): void {
-    if (this.isStopped) return;
-    const { network, prng, servers } = this.options;
-    const host = prng.pick(servers);
-    this.server = host;
-    const socket = network.of(this.host).connect({ host, port: CLIENT_PORT });
-    this.socket = socket;
-    this.connection += 1;
-    this.parser = new FrameParser(FRAME_BYTES_MAX);
-    this.lastHeardMs = this.options.time.nowMs;
-    socket.on('error', () => undefined);
-    socket.on('data', (chunk) => {
-      if (this.socket === socket) this.read(chunk);
+  constructor({ time, network, onIdle, ...options }: SimClientOptions) {
+    const host = new SimHost(time, options.address);
+    super({
+      ...options,
+      surroundings: {
+        nowMs: () => time.nowMs,
+        later: (delayMs, action) => host.later(delayMs, action),
+        connect: (server) => network.of(host).connect({ host: server, port: CLIENT_PORT }),
+      },
+      onIdle: () => onIdle(this),
     });
-    socket.on('close', () => {
-      if (this.socket !== socket) return;
-      if (this.isEstablished) {
-        const atMs = this.options.time.nowMs;
-        const sinceMs = this.establishedMs;
-        this.history.losses.push({ client: this.name, server: host, sinceMs, atMs });
-      }
-      this.lost();
-    });
-    socket.once('connect', () => {
-      if (this.socket === socket) this.hello();
-    });
-    const { connection } = this;
-    this.host.later(CONNECT_TIMEOUT_MS, () => {
-      if (this.connection === connection && !this.isEstablished) this.giveUp();
-    });
-  }
-
-  private hello(): void {
-    this.socket?.write(
-      encodeConnectRequest({
-        protocolVersion: 0,
-        lastZxidSeen: this.lastZxid,
-        timeoutMs: this.options.timeoutMs,
-        session: this.session?.id ?? NO_SESSION,
-        password: this.password,
-        readOnly: false,
-        hasReadOnly: true,
-      }),
-    );
-  }
-
-  private giveUp(): void {
-    this.disconnect();
-    this.reconnectSoon();
-  }
-
-  private lost(): void {
-    this.disconnect();
-    this.reconnectSoon();
-  }
-
-  private disconnect(): void {
-    const { socket } = this;
-    this.socket = null;
-    this.isEstablished = false;
-    socket?.destroy();
-    // Nobody will ever say what became of these.
-    for (const operation of this.inFlight.splice(0)) {
-      operation.outcome = { type: 'unknown' };
-      operation.doneMs = this.options.time.nowMs;
-    }
-    if (this.isClosing) this.endSession('closed');
-  }
-
-  private reconnectSoon(): void {
-    if (this.isStopped) return;
-    this.host.later(RECONNECT_PAUSE_MS + this.prng.below(RECONNECT_PAUSE_MS), () => {
-      if (this.socket === null) this.connect();
-    });
-  }
-
-  private endSession(how: 'closed' | 'expired'): void {
-    if (this.session !== null) {
-      this.session.end = { how, atMs: this.options.time.nowMs };
-    }
-    this.session = null;
-    this.password = new Uint8Array(PASSWORD_BYTES);
-    this.isClosing = false;
-    // A new session is a new client: it has seen nothing.
-    this.lastZxid = 0;
-    this.answeredZxid = 0;
-    this.watches.clear();
-    this.nextXid = 1;
-  }
-
-  private read(chunk: Buffer): void {
-    this.parser.push(chunk);
-    this.lastHeardMs = this.options.time.nowMs;
-    for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
-      if (this.isEstablished) this.reply(new JuteReader(Buffer.from(frame)));
-      else this.welcome(Buffer.from(frame));
-      if (this.socket === null) return;
-    }
-    if (this.isEstablished) this.options.onIdle(this);
-  }
-
-  private welcome(frame: Buffer): void {
-    const { timeoutMs, session, password } = decodeConnectResponse(frame);
-    const { nowMs } = this.options.time;
-    if (timeoutMs === 0) {
-      this.endSession('expired');
-      this.giveUp();
-      return;
-    }
-    if (this.session === null) {
-      const { name: client, who } = this;
-      this.session = { client, id: session, timeoutMs, sinceMs: nowMs, who, end: null };
-      this.history.sessions.push(this.session);
-    }
-    this.password = Uint8Array.from(password ?? new Uint8Array(PASSWORD_BYTES));
-    this.isEstablished = true;
-    this.establishedMs = nowMs;
-    const { session: record, connection, server } = this;
-    this.history.connections.push({ session: record, connection, server, atMs: nowMs });
-    this.introduce(record);
-    this.pingLater(connection, timeoutMs);
-  }
-
-  /** What has to be said on each connection before anything else. */
-  private introduce(session: SessionRecord): void {
-    const { credentials, restoresWatches, countsAnew } = this.options;
-    if (countsAnew === true) this.nextXid = 1;
-    if (credentials !== undefined) {
-      const auth = Buffer.from(credentials);
-      this.send(AUTH_XID, { type: OpCode.auth, scheme: 'digest', auth });
-    }
-    if (restoresWatches !== true) return;
-    const request = this.watches.request(this.answeredZxid);
-    if (request !== null) this.ask(session, SET_WATCHES_XID, request);
-  }
-
-  private pingLater(connection: number, timeoutMs: number): void {
-    this.host.later(timeoutMs / 3, () => {
-      if (this.connection !== connection || !this.isEstablished) return;
-      if (this.options.time.nowMs - this.lastHeardMs > (timeoutMs * 2) / 3) {
-        this.lost();
-        return;
-      }
-      this.send(PING_XID, { type: OpCode.ping });
-      this.pingLater(connection, timeoutMs);
-    });
-  }
-
-  private reply(reader: JuteReader): void {
-    const { xid, zxid, err } = decodeReplyHeader(reader);
-    const { nowMs } = this.options.time;
-    if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
-    if (xid === PING_XID) return;
-    if (xid === AUTH_XID) {
-      if (err !== 0) this.history.problems.push(`${this.name} was told ${err} for who it is`);
-      return;
-    }
-    if (xid === WATCHER_EVENT_XID) {
-      const { type, path } = decodeWatcherEvent(reader);
-      if (this.session === null) return;
-      const { session, connection } = this;
-      this.watches.told(type, path);
-      const order = this.history.nextOrder();
-      this.history.events.push({ session, connection, type, path, zxid, atMs: nowMs, order });
-      return;
-    }
-    const operation = this.inFlight.shift();
-    if (operation === undefined || operation.xid !== xid) {
-      this.history.problems.push(
-        `${this.name} at ${nowMs}: reply ${xid} where ${operation?.xid ?? 'none'} was due`,
-      );
-      this.lost();
-      return;
-    }
-    operation.doneMs = nowMs;
-    operation.outcome =
-      err === 0
-        ? { type: 'ok', zxid, result: decodeReplyOf(operation.request, reader) }
-        : { type: 'error', zxid, err };
-    this.answeredZxid = Math.max(this.answeredZxid, zxid);
-    this.watches.answered(operation);
-    this.history.replied(operation);
-    if (operation.request.type === OpCode.closeSession) this.lost();
+    this.host = host;
+    host.startProcess();
+    network.add(host);
   }
 }

@@ -87,6 +87,8 @@ export class SimNetwork {
       createServer: ({ allowHalfOpen }, onConnection) =>
         new SimServer(host, isGone, this.servers, allowHalfOpen, onConnection),
       connect: (to) => this.connect(host, to),
+      lookUp: async (name) => [name],
+      isOwn: async () => true,
       bindDatagrams: (at, _peers, onDatagram) => this.bindDatagrams(host, at.port, onDatagram),
     };
   }

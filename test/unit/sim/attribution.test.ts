@@ -5,9 +5,9 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
+import { Attribution } from '../../../node/lab/checkers/attribution.ts';
+import type { Operation } from '../../../node/lab/clients/history.ts';
 import { Told, zxidOf } from '../../helpers/told.ts';
-import { Attribution } from '../../sim/checkers/attribution.ts';
-import type { Operation } from '../../sim/world/history.ts';
 
 const FAILED: Txn = { type: OpCode.error, err: ErrorCode.noNode };
 

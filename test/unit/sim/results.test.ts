@@ -7,9 +7,9 @@ import { NO_SESSION } from '../../../node/core/session-id.ts';
 import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
+import type { Operation } from '../../../node/lab/clients/history.ts';
 import { Told, zxidOf } from '../../helpers/told.ts';
 import { Results } from '../../sim/checkers/results.ts';
-import type { Operation } from '../../sim/world/history.ts';
 
 const DATA = Buffer.from('1');
 const acl = OPEN_ACL_UNSAFE;
@@ -93,7 +93,7 @@ test('a write with another result than the order gives it is seen', () => {
   const { told, two } = other;
   const again = told.ask(two, createOf('/a'), 3);
   told.commit(two, again.xid, created('/a'));
-  assert.throws(() => other.check(), /is 0 at .*, not -110/);
+  assert.throws(() => other.check(), /is Ok at .*, not NodeExists/);
 });
 
 test('a read of what is not in the tree of its zxid is seen', () => {
@@ -120,7 +120,7 @@ test('a read of what is not in the tree of its zxid is seen', () => {
   const nowhere = new Bench();
   const sync = nowhere.told.ask(nowhere.two, { type: OpCode.sync, path: '/' }, 3);
   nowhere.told.answer(sync, zxidOf(9), {}, 4);
-  assert.throws(() => nowhere.check(), /which is no zxid/);
+  assert.throws(() => nowhere.check(), /not among the committed transactions/);
 });
 
 test('a transaction that nobody asked for is seen', () => {
@@ -196,5 +196,5 @@ test('a write that the list of its znode forbids is seen', () => {
   told.commit(one, guard.xid, { type: OpCode.setAcl, path: '/a', acl: list, aversion: 1 });
   const set = told.ask(two, SET, 3);
   told.commit(two, set.xid, setTo(1));
-  assert.throws(() => bench.check(), /is 0 at .*, not -102/);
+  assert.throws(() => bench.check(), /is Ok at .*, not NoAuth/);
 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
+import { Watches } from '../../../node/lab/checkers/watches.ts';
+import type { Change } from '../../../node/lab/checkers/znode-model.ts';
+import type { SessionRecord } from '../../../node/lab/clients/history.ts';
 import { Told, zxidOf } from '../../helpers/told.ts';
-import { Watches } from '../../sim/checkers/watches.ts';
-import type { Change } from '../../sim/checkers/znode-model.ts';
-import type { SessionRecord } from '../../sim/world/history.ts';
 
 const CREATED = 1;
 const DELETED = 2;
@@ -68,7 +68,10 @@ test('an event that is due and missing is seen in the next answer', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 2);
   bench.answer(3);
-  assert.throws(() => bench.check(), /event 3 on \/a at 0x100000003 was not told before an answer/);
+  assert.throws(
+    () => bench.check(),
+    /event "changed" on \/a at 0x100000003 was not told before an answer/,
+  );
 });
 
 test('an event behind the answer that shows its change is seen', () => {
@@ -103,7 +106,7 @@ test('an event that overtakes another is seen', () => {
   bench.watch('getData', '/a', 2);
   bench.event(CHILDREN, '/', 5);
   bench.event(CHANGED, '/a', 3);
-  assert.throws(() => bench.check(), /event 3 on \/a at 0x100000003 was left out/);
+  assert.throws(() => bench.check(), /event "changed" on \/a at 0x100000003 was left out/);
 });
 
 test('a read that failed has set no watch, except one that asked whether', () => {

@@ -1,0 +1,64 @@
+/** The options of `picket lab run`: which go together, and the command line that repeats a run. */
+import type { Ask, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
+import { OWN_ZNODE } from '../../lab/run/own-tree.ts';
+import { ownCommand, quoted } from '../invocation.ts';
+
+export interface LabRunOptions {
+  readonly all: boolean;
+  readonly boards: BoardKind;
+  readonly seed?: number;
+  readonly other?: string;
+  readonly reports: string;
+  readonly patience?: number;
+  readonly json: boolean;
+  readonly inventory?: string;
+  readonly addresses?: string;
+  readonly power?: string;
+}
+
+const REAL_ONLY = ['inventory', 'addresses', 'power'] as const;
+
+export function problemOf(names: readonly string[], options: LabRunOptions): string | undefined {
+  const { all, boards, inventory, addresses } = options;
+  const lab = `${ownCommand()} lab`;
+  if (all && names.length > 0) return 'Give either --all or names of scenarios, not both.';
+  if (!all && names.length === 0)
+    return `Name a scenario: ${lab} run leader-unplugged\nTo see them all: ${lab} list`;
+  if (boards !== 'real') {
+    const stray = REAL_ONLY.find((name) => options[name] !== undefined);
+    return stray && `--${stray} is for real boards; add --boards real if they are to fail.`;
+  }
+  if (all)
+    return 'On real boards only scenarios that you name are run; replace --all by their names.';
+  if ((inventory === undefined) === (addresses === undefined))
+    return 'Say where the real boards are, with either --inventory or --addresses.';
+  return undefined;
+}
+
+/** A real board has to boot. */
+export function patienceMsOf({ patience, boards }: LabRunOptions): number {
+  return patience ?? (boards === 'real' ? 300_000 : 60_000);
+}
+
+export function realOptionsOf(
+  { boards, inventory, addresses = '', power }: LabRunOptions,
+  ask: Ask,
+): RealOptions | undefined {
+  if (boards !== 'real') return undefined;
+  return {
+    from: inventory === undefined ? { addresses } : { inventory },
+    switching: power === undefined ? { ask } : { powerConfig: power },
+    ownZnode: OWN_ZNODE,
+  };
+}
+
+export function repeatCommand(name: string, seed: number, options: LabRunOptions): string {
+  const words = ['lab', 'run', name, '--seed', `${seed}`];
+  if (options.boards !== 'processes') words.push('--boards', options.boards);
+  if (options.patience !== undefined) words.push('--patience', `${options.patience / 1000}s`);
+  for (const option of ['other', ...REAL_ONLY] as const) {
+    const value = options[option];
+    if (value !== undefined) words.push(`--${option}`, value);
+  }
+  return [ownCommand(), ...words.map(quoted)].join(' ');
+}

@@ -1,0 +1,67 @@
+/**
+ * Finds and ends the processes of a run by a mark in their environment. They have it from their
+ * first instruction and pass it on, so there is no list of pids that could be late or stale.
+ */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** Its value is the name of the run. */
+export const MARK = 'PICKET_LAB_RUN';
+
+const LOOK_MS = 20;
+const END_MS_MAX = 10_000;
+
+export interface Marked {
+  readonly pid: number;
+  readonly run: string;
+}
+
+/** Those of this user. Windows ends a process's children by itself. */
+export function markedProcesses(): Marked[] {
+  if (process.platform === 'win32') return [];
+  return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(fromProc) : fromPs();
+}
+
+/** Resolves to the pids that would not end. */
+export async function endProcesses(run: string): Promise<number[]> {
+  const untilMs = performance.now() + END_MS_MAX;
+  // A process shows no environment in the middle of an exec, so one empty look is not enough.
+  for (let emptyLooks = 0; ; await delay(LOOK_MS)) {
+    const pids = markedProcesses().flatMap((each) => (each.run === run ? each.pid : []));
+    emptyLooks = pids.length === 0 ? emptyLooks + 1 : 0;
+    if (emptyLooks === 2 || performance.now() > untilMs) return pids;
+    for (const pid of pids) {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch {
+        // It has ended by itself.
+      }
+    }
+  }
+}
+
+function fromProc(name: string): Marked[] {
+  try {
+    if (!/^\d+$/.test(name) || fs.statSync(`/proc/${name}`).uid !== process.getuid?.()) return [];
+    return markIn(name, fs.readFileSync(`/proc/${name}/environ`, 'latin1').split('\0'));
+  } catch {
+    return [];
+  }
+}
+
+function fromPs(): Marked[] {
+  const withEnvironment = process.platform === 'darwin' ? '-E' : '-e';
+  const args = [withEnvironment, '-xww', '-o', 'pid=', '-o', 'command='];
+  const { stdout } = spawnSync('ps', args, { encoding: 'latin1', maxBuffer: 2 ** 26 });
+  return (stdout ?? '').split('\n').flatMap((line) => {
+    const [pid = '', ...words] = line.trim().split(' ');
+    return /^[1-9]\d*$/.test(pid) ? markIn(pid, words) : [];
+  });
+}
+
+function markIn(pid: string, variables: readonly string[]): Marked[] {
+  const mark = variables.find((variable) => variable.startsWith(`${MARK}=`));
+  return mark === undefined ? [] : [{ pid: Number(pid), run: mark.slice(MARK.length + 1) }];
+}

@@ -1,0 +1,31 @@
+/**
+ * The name of a run, which its folder has and its processes carry in their environment. It holds
+ * pid, start time and pid namespace of the lab, so whether a run is over is known without reading
+ * any file, also when another process has its pid by now.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { findProcess, seesWholeBoard, thisProcess } from '../../../log/lock/lock-owner.ts';
+
+const NAME = /^picket-lab-([1-9]\d*)-(\d*)-(\d+)-[0-9a-f]{12}$/;
+
+export function newRunName(): string {
+  const { pid, startTime } = thisProcess();
+  return `picket-lab-${pid}-${startTime}-${pidNamespace()}-${randomBytes(6).toString('hex')}`;
+}
+
+export function isRunName(name: string): boolean {
+  return NAME.test(name);
+}
+
+/** False in doubt: a container cannot see a lab that runs outside it. */
+export function isOver(name: string): boolean {
+  const [, pid, startTime = '', namespace] = NAME.exec(name) ?? [];
+  if (pid === undefined) return false;
+  if (Number(namespace) !== pidNamespace() && !seesWholeBoard()) return false;
+  return findProcess({ ...thisProcess(), pid: Number(pid), startTime }) === 'gone';
+}
+
+function pidNamespace(): number {
+  return fs.statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? 0;
+}

@@ -1,0 +1,164 @@
+/** One board on this machine: its files, and the program that runs on it. */
+import type { ChildProcess } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
+import type { HostPort } from '../../../net/sockets.ts';
+import type { Board, BoardPlan, BoardsOptions, Domains } from '../boards.ts';
+import type { GuardedRun } from '../cleanup/guarded-run.ts';
+import { type Command, PICKET_MAIN, programFile } from '../commands.ts';
+import type { Change, Program } from '../faults.ts';
+import {
+  type Condition,
+  type ElectionPorts,
+  machineMs,
+  SETUP,
+  type Setup,
+  type VoteRead,
+} from '../preload/messages.ts';
+import { apacheCommand } from './apache-server.ts';
+import { type BoardFiles, boardFiles } from './board-files.ts';
+import type { Hardware } from './hardware.ts';
+import { PeerService } from './peer-service.ts';
+import { makeSensors } from './sensors.ts';
+import { zooCfg } from './zoo-cfg.ts';
+
+const MACHINE_AHEAD_MS = -performance.now() + machineMs();
+
+/** What the boards of a run share. */
+export interface Bench {
+  readonly options: BoardsOptions;
+  readonly run: GuardedRun;
+  readonly hardware: Hardware;
+  /** The main module of the program `other`. */
+  readonly otherMain: string | undefined;
+}
+
+export class LocalBoard implements Board {
+  readonly sid: number;
+  readonly name: string;
+  readonly isObserver: boolean;
+  readonly client: HostPort;
+  readonly ports: ReadonlyMap<string, HostPort>;
+  readonly domains: Domains;
+  readonly files: BoardFiles;
+  /** As this process reaches it. */
+  readonly dataDir: string;
+  readonly peer: PeerService;
+  /** Its heat has ended, and neither heat nor a read-only card has struck since. */
+  hasCooled = false;
+  private readonly bench: Bench;
+  private plan: BoardPlan;
+  private condition: Condition = { clockAheadMs: 0, flushDelayMs: 0, isReadOnly: false };
+
+  constructor(sid: number, plan: BoardPlan, bench: Bench) {
+    const { run, hardware, options } = bench;
+    const ports = new Map([...hardware.clientPorts(sid)].map(([key, { outer }]) => [key, outer]));
+    const client = ports.get('clientPort');
+    if (client === undefined) throw new Error(`board ${sid} has no client port`);
+    ports.delete('clientPort');
+    this.sid = sid;
+    this.name = `board ${sid}`;
+    this.isObserver = plan.isObserver === true;
+    this.client = client;
+    this.ports = ports;
+    this.domains = plan.domains ?? {};
+    this.files = boardFiles(run.dir, sid);
+    this.dataDir = hardware.reach(this.files.dataDir);
+    this.bench = bench;
+    this.plan = plan;
+    this.peer = new PeerService({
+      launch: () => this.launch(),
+      onEnded: (how, isAsked) => {
+        options.onEvent?.({ type: 'ended', atMs: performance.now(), sid, how, isAsked });
+      },
+    });
+  }
+
+  get program(): Program {
+    return this.plan.program ?? 'this';
+  }
+
+  async install(): Promise<void> {
+    makeSensors(this.files.sensors);
+    fs.writeFileSync(this.files.log, '');
+    fs.mkdirSync(this.dataDir, { recursive: true });
+    fs.writeFileSync(path.join(this.dataDir, 'myid'), `${this.sid}\n`);
+    await this.bench.hardware.cards?.flush(this.sid);
+  }
+
+  /** Counts from the next start. */
+  change(change: Change): void {
+    this.plan = { ...this.plan, ...change };
+  }
+
+  setCondition(condition: Condition): void {
+    if (condition.flushDelayMs === 0) fs.rmSync(this.files.slowMark, { force: true });
+    else if (this.condition.flushDelayMs === 0) fs.writeFileSync(this.files.slowMark, '');
+    this.condition = condition;
+    this.peer.tell(condition);
+  }
+
+  /** As a reboot does: the peer no longer knows of faults that it has stopped for. */
+  clearMemory(): void {
+    const memory = this.bench.hardware.reach(this.files.memory);
+    if (!fs.existsSync(memory)) return;
+    for (const name of fs.readdirSync(memory)) fs.rmSync(path.join(memory, name), { force: true });
+  }
+
+  private get servers(): readonly number[] {
+    return this.plan.servers ?? this.bench.options.layout.boards.map((_, index) => index + 1);
+  }
+
+  private launch(): ChildProcess {
+    const { sid, files, program, servers } = this;
+    const { run, hardware, options } = this.bench;
+    const { layout, onVote, onEvent } = options;
+    // A stop that was under way when the heat ended has been recorded since.
+    if (this.hasCooled) this.clearMemory();
+    fs.writeFileSync(files.config, zooCfg({ sid, servers, layout, files, hardware }));
+    const log = fs.openSync(files.log, 'a');
+    const channel = program === 'apache' ? 'ignore' : 'ipc';
+    const command = hardware.onBoard(sid, this.command());
+    const child = run.spawn(command, ['ignore', log, log, channel], this.environment());
+    fs.closeSync(log);
+    child.on('message', ({ machineMs: readMs, from, notification }: VoteRead) => {
+      onVote?.({ atMs: readMs - MACHINE_AHEAD_MS, from, to: sid, notification });
+    });
+    onEvent?.({ type: 'started', atMs: performance.now(), sid, program });
+    return child;
+  }
+
+  private command(): Command {
+    if (this.program === 'apache') return apacheCommand(this.files.config);
+    const main = this.program === 'other' ? this.bench.otherMain : PICKET_MAIN;
+    if (main === undefined) throw new Error(`board ${this.sid} has no other version to run`);
+    const preload = pathToFileURL(programFile('preload')).href;
+    return [process.execPath, '--import', preload, main, 'server', this.files.config];
+  }
+
+  private environment(): NodeJS.ProcessEnv {
+    const { dataDir, sensors, slowMark, memory } = this.files;
+    const election = this.bench.options.onVote === undefined ? null : this.electionPorts();
+    const setup: Setup = { dataDir, sensors, slowMark, condition: this.condition, election };
+    return {
+      PICKET_LOG: 'json',
+      PICKET_LOG_LEVEL: 'info',
+      // A lab that runs as a service must not have its peers speak to systemd in its name.
+      NOTIFY_SOCKET: undefined,
+      RUNTIME_DIRECTORY: memory,
+      [SETUP]: JSON.stringify(setup),
+    };
+  }
+
+  private electionPorts(): ElectionPorts {
+    const { hardware } = this.bench;
+    const sids = this.servers.map((other) => {
+      const { host, electionPort } = hardware.peerAddress(this.sid, other);
+      return [`${host}:${electionPort}`, other];
+    });
+    const ownPort = hardware.peerAddress(this.sid, this.sid).electionPort;
+    return { ownPort, sids: Object.fromEntries(sids) };
+  }
+}

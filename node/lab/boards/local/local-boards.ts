@@ -1,0 +1,221 @@
+/**
+ * Boards on this machine, plain processes or virtual ones: carries faults out and undoes them. The
+ * state of a board follows from all faults that last, so undoing one leaves the others in force.
+ */
+import fs from 'node:fs';
+import { errorCode } from '../../../core/system-error.ts';
+import {
+  type Ability,
+  type BoardKind,
+  type Boards,
+  BoardsError,
+  type Effect,
+  type Injected,
+  type Journal,
+  type Readable,
+} from '../boards.ts';
+import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
+import { Turns } from '../turns.ts';
+import { abilityOf } from './abilities.ts';
+import { checkDiskSpace } from './disk-space.ts';
+import { journalOf, logOf } from './evidence.ts';
+import { type Bench, LocalBoard } from './local-board.ts';
+import { COOL_CELSIUS, setTemperature } from './sensors.ts';
+import { wiringOf } from './wiring.ts';
+
+const KEEP_PEER_DOWN: readonly FaultKind[] = ['power', 'kill', 'stop'];
+/** A peer that stops for one of these knows of it at its next start. */
+const REMEMBERED: readonly FaultKind[] = ['heat', 'readOnlyCard'];
+
+export class LocalBoards implements Boards {
+  readonly kind: BoardKind;
+  readonly all: readonly LocalBoard[];
+  private readonly bench: Bench;
+  private readonly faults: Fault[] = [];
+  private readonly turns = new Turns();
+  private isStarted = false;
+
+  constructor(bench: Bench) {
+    const { kind, layout } = bench.options;
+    this.kind = kind;
+    this.bench = bench;
+    this.all = layout.boards.map((plan, index) => new LocalBoard(index + 1, plan, bench));
+  }
+
+  start(): Promise<void> {
+    return this.turns.take(async () => {
+      this.isStarted = true;
+      for (const board of this.all) this.startPeer(board);
+    });
+  }
+
+  ability(fault: Fault): Ability {
+    const programs = this.boardsOf(fault).map(({ program }) => program);
+    return abilityOf(fault, programs, this.bench.options);
+  }
+
+  async inject(fault: Fault): Promise<Injected> {
+    const ability = this.ability(fault);
+    if (ability.can === 'not') throw new BoardsError(ability.why);
+    const askedMs = performance.now();
+    const atMs = await this.turns.take(() => this.begin(fault));
+    // An orderly stop takes its time, and other faults may strike meanwhile.
+    if (fault.kind === 'stop') await this.each(fault, ({ peer }) => peer.end('SIGTERM'));
+    let undone: Promise<Effect> | undefined;
+    return { askedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
+  }
+
+  log(sid: number, lines: number): Readable<readonly string[]> {
+    return logOf(this.board(sid), lines);
+  }
+
+  dataDir(sid: number): Readable<string> {
+    return { value: this.board(sid).dataDir };
+  }
+
+  journals(): Promise<ReadonlyMap<number, Readable<Journal>>> {
+    return this.turns.take(async () => {
+      await this.endPeers();
+      checkDiskSpace(this.all.length, 'toGoOn');
+      return new Map(this.all.map((board) => [board.sid, journalOf(board)]));
+    });
+  }
+
+  async close(): Promise<void> {
+    await this.turns.close();
+    await this.endPeers();
+    this.bench.hardware.close();
+    await this.bench.run.close();
+  }
+
+  board(sid: number): LocalBoard {
+    const board = this.all[sid - 1];
+    if (board !== undefined) return board;
+    throw new BoardsError(`there is no board ${sid}: name one from 1 to ${this.all.length}`);
+  }
+
+  /** Resolves to the time at which the fault took effect. */
+  private async begin(fault: Fault): Promise<number> {
+    const fresh = this.boardsOf(fault).filter((board) => !this.has(board, fault.kind));
+    this.faults.push(fault);
+    const beganMs = performance.now();
+    await this.settle(fault);
+    await Promise.all(fresh.map((board) => this.strike(fault.kind, board)));
+    // These begin with a signal, and what follows cannot be seen from outside.
+    return KEEP_PEER_DOWN.includes(fault.kind) ? beganMs : performance.now();
+  }
+
+  private async strike(kind: FaultKind, board: LocalBoard): Promise<void> {
+    if (REMEMBERED.includes(kind)) board.hasCooled = false;
+    if (kind === 'power') await this.cutPower(board);
+    if (kind === 'kill') await board.peer.end('SIGKILL');
+    if (kind === 'readOnlyCard') await this.bench.hardware.cards?.turnReadOnly(board.sid);
+    if (kind === 'forgetfulCard') {
+      // The peer stands still meanwhile, so that the copy is of one moment.
+      board.peer.freeze(true);
+      await replaceFolder(board.files.keptData, board.dataDir);
+      this.settleBoard(board);
+    }
+  }
+
+  private async cutPower(board: LocalBoard): Promise<void> {
+    const { hardware } = this.bench;
+    await hardware.cutPower(board.sid, () => board.peer.end('SIGKILL'));
+    board.clearMemory();
+    if (this.has(board, 'forgetfulCard')) {
+      await replaceFolder(board.dataDir, board.files.keptData);
+      await hardware.cards?.flush(board.sid);
+    }
+    if (this.has(board, 'readOnlyCard')) await hardware.cards?.turnReadOnly(board.sid);
+  }
+
+  private async undo(fault: Fault): Promise<Effect> {
+    const askedMs = performance.now();
+    if (this.turns.isClosed) return { askedMs, atMs: askedMs };
+    await this.turns.take(async () => {
+      this.faults.splice(this.faults.indexOf(fault), 1);
+      await this.settle(fault);
+      await this.each(fault, (board) => this.mend(fault, board));
+    });
+    return { askedMs, atMs: performance.now() };
+  }
+
+  private async mend(fault: Fault, board: LocalBoard): Promise<void> {
+    if (fault.kind === 'stop') board.change(fault.change ?? {});
+    if (KEEP_PEER_DOWN.includes(fault.kind)) this.startPeer(board);
+    if (fault.kind === 'heat' && !REMEMBERED.some((kind) => this.has(board, kind))) {
+      // Otherwise a peer that has stopped for heat stays away for longer than the lab waits.
+      board.hasCooled = true;
+      board.clearMemory();
+    }
+    if (fault.kind === 'readOnlyCard' && !this.has(board, fault.kind)) {
+      await board.peer.end('SIGKILL');
+      await this.bench.hardware.cards?.repair(board.sid);
+      board.clearMemory();
+      this.startPeer(board);
+    }
+  }
+
+  /** Brings boards and network into line with the faults that last. */
+  private async settle(changed: Fault): Promise<void> {
+    checkDiskSpace(this.all.length, 'toGoOn');
+    for (const board of this.boardsOf(changed)) {
+      this.settleBoard(board);
+      if (changed.kind !== 'heat') continue;
+      const heat = this.faultsOf(board).findLast((fault) => fault.kind === 'heat');
+      setTemperature(board.files.sensors, heat?.celsius ?? COOL_CELSIUS);
+    }
+    await this.bench.hardware.connect(wiringOf(this.faults));
+  }
+
+  private settleBoard(board: LocalBoard): void {
+    board.peer.freeze(this.has(board, 'hang') || this.has(board, 'power'));
+    let [clockAheadMs, flushDelayMs] = [0, 0];
+    for (const fault of this.faultsOf(board)) {
+      if (fault.kind === 'clock') clockAheadMs += fault.byMs;
+      if (fault.kind === 'slowCard') flushDelayMs += fault.delayMs;
+    }
+    const isReadOnly = this.bench.hardware.cards === undefined && this.has(board, 'readOnlyCard');
+    board.setCondition({ clockAheadMs, flushDelayMs, isReadOnly });
+  }
+
+  private startPeer(board: LocalBoard): void {
+    if (this.isStarted && !KEEP_PEER_DOWN.some((kind) => this.has(board, kind))) board.peer.start();
+  }
+
+  private async endPeers(): Promise<void> {
+    this.isStarted = false;
+    // All stand still first, or the last ones would begin an election.
+    for (const { peer } of this.all) peer.freeze(true);
+    await Promise.all(this.all.map(({ peer }) => peer.end('SIGKILL')));
+    for (const board of this.all) this.settleBoard(board);
+  }
+
+  private has(board: LocalBoard, kind: FaultKind): boolean {
+    return this.faultsOf(board).some((fault) => fault.kind === kind);
+  }
+
+  private faultsOf({ sid }: LocalBoard): Fault[] {
+    return this.faults.filter((fault) => sidsOf(fault).includes(sid));
+  }
+
+  private boardsOf(fault: Fault): LocalBoard[] {
+    return [...new Set(sidsOf(fault))].map((sid) => this.board(sid));
+  }
+
+  private async each(fault: Fault, action: (board: LocalBoard) => Promise<void>): Promise<void> {
+    await Promise.all(this.boardsOf(fault).map(action));
+  }
+}
+
+async function replaceFolder(target: string, source: string, triesLeft = 3): Promise<void> {
+  await fs.promises.rm(target, { recursive: true, force: true });
+  try {
+    const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
+    await fs.promises.cp(source, target, { recursive: true, filter });
+  } catch (error) {
+    // A rename that the peer had begun before it stood still has gone through meanwhile.
+    if (errorCode(error) !== 'ENOENT' || triesLeft === 0) throw error;
+    await replaceFolder(target, source, triesLeft - 1);
+  }
+}

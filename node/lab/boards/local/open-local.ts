@@ -1,0 +1,52 @@
+/** Sets up boards on this machine. What can be refused is refused before anything is made. */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { BoardsError, type BoardsOptions, LayoutError } from '../boards.ts';
+import { GuardedRun } from '../cleanup/guarded-run.ts';
+import { RelayedHardware } from '../processes/relayed-hardware.ts';
+import { virtualMissing } from '../virtual/requirements.ts';
+import { VirtualHardware } from '../virtual/virtual-hardware.ts';
+import { programMissing } from './abilities.ts';
+import { boardFiles } from './board-files.ts';
+import { checkDiskSpace } from './disk-space.ts';
+import type { Hardware } from './hardware.ts';
+import { LocalBoards } from './local-boards.ts';
+import { otherMain, usesOther } from './other-version.ts';
+import { checkLayout } from './zoo-cfg.ts';
+
+export async function openLocal(given: BoardsOptions): Promise<LocalBoards> {
+  // Unpacking takes seconds, and most scenarios of a set do not need the other version.
+  const options = usesOther(given.layout) ? given : { ...given, other: undefined };
+  check(options);
+  const { kind, layout, other } = options;
+  const sids = layout.boards.map((_, index) => index + 1);
+  const portKeys = ['clientPort', ...(layout.portKeys ?? [])];
+  const run = await GuardedRun.open();
+  let hardware: Hardware | undefined;
+  try {
+    const main = other === undefined ? undefined : await otherMain(other, run);
+    const key = `${randomBytes(24).toString('hex')}\n`;
+    fs.writeFileSync(boardFiles(run.dir, 1).key, key, { mode: 0o600 });
+    hardware = kind === 'virtual' ? new VirtualHardware(run) : new RelayedHardware();
+    await hardware.build(sids, portKeys);
+    const boards = new LocalBoards({ options, run, hardware, otherMain: main });
+    await Promise.all(boards.all.map((board) => board.install()));
+    return boards;
+  } catch (error) {
+    hardware?.close();
+    await run.close();
+    throw error;
+  }
+}
+
+function check(options: BoardsOptions): void {
+  const { kind, layout } = options;
+  checkLayout(layout);
+  const lack = kind === 'virtual' ? virtualMissing() : undefined;
+  if (lack !== undefined) throw new BoardsError(lack);
+  for (const { program } of layout.boards) {
+    const missing = programMissing(program, options);
+    if (missing !== undefined) throw new LayoutError(missing);
+  }
+  checkDiskSpace(layout.boards.length, 'toBegin');
+}

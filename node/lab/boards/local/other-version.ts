@@ -1,0 +1,57 @@
+/** The version of Picket that `--other` names: a folder, or a tarball as `npm pack` makes it. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { BoardsError, type Layout } from '../boards.ts';
+import { GuardedRun } from '../cleanup/guarded-run.ts';
+import type { Command } from '../commands.ts';
+
+const MAIN = 'dist/node/cli/main.js';
+
+export function usesOther({ boards }: Layout): boolean {
+  return boards.some(({ program }) => program === 'other');
+}
+
+/** Throws BoardsError if that version does not start. */
+export async function checkOther(other: string): Promise<void> {
+  const run = await GuardedRun.open();
+  await otherMain(other, run).finally(() => run.close());
+}
+
+/** Resolves to its main module, which has been seen to start. */
+export async function otherMain(other: string, run: GuardedRun): Promise<string> {
+  const given = path.resolve(other);
+  const stat = fs.statSync(given, { throwIfNoEntry: false });
+  if (stat === undefined) {
+    throw new BoardsError(`--other ${other} does not exist: name a folder or tarball of Picket`);
+  }
+  const folder = stat.isDirectory() ? given : await unpack(given, run);
+  const main = path.join(folder, MAIN);
+  if (!fs.existsSync(main)) {
+    const remedy = 'name a built Picket (npm ci && npm run build), or what npm pack makes of it';
+    throw new BoardsError(`--other ${other} has no ${MAIN}: ${remedy}`);
+  }
+  if (folder !== given && lacksDependencies(folder)) {
+    const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--prefer-offline'];
+    const install: Command = ['npm', 'install', '--prefix', folder, ...flags];
+    await run.execute(`install the dependencies of --other ${other}`, install);
+  }
+  await run.execute(`start --other ${other}`, [process.execPath, main, '--version']);
+  return main;
+}
+
+async function unpack(tarball: string, run: GuardedRun): Promise<string> {
+  const folder = path.join(run.dir, 'other');
+  fs.mkdirSync(folder);
+  const tar: Command = ['tar', '-xf', tarball, '--no-same-owner', '-C', folder];
+  await run.execute(`unpack --other ${tarball}`, tar);
+  const [top = '', ...rest] = fs.readdirSync(folder);
+  return rest.length === 0 ? path.join(folder, top) : folder;
+}
+
+/** Version 0.1.0 does not bundle its dependencies. */
+function lacksDependencies(folder: string): boolean {
+  const manifest = path.join(folder, 'package.json');
+  if (!fs.existsSync(manifest) || fs.existsSync(path.join(folder, 'node_modules'))) return false;
+  return fs.readFileSync(manifest, 'utf8').includes('"dependencies"');
+}

@@ -1,0 +1,86 @@
+/** The `zoo.cfg` of a board, and what a scenario may put into it. */
+import { BoardsError, type Layout } from '../boards.ts';
+import type { BoardFiles } from './board-files.ts';
+import type { Hardware } from './hardware.ts';
+
+export const BOARDS_MAX = 9;
+export const PORT_KEYS_MAX = 4;
+
+const DEFAULTS = {
+  tickTime: '500',
+  initLimit: '10',
+  syncLimit: '5',
+  maxClientCnxns: '0',
+  '4lw.commands.whitelist': '*',
+};
+
+/** For the ports that do not listen where the client port does. */
+const ADDRESS_KEYS = new Map([
+  ['metricsProvider.httpPort', 'metricsProvider.httpHost'],
+  ['admin.serverPort', 'admin.serverAddress'],
+]);
+
+/** With these a scenario could write or read outside its run, or lead around the faults. */
+const LABS_OWN =
+  /^(zookeeper\.)?(data(Log)?Dir|clientPort(Address)?|server\..*|quorumListenOnAllIPs|.*File)$/;
+
+/** Throws a BoardsError. */
+export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
+  if (boards.length < 1 || boards.length > BOARDS_MAX) {
+    throw new BoardsError(`a lab has 1 to ${BOARDS_MAX} boards, not ${boards.length}`);
+  }
+  if (portKeys.length > PORT_KEYS_MAX) {
+    throw new BoardsError(`a board has at most ${PORT_KEYS_MAX} further ports: name fewer`);
+  }
+  const configs = [config, ...boards.map((board) => board.config)];
+  for (const key of [...portKeys, ...configs.flatMap((keys) => Object.keys(keys ?? {}))]) {
+    if (!/^[\w.-]+$/.test(key)) {
+      throw new BoardsError(`${JSON.stringify(key)} is no key of zoo.cfg: correct it`);
+    }
+    if (LABS_OWN.test(key)) {
+      throw new BoardsError(`files and addresses are the lab's to choose: leave ${key} out`);
+    }
+  }
+}
+
+export interface ConfigParts {
+  readonly sid: number;
+  readonly servers: readonly number[];
+  readonly layout: Layout;
+  readonly files: BoardFiles;
+  readonly hardware: Hardware;
+}
+
+export function zooCfg({ sid, servers, layout, files, hardware }: ConfigParts): string {
+  const ports = hardware.clientPorts(sid);
+  const keys: Record<string, string> = {
+    ...DEFAULTS,
+    'admin.enableServer': `${ports.has('admin.serverPort')}`,
+    ...layout.config,
+    ...layout.boards[sid - 1]?.config,
+    dataDir: files.dataDir,
+    'picket.cluster.keyFile': files.key,
+  };
+  for (const [key, { inner }] of ports) {
+    keys[key] = `${inner.port}`;
+    keys[ADDRESS_KEYS.get(key) ?? 'clientPortAddress'] = inner.host;
+  }
+  for (const other of servers) {
+    const { host, quorumPort, electionPort } = hardware.peerAddress(sid, other);
+    const { isObserver, domains = {} } = layout.boards[other - 1] ?? {};
+    const role = isObserver ? 'observer' : 'participant';
+    keys[`server.${other}`] = `${host}:${quorumPort}:${electionPort}:${role}`;
+    const place = Object.entries(domains).map(([name, value]) => `${name}=${value}`);
+    if (place.length > 0) keys[`picket.domain.${other}`] = place.join();
+  }
+  return Object.entries(keys)
+    .map(([key, value]) => `${key}=${escaped(value)}\n`)
+    .join('');
+}
+
+/** As Java's properties have it, so that no value can begin another line. */
+function escaped(value: string): string {
+  return value.replaceAll('\\', '\\\\').replace(/[^ -~]/g, (char) => {
+    return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  });
+}

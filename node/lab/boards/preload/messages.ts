@@ -1,0 +1,38 @@
+/** What the lab and the module that it preloads into each peer tell each other. */
+import type { Notification } from '../../../core/zab/election/vote.ts';
+
+/** The variable that holds a `Setup` as JSON. */
+export const SETUP = 'PICKET_LAB_BOARD';
+
+export interface Setup {
+  readonly dataDir: string;
+  readonly sensors: string;
+  readonly slowMark: string;
+  readonly condition: Condition;
+  /** Null where nobody listens to the votes. */
+  readonly election: ElectionPorts | null;
+}
+
+/** Sent again whenever it changes. */
+export interface Condition {
+  readonly clockAheadMs: number;
+  readonly flushDelayMs: number;
+  readonly isReadOnly: boolean;
+}
+
+export interface ElectionPorts {
+  readonly ownPort: number;
+  /** The sid behind each `host:port`. */
+  readonly sids: Readonly<Record<string, number>>;
+}
+
+export interface VoteRead {
+  readonly machineMs: number;
+  readonly from: number;
+  readonly notification: Notification;
+}
+
+/** A clock that all processes of this machine share. */
+export function machineMs(): number {
+  return Number(process.hrtime.bigint()) / 1e6;
+}

@@ -1,0 +1,47 @@
+/** Reads along, within a peer, what arrives on its election connections. */
+import net from 'node:net';
+import { JuteError } from '../../../jute/errors.ts';
+import { FrameParser } from '../../../jute/frame-parser.ts';
+import { readInitialMessage } from '../../../jute/initial-message.ts';
+import { decodeNotification, NOTIFICATION_BYTES_MAX } from '../../../jute/notification.ts';
+import { type ElectionPorts, machineMs, type VoteRead } from './messages.ts';
+
+type Reader = (chunk: Buffer) => void;
+
+export function overhear({ ownPort, sids }: ElectionPorts, tell: (vote: VoteRead) => void): void {
+  const readers = new WeakMap<net.Socket, Reader | null>();
+  const { push } = net.Socket.prototype;
+  net.Socket.prototype.push = function (this: net.Socket, chunk: unknown, encoding) {
+    if (!readers.has(this)) {
+      const dialled = sids[`${this.remoteAddress}:${this.remotePort}`];
+      const isElection = dialled !== undefined || this.localPort === ownPort;
+      readers.set(this, isElection ? voteReader(dialled, tell) : null);
+    }
+    try {
+      if (Buffer.isBuffer(chunk)) readers.get(this)?.(Buffer.from(chunk));
+    } catch (error) {
+      if (!(error instanceof JuteError)) throw error;
+      readers.set(this, null);
+    }
+    return push.call(this, chunk, encoding);
+  };
+}
+
+/** On a connection that the other peer has dialled, its initial message says who it is. */
+function voteReader(dialled: number | undefined, tell: (vote: VoteRead) => void): Reader {
+  const frames = new FrameParser(NOTIFICATION_BYTES_MAX);
+  let from = dialled;
+  let head = Buffer.alloc(0);
+  return (chunk) => {
+    if (from === undefined) {
+      head = Buffer.concat([head, chunk]);
+      const initial = readInitialMessage(head);
+      if (initial === null) return;
+      from = initial.sid ?? 0;
+      frames.push(head.subarray(initial.bytesUsed));
+    } else frames.push(chunk);
+    for (let frame = frames.next(); frame !== null; frame = frames.next()) {
+      tell({ machineMs: machineMs(), from, notification: decodeNotification(frame) });
+    }
+  };
+}

@@ -1,0 +1,70 @@
+/** Ports on this machine's loopback address, for relays and for the peers behind them. */
+import { randomInt } from 'node:crypto';
+import dgram from 'node:dgram';
+import { once } from 'node:events';
+import net from 'node:net';
+import { errorCode } from '../../../core/system-error.ts';
+import { BoardsError } from '../boards.ts';
+
+export const LOOPBACK = '127.0.0.1';
+
+/** Below the ports that systems give to outgoing connections. */
+const RESERVED = { first: 10_000, end: 12_000 };
+const TRIES_MAX = 100;
+
+export interface Listener {
+  readonly server: net.Server;
+  readonly port: number;
+}
+
+export async function listen(port = 0): Promise<Listener> {
+  const server = net.createServer().listen({ host: LOOPBACK, port, exclusive: true });
+  await once(server, 'listening');
+  const address = server.address();
+  return { server, port: typeof address === 'object' && address !== null ? address.port : port };
+}
+
+/** TCP and UDP under one number, as an election port has them. */
+export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.Socket }> {
+  return untilFree(async () => {
+    const listener = await listen();
+    const udp = dgram.createSocket('udp4').bind(listener.port, LOOPBACK);
+    try {
+      await once(udp, 'listening');
+      return { ...listener, udp };
+    } catch (error) {
+      listener.server.close();
+      udp.close();
+      throw error;
+    }
+  });
+}
+
+/**
+ * A port that stays free while its peer is down. It is odd, and `server` holds the even one below
+ * it, which keeps other labs away.
+ */
+export function reservePort(): Promise<Listener> {
+  return untilFree(async () => {
+    const { server, port } = await listen(2 * randomInt(RESERVED.first / 2, RESERVED.end / 2));
+    server.on('connection', (socket) => socket.destroy());
+    try {
+      (await listen(port + 1)).server.close();
+      return { server, port: port + 1 };
+    } catch (error) {
+      server.close();
+      throw error;
+    }
+  });
+}
+
+async function untilFree<T>(open: () => Promise<T>): Promise<T> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    try {
+      return await open();
+    } catch (error) {
+      if (!['EADDRINUSE', 'EACCES'].includes(errorCode(error))) throw error;
+    }
+  }
+  throw new BoardsError(`no port is free on ${LOOPBACK}: end some programs that listen there`);
+}

@@ -1,0 +1,132 @@
+/**
+ * One TCP connection through a relay. While a direction is cut, its bytes and its end are held
+ * back and both sockets stay open, as with a pulled cable. They arrive when the cut is healed.
+ */
+import net from 'node:net';
+import type { HostPort } from '../../../net/sockets.ts';
+
+/** Beyond this the sender is no longer read, and its own buffers fill. */
+const HELD_BYTES_MAX = 256 * 1024;
+/** `nc` ends its side at once and waits for the answer; any other caller has given up. */
+const ENDED_CALLER_MS = 1000;
+
+export interface Route {
+  readonly target: HostPort;
+  readonly passesForth: () => boolean;
+  readonly passesBack: () => boolean;
+  /** Changes the first bytes that the caller sends. Null while it needs more of them. */
+  readonly rewrite?: ((head: Buffer) => Buffer | null) | undefined;
+}
+
+export class RelayedConnection {
+  private readonly caller: net.Socket;
+  private readonly callee = new net.Socket({ allowHalfOpen: true });
+  private readonly route: Route;
+  private readonly onClosed: () => void;
+  private readonly forth: Direction;
+  private readonly back: Direction;
+  private state: 'waiting' | 'dialling' | 'open' | 'severed' | 'closed' = 'waiting';
+
+  constructor(caller: net.Socket, route: Route, onClosed: () => void = () => undefined) {
+    this.caller = caller;
+    this.route = route;
+    this.onClosed = onClosed;
+    this.forth = new Direction(caller, this.callee, () => this.flow(), route.rewrite);
+    this.back = new Direction(this.callee, caller, () => this.flow());
+    caller.allowHalfOpen = true;
+    caller.once('end', () => {
+      if (this.state !== 'dialling') return;
+      setTimeout(() => this.state === 'dialling' && this.close(), ENDED_CALLER_MS).unref();
+    });
+    this.flow();
+  }
+
+  /** Passes on what may pass now. To be called when the route has changed. */
+  flow(): void {
+    const { route, forth, back } = this;
+    const isWhole = route.passesForth() && route.passesBack();
+    switch (this.state) {
+      case 'waiting':
+        if (forth.hasEnded) this.close();
+        else if (isWhole) this.dial();
+        break;
+      case 'dialling':
+        if (this.caller.destroyed || (back.hasEnded && isWhole)) this.close();
+        break;
+      case 'open':
+        if (route.passesForth()) forth.deliver();
+        if (route.passesBack()) back.deliver();
+        if (this.caller.destroyed && this.callee.destroyed) this.close();
+        break;
+      case 'severed':
+        if (isWhole) this.close();
+    }
+  }
+
+  /** One end has lost its power. The other learns of it only when that board is back. */
+  sever(): void {
+    if (this.state !== 'closed') this.state = 'severed';
+  }
+
+  close(): void {
+    if (this.state === 'closed') return;
+    this.state = 'closed';
+    this.caller.destroy();
+    this.callee.destroy();
+    this.onClosed();
+  }
+
+  private dial(): void {
+    this.state = 'dialling';
+    this.callee.connect(this.route.target, () => {
+      if (this.state === 'dialling') this.state = 'open';
+      this.flow();
+    });
+  }
+}
+
+class Direction {
+  private readonly from: net.Socket;
+  private readonly to: net.Socket;
+  private rewrite: Route['rewrite'];
+  private held: Buffer[] = [];
+  private heldBytes = 0;
+  private isClosing = false;
+
+  constructor(from: net.Socket, to: net.Socket, onChange: () => void, rewrite?: Route['rewrite']) {
+    this.from = from;
+    this.to = to;
+    this.rewrite = rewrite;
+    from.setNoDelay(true);
+    from.on('data', (chunk: Buffer) => {
+      this.held.push(chunk);
+      this.heldBytes += chunk.length;
+      if (this.heldBytes > HELD_BYTES_MAX) from.pause();
+      onChange();
+    });
+    for (const event of ['end', 'error', 'close', 'drain']) from.on(event, onChange);
+  }
+
+  get hasEnded(): boolean {
+    return this.from.readableEnded || this.from.destroyed;
+  }
+
+  deliver(): void {
+    const { from, to } = this;
+    if (to.writableNeedDrain) return;
+    if (this.rewrite !== undefined) {
+      const head = this.rewrite(Buffer.concat(this.held));
+      if (head === null && !this.hasEnded) return;
+      if (head !== null) this.held = [head];
+      this.rewrite = undefined;
+    }
+    for (const chunk of this.held.splice(0)) if (to.writable) to.write(chunk);
+    this.heldBytes = 0;
+    from.resume();
+    if (this.hasEnded && to.writable) to.end();
+    if (from.destroyed && !to.destroyed && !this.isClosing) {
+      this.isClosing = true;
+      to.destroySoon();
+    }
+  }
+}

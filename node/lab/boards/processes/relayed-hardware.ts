@@ -1,0 +1,124 @@
+/**
+ * The network of plain processes. Each peer's `zoo.cfg` names relays of its own in place of the
+ * other peers, so every relay knows who sends to whom, and can hold one direction back.
+ */
+import { JuteError } from '../../../jute/errors.ts';
+import { encodeInitialMessage, readInitialMessage } from '../../../jute/initial-message.ts';
+import type { Command } from '../commands.ts';
+import type { ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
+import { CLIENTS, passes, type Wiring, wiringOf } from '../local/wiring.ts';
+import { type Listener, LOOPBACK, listen, listenWithDatagrams, reservePort } from './loopback.ts';
+import { RelayedConnection, type Route } from './relayed-connection.ts';
+
+type Ends = readonly [from: number, to: number];
+
+export class RelayedHardware implements Hardware {
+  private readonly peerAddresses = new Map<string, PeerAddress>();
+  private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
+  private readonly connections = new Map<RelayedConnection, Ends>();
+  private readonly listeners: { close(): unknown }[] = [];
+  private wiring = wiringOf([]);
+
+  async build(sids: readonly number[], portKeys: readonly string[]): Promise<void> {
+    for (const to of sids) {
+      const [quorumPort, electionPort] = [await this.reserve(), await this.reserve()];
+      const own = { host: LOOPBACK, quorumPort, electionPort };
+      for (const from of sids) {
+        const address = from === to ? own : await this.relayPeer([from, to], own);
+        this.peerAddresses.set(`${from} ${to}`, address);
+      }
+      const ports = new Map<string, ClientPort>();
+      for (const key of portKeys) {
+        const inner = { host: LOOPBACK, port: await this.reserve() };
+        const port = this.relay(await listen(), [CLIENTS, to], inner.port);
+        ports.set(key, { inner, outer: { host: LOOPBACK, port } });
+      }
+      this.portsBySid.set(to, ports);
+    }
+  }
+
+  peerAddress(from: number, to: number): PeerAddress {
+    const address = this.peerAddresses.get(`${from} ${to}`);
+    if (address === undefined) throw new Error(`there is no relay from board ${from} to ${to}`);
+    return address;
+  }
+
+  clientPorts(sid: number): ReadonlyMap<string, ClientPort> {
+    return this.portsBySid.get(sid) ?? new Map();
+  }
+
+  onBoard(_sid: number, command: Command): Command {
+    return command;
+  }
+
+  reach(file: string): string {
+    return file;
+  }
+
+  async connect(wiring: Wiring): Promise<void> {
+    this.wiring = wiring;
+    for (const connection of this.connections.keys()) connection.flow();
+  }
+
+  async cutPower(sid: number, killPeer: () => Promise<void>): Promise<void> {
+    await killPeer();
+    for (const [connection, ends] of this.connections) if (ends.includes(sid)) connection.sever();
+  }
+
+  close(): void {
+    for (const listener of this.listeners.splice(0)) listener.close();
+    for (const connection of this.connections.keys()) connection.close();
+  }
+
+  private async reserve(): Promise<number> {
+    const { server, port } = await reservePort();
+    this.listeners.push(server);
+    return port;
+  }
+
+  private async relayPeer(ends: Ends, target: PeerAddress): Promise<PeerAddress> {
+    const quorumPort = this.relay(await listen(), ends, target.quorumPort);
+    const { udp, ...listener } = await listenWithDatagrams();
+    this.listeners.push(udp);
+    // A datagram may get lost.
+    udp.on('error', () => undefined);
+    udp.on('message', (bytes) => {
+      if (passes(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
+    });
+    const rewrite = (head: Buffer): Buffer | null => this.withWayBack(head, ends);
+    const electionPort = this.relay(listener, ends, target.electionPort, rewrite);
+    return { host: LOOPBACK, quorumPort, electionPort };
+  }
+
+  /** Returns the port of the relay. */
+  private relay(listener: Listener, ends: Ends, port: number, rewrite?: Route['rewrite']): number {
+    const [from, to] = ends;
+    const route: Route = {
+      target: { host: LOOPBACK, port },
+      passesForth: () => passes(this.wiring, from, to),
+      passesBack: () => passes(this.wiring, to, from),
+      rewrite,
+    };
+    this.listeners.push(listener.server);
+    listener.server.on('connection', (socket) => {
+      const connection = new RelayedConnection(socket, route, () => {
+        this.connections.delete(connection);
+      });
+      this.connections.set(connection, ends);
+    });
+    return listener.port;
+  }
+
+  /** Apache's server calls back at the address in the initial message, which must be a relay's. */
+  private withWayBack(head: Buffer, [from, to]: Ends): Buffer | null {
+    try {
+      const initial = readInitialMessage(head);
+      if (initial === null) return null;
+      const wayBack = `${LOOPBACK}:${this.peerAddress(to, from).electionPort}`;
+      return Buffer.concat([encodeInitialMessage(from, wayBack), head.subarray(initial.bytesUsed)]);
+    } catch (error) {
+      if (error instanceof JuteError) return head;
+      throw error;
+    }
+  }
+}

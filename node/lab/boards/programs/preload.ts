@@ -1,0 +1,38 @@
+/**
+ * Loaded into each Picket peer of a lab before its own code (`node --import`). It gives the peer
+ * what no process has for itself: a date, sensors, and a card that is slow.
+ */
+import { syncBuiltinESMExports } from 'node:module';
+import process from 'node:process';
+import { isMainThread } from 'node:worker_threads';
+import { impairCard, redirectSensors } from '../preload/board-fs.ts';
+import { type Condition, SETUP, type Setup } from '../preload/messages.ts';
+import { overhear } from '../preload/overhear.ts';
+
+if (isMainThread) install(JSON.parse(process.env[SETUP] ?? ''));
+
+function install(setup: Setup): void {
+  let { condition } = setup;
+  process.on('message', (changed: Condition) => {
+    condition = changed;
+  });
+  // Ends with the lab even where the guardian was killed, too.
+  process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+  process.channel?.unref();
+  shiftDate(() => condition.clockAheadMs);
+  redirectSensors(setup.sensors);
+  impairCard(setup, () => condition);
+  syncBuiltinESMExports();
+  if (setup.election === null) return;
+  overhear(setup.election, (vote) => process.send?.(vote, () => undefined));
+}
+
+function shiftDate(aheadMs: () => number): void {
+  const { now } = Date;
+  Date.now = () => now() + Math.round(aheadMs());
+  globalThis.Date = new Proxy(Date, {
+    construct: (real, args, target) => {
+      return Reflect.construct(real, args.length === 0 ? [Date.now()] : args, target);
+    },
+  });
+}

@@ -1,0 +1,19 @@
+/** Asks the person at the terminal to do something, and waits for Enter. */
+import process from 'node:process';
+import readline from 'node:readline';
+import { type Ask, BoardsError } from '../boards.ts';
+
+export const askOnTerminal: Ask = (request, signal) => {
+  const nobody = new BoardsError('the input has ended, so nobody can be asked: use a terminal');
+  if (signal.aborted) return Promise.resolve();
+  if (process.stdin.readableEnded) return Promise.reject(nobody);
+  if (request !== '') process.stderr.write(`${request}\n`);
+  const lines = readline.createInterface({ input: process.stdin, terminal: false, signal });
+  return new Promise((resolve, reject) => {
+    lines.once('line', () => {
+      resolve();
+      lines.close();
+    });
+    lines.once('close', () => (signal.aborted ? resolve() : reject(nobody)));
+  });
+};

@@ -1,0 +1,122 @@
+/**
+ * Asks a person to pull plugs. Enter only says that the person is done: when a board fell silent,
+ * and whether it was the right one, is measured.
+ */
+import { type Ability, type Ask, type Board, BoardsError } from '../boards.ts';
+import { removeNote, writeNote } from './off-notes.ts';
+import { type Pulse, takePulse } from './pulse.ts';
+import type { Outage, Switcher } from './switcher.ts';
+
+const TRIES_MAX = 5;
+const BOOT_MS_MAX = 120_000;
+
+type Request = (boards: string) => string;
+
+const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back: Request }>> = {
+  power: { away: (it) => `Unplug ${it}`, back: (it) => `Plug ${it} back in` },
+  cable: {
+    away: (it) => `Pull the network cable of ${it}`,
+    back: (it) => `Put the network cable of ${it} back in`,
+  },
+  stop: {
+    away: (it) => `Run "sudo systemctl stop picket" on ${it}`,
+    back: (it) => `Run "sudo systemctl start picket" on ${it}`,
+  },
+};
+
+export interface ByHandOptions {
+  readonly all: readonly Board[];
+  readonly ask: Ask;
+  /** The folder of the run. */
+  readonly dir: string;
+  /** Aborted when the run is over. */
+  readonly signal: AbortSignal;
+}
+
+export class ByHand implements Switcher {
+  private readonly options: ByHandOptions;
+
+  constructor(options: ByHandOptions) {
+    this.options = options;
+  }
+
+  ability(): Ability {
+    return { can: 'fully' };
+  }
+
+  async takeAway(
+    kind: Outage,
+    boards: readonly Board[],
+    away: ReadonlySet<number>,
+  ): Promise<number> {
+    const { all, dir } = this.options;
+    const request = REQUESTS[kind];
+    for (const board of boards) {
+      writeNote(dir, kind, board.sid, `${request.back(namesOf([board]))}, if you have not yet.`);
+    }
+    const watched = all.filter(({ sid }) => !away.has(sid));
+    let hint = '';
+    for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+      const { enterMs, pulses } = await this.ask(hint + request.away(namesOf(boards)), watched);
+      const meant = pulses.filter(({ board }) => boards.includes(board));
+      const awake = meant.filter(({ answers }) => answers).map(({ board }) => board);
+      if (awake.length === 0) return Math.min(enterMs, ...meant.map(({ sinceMs }) => sinceMs));
+      const wrong = silentOf(pulses).filter((board) => !boards.includes(board));
+      hint = `The lab still hears ${namesOf(awake)}. `;
+      if (wrong.length > 0) hint += `${request.back(namesOf(wrong))}: that was the wrong one. `;
+    }
+    throw new BoardsError(`the lab still hears ${namesOf(boards)}: check which board is which`);
+  }
+
+  async giveBack(
+    kind: Outage,
+    boards: readonly Board[],
+    away: ReadonlySet<number>,
+  ): Promise<number> {
+    const watched = boards.filter(({ sid }) => !away.has(sid));
+    let hint = '';
+    for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+      const request = hint + REQUESTS[kind].back(namesOf(boards));
+      const { enterMs, pulses } = await this.ask(request, watched, BOOT_MS_MAX);
+      const silent = silentOf(pulses);
+      if (silent.length === 0) {
+        for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
+        // A board that boots answers long after it was plugged in, and Enter is nearer to that.
+        const timesMs = pulses.map(({ sinceMs }) => Math.min(sinceMs, enterMs));
+        return timesMs.length === 0 ? enterMs : Math.max(...timesMs);
+      }
+      hint = `The lab hears nothing of ${namesOf(silent)}. `;
+    }
+    throw new BoardsError(`the lab hears nothing of ${namesOf(boards)}: see picket status`);
+  }
+
+  /** Watches boards until Enter, and the silent ones for `patienceMs` longer. */
+  private async ask(
+    request: string,
+    watched: readonly Board[],
+    patienceMs = 0,
+  ): Promise<{ enterMs: number; pulses: Pulse[] }> {
+    const { ask, signal } = this.options;
+    let enterMs = Number.POSITIVE_INFINITY;
+    const isOver = (last: Pulse | undefined): boolean => {
+      return signal.aborted || performance.now() >= enterMs + (last?.answers ? 0 : patienceMs);
+    };
+    const watching = Promise.all(watched.map((board) => takePulse(board, isOver)));
+    try {
+      await ask(`${request} now, and press Enter.`, signal);
+    } finally {
+      enterMs = performance.now();
+    }
+    const pulses = await watching;
+    signal.throwIfAborted();
+    return { enterMs, pulses };
+  }
+}
+
+function silentOf(pulses: readonly Pulse[]): Board[] {
+  return pulses.filter(({ answers }) => !answers).map(({ board }) => board);
+}
+
+function namesOf(boards: readonly Board[]): string {
+  return boards.map(({ name, client }) => `${name} (${client.host})`).join(' and ');
+}

@@ -1,0 +1,106 @@
+/**
+ * Cuts the power of real boards by their relays. The lab runs on one of the boards then, whose host
+ * takes the orders. It never overrides the host's refusal to take the majority away.
+ */
+import path from 'node:path';
+import { ConfigError } from '../../../config/config-error.ts';
+import { quorumVerifierOf } from '../../../config/config-text.ts';
+import { loadConfigFile } from '../../../config/load-config.ts';
+import type { PeerConfig } from '../../../config/peer-config.ts';
+import { type Ability, type Board, BoardsError } from '../boards.ts';
+import type { GuardedRun } from '../cleanup/guarded-run.ts';
+import type { InspectedBoard } from './inspection.ts';
+import { at, listAt } from './json.ts';
+import { removeNote, writeNote } from './off-notes.ts';
+import { type Launch, type PowerAnswer, picketPower } from './picket-power.ts';
+import type { Outage, Switcher } from './switcher.ts';
+
+const BY_HAND = 'run it by hand, without --power';
+
+export class ByRelay implements Switcher {
+  private readonly run: GuardedRun;
+  private readonly config: PeerConfig;
+  /** The sids whose relay a host reaches. */
+  private readonly wired = new Set<unknown>();
+
+  static async open(
+    file: string,
+    boards: readonly InspectedBoard[],
+    run: GuardedRun,
+  ): Promise<ByRelay> {
+    const relays = new ByRelay(run, configOf(file, boards));
+    for (const state of listAt((await relays.order('status')).json, 'boards')) {
+      if (at(state, 'problem') === '') relays.wired.add(at(state, 'sid'));
+    }
+    return relays;
+  }
+
+  private constructor(run: GuardedRun, config: PeerConfig) {
+    this.run = run;
+    this.config = config;
+  }
+
+  ability(kind: Outage, sids: readonly number[], away: ReadonlySet<number>): Ability {
+    if (kind !== 'power') return { can: 'not', why: `a relay only cuts the power: ${BY_HAND}` };
+    const why = this.obstacleTo(sids, away);
+    if (why !== undefined) return { can: 'not', why };
+    if (sids.length <= 1) return { can: 'fully' };
+    return { can: 'partly', why: 'picket power switches one board after the other' };
+  }
+
+  async takeAway(_kind: Outage, boards: readonly Board[]): Promise<number> {
+    const timesMs: number[] = [];
+    for (const { sid } of boards) {
+      writeNote(this.run.dir, 'relay', sid, this.config.file);
+      timesMs.push((await this.order('off', `${sid}`, '--now')).switchedMs);
+    }
+    return Math.min(...timesMs);
+  }
+
+  async giveBack(_kind: Outage, boards: readonly Board[]): Promise<number> {
+    const timesMs: number[] = [];
+    for (const { sid } of boards) {
+      timesMs.push((await this.order('on', `${sid}`)).switchedMs);
+      removeNote(this.run.dir, 'relay', sid);
+    }
+    return Math.max(...timesMs);
+  }
+
+  private obstacleTo(sids: readonly number[], away: ReadonlySet<number>): string | undefined {
+    const { sid: own, servers } = this.config;
+    const rest = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !away.has(it));
+    if (!quorumVerifierOf(this.config).containsQuorum(new Set(rest))) {
+      return `picket power does not take the majority away: ${BY_HAND}`;
+    }
+    if (sids.includes(own)) return `the lab itself runs on board ${own}: start it on another one`;
+    const unwired = sids.find((sid) => !this.wired.has(sid));
+    if (unwired === undefined) return undefined;
+    return `no host reaches a relay of board ${unwired}: see picket power status`;
+  }
+
+  private async order(...words: readonly string[]): Promise<PowerAnswer> {
+    const launch: Launch = (command) => this.run.spawn(command, ['ignore', 'pipe', 'pipe']);
+    const answer = await picketPower(launch, this.config.file, ...words);
+    if (answer.problem === undefined) return answer;
+    throw new BoardsError(`picket power ${words.join(' ')} has failed: ${answer.problem}`);
+  }
+}
+
+/** The relays must be those of the ensemble whose tree was inspected, and not of another. */
+function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
+  let config: PeerConfig;
+  try {
+    config = loadConfigFile(path.resolve(file)).config;
+  } catch (error) {
+    throw error instanceof ConfigError ? new BoardsError(error.message) : error;
+  }
+  const { servers } = config;
+  const own = boards.find(({ sid }) => sid === config.sid);
+  const isSame =
+    own?.members.size === servers.length &&
+    own.client.port === config.clientPort &&
+    servers.every(({ sid, host }) => own.members.get(sid) === host);
+  if (isSame) return config;
+  const remedy = 'run the lab on one of them, with its zoo.cfg';
+  throw new BoardsError(`${file} is of another ensemble than the boards you have named: ${remedy}`);
+}

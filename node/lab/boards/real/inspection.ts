@@ -1,0 +1,104 @@
+/**
+ * What the lab finds out before it touches real boards: that each is the server it is said to be,
+ * that they are one whole ensemble, and that nobody else keeps data on it.
+ */
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { formatHostPort } from '../../../client/connect-string.ts';
+import { askWord } from '../../../client/four-letter-word.ts';
+import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
+import { ROOT as REGISTRY } from '../../../isos/paths.ts';
+import { BoardsError } from '../boards.ts';
+import { at, listAt, parsed, textAt } from './json.ts';
+import type { ListedBoard } from './listed-boards.ts';
+
+const ANSWER_MS = 5000;
+/** An election may be under way. */
+const SERVING_MS_MAX = 10_000;
+const LOOK_MS = 200;
+const NAMES_SHOWN = 5;
+/** Peers make these themselves. */
+const PEERS_OWN = ['/zookeeper', REGISTRY, `${REGISTRY}/ISystem0`];
+
+export interface InspectedBoard extends ListedBoard {
+  readonly sid: number;
+  readonly isObserver: boolean;
+  /** The host of each `server.N` line, by sid. Apache's servers and Picket 0.1 do not say. */
+  readonly members: ReadonlyMap<number, string>;
+}
+
+/** Resolves to the boards by rising sid. */
+export async function inspect(
+  listed: readonly ListedBoard[],
+  ownZnode: string,
+): Promise<InspectedBoard[]> {
+  const boards = await Promise.all(listed.map(identify));
+  for (const board of boards) checkMembers(board, boards);
+  // Each is asked, because boards that do not name their members may be of two ensembles.
+  for (const board of boards) await checkTree(board, ownZnode);
+  return boards.sort((a, b) => a.sid - b.sid);
+}
+
+async function identify(board: ListedBoard, index: number): Promise<InspectedBoard> {
+  const { name, client } = board;
+  const ask = (word: string): Promise<string> => askWord(word, { ...client, timeoutMs: ANSWER_MS });
+  const untilMs = performance.now() + SERVING_MS_MAX;
+  let status = await ask('srvr');
+  for (; !/^Mode: /m.test(status); status = await ask('srvr')) {
+    await delay(LOOK_MS);
+    if (performance.now() < untilMs) continue;
+    const what = `no peer serves at ${formatHostPort(client)}`;
+    throw new BoardsError(`${what}: the lab begins with all boards at work, see picket status`);
+  }
+  const view = parsed(await ask('brds'));
+  const sid = Number(textAt(view, 'askedSid') ?? board.sid ?? index + 1);
+  if (board.sid !== undefined && board.sid !== sid) {
+    throw new BoardsError(`${name} is server ${sid}, not ${board.sid}: correct its picket_id`);
+  }
+  const members = listAt(view, 'boards').map((member): [number, string] => {
+    return [Number(at(member, 'sid')), textAt(member, 'host') ?? ''];
+  });
+  return { ...board, sid, isObserver: /^Mode: observer$/m.test(status), members: new Map(members) };
+}
+
+function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]): void {
+  const { name, sid, members } = board;
+  const twin = boards.find((other) => other !== board && other.sid === sid);
+  if (twin !== undefined) {
+    throw new BoardsError(`${name} and ${twin.name} are both server ${sid}: name each board once`);
+  }
+  const sorted = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
+  const [known, named] = [sorted(members.keys()), sorted(boards.map((each) => each.sid))];
+  if (members.size === 0 || known === named) return;
+  const what = `the ensemble of ${name} has the servers ${known}, and you have named ${named}`;
+  throw new BoardsError(`${what}: name all boards of one ensemble`);
+}
+
+async function checkTree(board: ListedBoard, ownZnode: string): Promise<void> {
+  const remedy = 'the lab runs only on an ensemble that holds nothing else';
+  const paths = await usedPaths(board).catch((error: Error) => {
+    throw new BoardsError(`the tree of ${board.name} cannot be read (${error.message}): ${remedy}`);
+  });
+  const foreign = paths.filter((path) => !PEERS_OWN.includes(path) && path !== ownZnode).sort();
+  if (foreign.length === 0) return;
+  const shown = textAt(foreign.slice(0, NAMES_SHOWN).join(', '));
+  const more = foreign.length > NAMES_SHOWN ? ` and ${foreign.length - NAMES_SHOWN} more` : '';
+  throw new BoardsError(`${board.name} holds other people's data (${shown}${more}): ${remedy}`);
+}
+
+/** The children of the root and of the registry, and the root itself where it has data. */
+async function usedPaths(board: ListedBoard): Promise<string[]> {
+  const connectString = formatHostPort(board.client);
+  const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2 * ANSWER_MS });
+  try {
+    await client.connect();
+    await client.sync('/');
+    const { children, stat } = await client.getChildren2('/');
+    const paths = children.map((name) => `/${name}`);
+    const systems = paths.includes(REGISTRY) ? await client.getChildren(REGISTRY) : [];
+    if (stat.dataLength > 0) paths.push('/');
+    return [...paths, ...systems.map((name) => `${REGISTRY}/${name}`)];
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,30 @@
+/** Reads JSON that another program has made, and whose shape is not certain. */
+
+/** Undefined for what is no JSON. */
+export function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** What stands at a path of keys, or undefined. */
+export function at(value: unknown, ...keys: readonly string[]): unknown {
+  return keys.reduce((inner: unknown, key) => {
+    const isThere = typeof inner === 'object' && inner !== null && Object.hasOwn(inner, key);
+    return isThere ? Reflect.get(inner, key) : undefined;
+  }, value);
+}
+
+export function listAt(value: unknown, ...keys: readonly string[]): readonly unknown[] {
+  const list = at(value, ...keys);
+  return Array.isArray(list) ? list : [];
+}
+
+/** A string, number or boolean as text, without characters that would steer a terminal. */
+export function textAt(value: unknown, ...keys: readonly string[]): string | undefined {
+  const found = at(value, ...keys);
+  if (!['string', 'number', 'boolean'].includes(typeof found)) return undefined;
+  return String(found).replace(/\p{C}/gu, '?');
+}

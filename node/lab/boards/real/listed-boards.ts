@@ -1,0 +1,91 @@
+/** The real boards that a user has named: by an Ansible inventory, or by their addresses. */
+import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
+import { readWrittenFile, WrittenFileError } from '../../../config/written-text.ts';
+import type { HostPort } from '../../../net/sockets.ts';
+import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
+import { at, listAt, parsed, textAt } from './json.ts';
+
+const GROUP = 'picket';
+const CLIENT_PORT = '2181';
+const DOMAINS = {
+  site: 'picket_site',
+  rack: 'picket_rack',
+  power: 'picket_supply',
+  switch: 'picket_switch',
+};
+const MAKE_IT = 'make it with: ansible-inventory -i INVENTORY --list >boards.json';
+
+/** A list of addresses says nothing but `name` and `client`. */
+export interface ListedBoard {
+  readonly name: string;
+  readonly client: HostPort;
+  readonly sid?: number;
+  readonly domains?: Domains;
+  /** The keys of its `zoo.cfg` that the inventory sets. */
+  readonly settings?: unknown;
+}
+
+export function listedBoards(from: RealOptions['from']): ListedBoard[] {
+  if ('inventory' in from) return fromInventory(from.inventory);
+  return addressesIn(from.addresses).map((client) => ({ name: formatHostPort(client), client }));
+}
+
+function addressesIn(text: string): readonly HostPort[] {
+  if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
+  try {
+    return parseConnectString(text).hosts;
+  } catch (error) {
+    throw new BoardsError(error instanceof Error ? error.message : String(error));
+  }
+}
+
+function fromInventory(file: string): ListedBoard[] {
+  let inventory: unknown;
+  try {
+    inventory = parsed(readWrittenFile(file).text);
+  } catch (error) {
+    throw error instanceof WrittenFileError ? new BoardsError(error.message) : error;
+  }
+  const hosts = at(inventory, '_meta', 'hostvars');
+  if (hosts === undefined) throw new BoardsError(`${file} is no inventory in JSON; ${MAKE_IT}`);
+  const boards = membersOf(inventory)
+    .filter((name) => textAt(hosts, name, 'picket_role') !== 'gone')
+    .map((name) => boardOf(name, at(hosts, name)));
+  if (boards.length > 0) return boards;
+  throw new BoardsError(`${file} has no board: list the boards in the group ${GROUP}`);
+}
+
+/** With those of the groups within the group. */
+function membersOf(inventory: unknown): string[] {
+  const namesIn = (group: string, key: string): string[] => {
+    return listAt(inventory, group, key).flatMap((name) => textAt(name) ?? []);
+  };
+  const groups = new Set([GROUP]);
+  for (const group of groups) for (const child of namesIn(group, 'children')) groups.add(child);
+  return [...new Set([...groups].flatMap((group) => namesIn(group, 'hosts')))];
+}
+
+function boardOf(name: string, variables: unknown): ListedBoard {
+  const text = (...keys: string[]): string | undefined => {
+    const value = textAt(variables, ...keys);
+    if (value?.includes('{{') !== true) return value;
+    const what = `${keys.join('.')} of ${name} is a template`;
+    throw new BoardsError(`${what}, which ansible-inventory does not fill in: write its value`);
+  };
+  const number = (key: string, value: string, max: number): number => {
+    if (/^\d+$/.test(value) && Number(value) >= 1 && Number(value) <= max) return Number(value);
+    throw new BoardsError(`${key} of ${name} is ${value}: give it a number from 1 to ${max}`);
+  };
+  const host = text('picket_address') || text('ansible_host') || name;
+  const port = number('clientPort', text('picket_settings', 'clientPort') ?? CLIENT_PORT, 65_535);
+  const domains = Object.entries(DOMAINS).map(([domain, key]) => [domain, text(key)]);
+  const isosPort = textAt(variables, 'picket_isos_port');
+  const registry = isosPort ? { 'picket.isos.port': isosPort } : {};
+  return {
+    name,
+    client: { host, port },
+    sid: number('picket_id', text('picket_id') ?? 'missing', 254),
+    domains: Object.fromEntries(domains.filter(([, value]) => value !== undefined)),
+    settings: Object.assign({}, at(variables, 'picket_settings'), registry),
+  };
+}

@@ -1,0 +1,55 @@
+/**
+ * Notes in the folder of a run on the real boards that it has taken away. A note is flushed before
+ * the board is touched, so whoever clears the run knows what to give back.
+ */
+import { spawn } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { type Launch, picketPower } from './picket-power.ts';
+
+/** A `relay` note holds the path of the `zoo.cfg`; the others hold the request to the person. */
+export type NoteKind = 'relay' | 'power' | 'cable' | 'stop';
+
+const NOTE = /^off-(relay|power|cable|stop)-(\d+)$/;
+
+export function writeNote(dir: string, kind: NoteKind, sid: number, text: string): void {
+  const draft = path.join(dir, 'draft');
+  fs.writeFileSync(draft, text, { flush: true, mode: 0o600 });
+  fs.renameSync(draft, fileOf(dir, kind, sid));
+}
+
+export function removeNote(dir: string, kind: NoteKind, sid: number): void {
+  fs.rmSync(fileOf(dir, kind, sid), { force: true });
+}
+
+export interface Restored {
+  readonly switchedOn: string[];
+  /** What only a person can do. */
+  readonly requests: string[];
+  /** Relays that are still off; their notes stay. */
+  readonly failures: string[];
+}
+
+export async function restoreBoards(dir: string): Promise<Restored> {
+  const restored: Restored = { switchedOn: [], requests: [], failures: [] };
+  const launch: Launch = ([program, ...args]) => spawn(program, args, { detached: true });
+  for (const name of fs.readdirSync(dir)) {
+    const [, kind, sid] = NOTE.exec(name) ?? [];
+    if (sid === undefined) continue;
+    const text = fs.readFileSync(path.join(dir, name), 'utf8');
+    if (kind !== 'relay') {
+      restored.requests.push(text);
+      continue;
+    }
+    const { problem } = await picketPower(launch, text, 'on', sid);
+    if (problem === undefined) {
+      removeNote(dir, kind, Number(sid));
+      restored.switchedOn.push(`Switched on: the relay of board ${sid}`);
+    } else restored.failures.push(`board ${sid} may be off (${problem}); run picket lab clean`);
+  }
+  return restored;
+}
+
+function fileOf(dir: string, kind: NoteKind, sid: number): string {
+  return path.join(dir, `off-${kind}-${sid}`);
+}

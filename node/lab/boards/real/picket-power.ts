@@ -1,0 +1,49 @@
+/** Gives orders to the host of this board, with the command `picket power`. */
+import type { ChildProcess } from 'node:child_process';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { PACES } from '../../../../firmware-host/host/power/workbench.ts';
+import { type Command, PICKET_MAIN } from '../commands.ts';
+import { finished } from '../finished.ts';
+import { parsed, textAt } from './json.ts';
+
+const RETRY_MS = 1000;
+/** A relay may refuse once, as over a noisy line, and its board must not stay off for that. */
+const ON_RETRIES = 5;
+/** A host switches one board at a time, and is busy with it until it has started. */
+const BUSY_MS_MAX = PACES.startMsMax + PACES.seenMsMax;
+const IS_BUSY = /Try again (after that|when that is done)/;
+
+/** Starts a command with pipes for its output. */
+export type Launch = (command: Command) => ChildProcess;
+
+export interface PowerAnswer {
+  /** Undefined when the order was carried out. */
+  readonly problem: string | undefined;
+  /** When the host told of its last step, which is the switching of the relay. */
+  readonly switchedMs: number;
+  readonly json: unknown;
+}
+
+/** Waits while the host is busy with another order. */
+export async function picketPower(
+  launch: Launch,
+  configFile: string,
+  ...words: readonly string[]
+): Promise<PowerAnswer> {
+  const args = ['power', ...words, '--json', `--config=${configFile}`];
+  let retriesLeft = words[0] === 'on' ? ON_RETRIES : 0;
+  for (const untilMs = performance.now() + BUSY_MS_MAX; ; await delay(RETRY_MS)) {
+    const child = launch([process.execPath, PICKET_MAIN, ...args]);
+    let switchedMs = performance.now();
+    child.stderr?.on('data', () => {
+      switchedMs = performance.now();
+    });
+    const { isOk, stdout, stderr } = await finished(child);
+    const json = parsed(stdout);
+    const problem = isOk ? undefined : (textAt(json, 'text') ?? stderr.trim());
+    if (!IS_BUSY.test(problem ?? '')) retriesLeft -= 1;
+    const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > untilMs;
+    if (isFinal) return { problem, switchedMs, json };
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * The card of a virtual board, as commands: an ext4 file system in an image file. It turns
+ * read-only as a failing card's does, by an error that the kernel finds in it. At a power cut,
+ * whatever no flush has covered never reaches the image.
+ */
+import { type Command, script } from '../commands.ts';
+import type { BoardFiles } from '../local/board-files.ts';
+
+type Card = Pick<BoardFiles, 'image' | 'card'>;
+
+const SIZE = '256M';
+/** The loop device is freed with the mount. */
+const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
+const UNMOUNT = 'umount "$2"';
+/** Where no card is mounted, the folder is on this machine's own disk, which must not be hit. */
+const ONLY_A_CARD =
+  '(stat $ARGV[0])[0] != (stat dirname $ARGV[0])[0] or die "no card is mounted on $ARGV[0]\\n";';
+/** FS_IOC_SHUTDOWN, without a last flush of the file system's journal. */
+const SHUTDOWN =
+  'my $how = pack("L", 2); open(my $root, "<", $ARGV[0]) or die $!; ' +
+  'ioctl($root, 0x8004587d, $how) or die $!;';
+
+export function makeCard({ image, card }: Card): Command {
+  const lines = ['mkdir -p "$2"', `truncate -s ${SIZE} "$1"`, 'mkfs.ext4 -q -m 0 "$1"', MOUNT];
+  return script(lines, image, card);
+}
+
+export function flushCard({ card }: Card): Command {
+  return ['sync', '-f', card];
+}
+
+/** Nothing is written any more, until the card is mounted again. */
+export function cutCardPower(mountPoint: string): Command {
+  return ['perl', '-MFile::Basename', '-e', ONLY_A_CARD + SHUTDOWN, mountPoint];
+}
+
+export function remountCard({ image, card }: Card): Command {
+  return script([UNMOUNT, MOUNT], image, card);
+}
+
+export function turnCardReadOnly({ card }: Card): Command {
+  const lines = [
+    'device=$(findmnt -n -o SOURCE --mountpoint "$1")',
+    'echo 1 >"/sys/fs/ext4/$(basename "$device")/trigger_fs_error"',
+  ];
+  return script(lines, card);
+}
+
+export function repairCard({ image, card }: Card): Command {
+  // Exit code 1 says that errors were corrected.
+  return script([UNMOUNT, 'e2fsck -y "$1" >&2 || [ $? = 1 ]', MOUNT], image, card);
+}

@@ -1,0 +1,72 @@
+/**
+ * The network of virtual boards, as commands: a namespace for each board, and a cable from there to
+ * a bridge, on which the clients are. All of it lies within namespaces that have no name outside
+ * and no way out, and that end with their last process.
+ */
+import process from 'node:process';
+import { type Command, script } from '../commands.ts';
+import type { Cut } from '../local/wiring.ts';
+
+const CLIENTS_ADDRESS = '10.77.0.2';
+
+export function addressOf(sid: number): string {
+  return `10.77.0.${10 + sid}`;
+}
+
+/** Stands for the namespace of a board, within the network. */
+export function namespaceFile(sid: number): string {
+  return `/run/netns/b${sid}`;
+}
+
+/** Makes a network, and runs `command` on its bridge. The commands below work only in there. */
+export function inNewNetwork(boards: number, command: Command): Command {
+  const lines = [
+    // The names of the boards' namespaces are kept there.
+    'mount -n -t tmpfs tmpfs /run',
+    'ip link set lo up',
+    'ip link add name boards address 02:00:00:00:00:02 up type bridge forward_delay 0 stp_state 0',
+    `ip address add ${CLIENTS_ADDRESS}/24 dev boards`,
+    ...Array.from({ length: boards }, (_, index) => joinLines(index + 1)).flat(),
+    'exec "$@"',
+  ];
+  const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
+  return ['unshare', ...user, '--mount', '--net', ...script(lines, ...command)];
+}
+
+/** Runs `command` in the network of the process `pid`, from outside. */
+export function inNetworkOf(pid: number, command: Command): Command {
+  return ['nsenter', `--target=${pid}`, '--mount', '--net', ...command];
+}
+
+export function onBoard(sid: number, command: Command): Command {
+  return ['nsenter', `--net=${namespaceFile(sid)}`, ...command];
+}
+
+/** Without its cable a board's peers hear nothing more, not even that it is gone. */
+export function setCable(sid: number, isIn: boolean): Command {
+  return ['ip', 'link', 'set', `v${sid}`, isIn ? 'up' : 'down'];
+}
+
+/** Replaces all cuts in one step. */
+export function setCuts(cuts: readonly Cut[]): Command {
+  const rules = [
+    'add table bridge lab',
+    'add chain bridge lab cuts { type filter hook forward priority 0; }',
+    'flush chain bridge lab cuts',
+    ...cuts.map(([from, to]) => {
+      return `add rule bridge lab cuts ip saddr ${addressOf(from)} ip daddr ${addressOf(to)} drop`;
+    }),
+  ];
+  return ['nft', rules.join('; ')];
+}
+
+function joinLines(sid: number): string[] {
+  const inside = `nsenter --net=${namespaceFile(sid)} ip`;
+  return [
+    `ip netns add b${sid}`,
+    `ip link add v${sid} master boards up type veth peer name eth0 netns b${sid}`,
+    `${inside} link set lo up`,
+    `${inside} address add ${addressOf(sid)}/24 dev eth0`,
+    `${inside} link set eth0 up`,
+  ];
+}

@@ -1,0 +1,40 @@
+/** What virtual boards need of a machine. */
+import { spawnSync } from 'node:child_process';
+import process from 'node:process';
+import { runsDirectory } from '../cleanup/trust.ts';
+import { isInstalled, script } from '../commands.ts';
+import { inNewNetwork, setCuts } from './network.ts';
+
+/** Debian's package for each program. */
+const PACKAGES = {
+  ip: 'iproute2',
+  nft: 'nftables',
+  unshare: 'util-linux',
+  nsenter: 'util-linux',
+  findmnt: 'util-linux',
+  mount: 'mount',
+  losetup: 'mount',
+  'mkfs.ext4': 'e2fsprogs',
+  e2fsck: 'e2fsprogs',
+  perl: 'perl-base',
+};
+const OTHERWISE = 'use --boards processes';
+
+/** Why there can be no virtual boards here, with the remedy; undefined when there can. */
+export function virtualMissing(): string | undefined {
+  if (process.platform !== 'linux') return `virtual boards need Linux: ${OTHERWISE}`;
+  if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${OTHERWISE}`;
+  if (`${runsDirectory()}/`.startsWith('/run/')) {
+    return 'virtual boards have a /run of their own, which would hide their files: set TMPDIR=/tmp';
+  }
+  const missing = Object.entries(PACKAGES).filter(([program]) => !isInstalled(program));
+  if (missing.length > 0) {
+    const programs = missing.map(([program]) => program).join(', ');
+    const packages = [...new Set(missing.map(([, name]) => name))].join(' ');
+    return `virtual boards need ${programs}: apt-get install ${packages}`;
+  }
+  const [program, ...args] = inNewNetwork(0, script(['losetup --find', '"$@"'], ...setCuts([])));
+  const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+  if (status === 0) return undefined;
+  return `this machine allows no virtual boards (${stderr.trim()}): ${OTHERWISE}`;
+}

@@ -1,0 +1,136 @@
+/**
+ * Network and cards of virtual boards. They exist only in the namespaces of the gateway process,
+ * where each command is run, and the kernel frees them when the run's last process has ended.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import process from 'node:process';
+import { isDeepStrictEqual } from 'node:util';
+import type { HostPort } from '../../../net/sockets.ts';
+import { BoardsError } from '../boards.ts';
+import type { GuardedRun } from '../cleanup/guarded-run.ts';
+import { type Command, programFile, script } from '../commands.ts';
+import { type BoardFiles, boardFiles } from '../local/board-files.ts';
+import type { Cards, ClientPort, Hardware, PeerAddress } from '../local/hardware.ts';
+import { type Wiring, wiringOf } from '../local/wiring.ts';
+import { LOOPBACK, listen } from '../processes/loopback.ts';
+import {
+  cutCardPower,
+  flushCard,
+  makeCard,
+  remountCard,
+  repairCard,
+  turnCardReadOnly,
+} from './card.ts';
+import { addressOf, inNetworkOf, inNewNetwork, onBoard, setCable, setCuts } from './network.ts';
+
+const FIRST_CLIENT_PORT = 2181;
+
+export class VirtualHardware implements Hardware {
+  readonly cards: Cards = {
+    flush: (sid) => this.onCard('flush', sid, flushCard),
+    turnReadOnly: (sid) => this.onCard('break', sid, turnCardReadOnly),
+    repair: (sid) => this.onCard('repair', sid, repairCard),
+  };
+  private readonly run: GuardedRun;
+  private readonly portsBySid = new Map<number, ReadonlyMap<string, ClientPort>>();
+  private gateway: ChildProcess | undefined;
+  private wiring = wiringOf([]);
+
+  constructor(run: GuardedRun) {
+    this.run = run;
+  }
+
+  async build(sids: readonly number[], portKeys: readonly string[]): Promise<void> {
+    const expose = await this.startGateway(sids.length);
+    for (const sid of sids) {
+      const ports = new Map<string, ClientPort>();
+      for (const [index, key] of portKeys.entries()) {
+        const inner = { host: addressOf(sid), port: FIRST_CLIENT_PORT + index };
+        ports.set(key, { inner, outer: await expose(inner) });
+      }
+      this.portsBySid.set(sid, ports);
+    }
+    await Promise.all(sids.map((sid) => this.equip(sid)));
+  }
+
+  peerAddress(_from: number, to: number): PeerAddress {
+    return { host: addressOf(to), quorumPort: 2888, electionPort: 3888 };
+  }
+
+  clientPorts(sid: number): ReadonlyMap<string, ClientPort> {
+    return this.portsBySid.get(sid) ?? new Map();
+  }
+
+  onBoard(sid: number, command: Command): Command {
+    return inNetworkOf(this.gatewayPid, onBoard(sid, command));
+  }
+
+  reach(file: string): string {
+    return `/proc/${this.gatewayPid}/root${file}`;
+  }
+
+  async connect(wiring: Wiring): Promise<void> {
+    const { unplugged, cuts } = this.wiring;
+    this.wiring = wiring;
+    const commands = [...this.portsBySid.keys()]
+      .filter((sid) => unplugged.has(sid) !== wiring.unplugged.has(sid))
+      .map((sid) => setCable(sid, unplugged.has(sid)));
+    if (!isDeepStrictEqual(cuts, wiring.cuts)) commands.push(setCuts(wiring.cuts));
+    await Promise.all(commands.map((command) => this.execute('change the network', command)));
+  }
+
+  async cutPower(sid: number, killPeer: () => Promise<void>): Promise<void> {
+    await this.onCard('stop', sid, ({ card }) => cutCardPower(card));
+    await killPeer();
+    await this.onCard('mount', sid, remountCard);
+  }
+
+  close(): void {
+    this.gateway?.kill('SIGKILL');
+  }
+
+  /** Once the gateway has ended, its pid may be a stranger's, whose network must not be changed. */
+  private get gatewayPid(): number {
+    const { pid, exitCode, signalCode } = this.gateway ?? {};
+    if (pid !== undefined && exitCode === null && signalCode === null) return pid;
+    throw new BoardsError('the process that held the virtual boards has ended: run the lab again');
+  }
+
+  /** Resolves to what gives a board's port an address on this machine. */
+  private async startGateway(boards: number): Promise<(inner: HostPort) => Promise<HostPort>> {
+    const command = inNewNetwork(boards, [process.execPath, programFile('gateway')]);
+    const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
+    this.gateway = gateway;
+    let said = '';
+    gateway.stderr?.on('data', (chunk) => {
+      said += chunk;
+    });
+    const ended = once(gateway, 'close').then(() => {
+      throw new BoardsError(`cannot make the network of the boards: ${said.trim()}`);
+    });
+    const answer = (): Promise<unknown> => Promise.race([once(gateway, 'message'), ended]);
+    await answer();
+    return async (inner) => {
+      const { server, port } = await listen();
+      gateway.send(inner, server);
+      await answer().finally(() => server.close());
+      return { host: LOOPBACK, port };
+    };
+  }
+
+  private async equip(sid: number): Promise<void> {
+    await this.onCard('make', sid, makeCard);
+    const { memory } = boardFiles(this.run.dir, sid);
+    const mount = script(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);
+    await this.execute(`make the memory of board ${sid}`, mount);
+  }
+
+  private onCard(verb: string, sid: number, how: (files: BoardFiles) => Command): Promise<void> {
+    return this.execute(`${verb} the card of board ${sid}`, how(boardFiles(this.run.dir, sid)));
+  }
+
+  private async execute(what: string, command: Command): Promise<void> {
+    await this.run.execute(what, inNetworkOf(this.gatewayPid, command));
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * Which transaction came of which write. Session and cxid tell, except for a client that counts its
+ * requests anew on each connection: then the answer tells, and where there was none what was asked.
+ */
+import { OpCode } from '../../core/request/op-code.ts';
+import type { MultiOp, Request } from '../../core/request/requests.ts';
+import type { SessionId } from '../../core/session-id.ts';
+import type { Data, Txn } from '../../core/tree/txn.ts';
+import type { HistoryEntry } from '../../core/zab/history.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import type { Operation } from '../clients/history.ts';
+import { NOBODY } from '../clients/who.ts';
+import { storedFor, textOfAcl } from './access-model.ts';
+import { decodedOf } from './decoded.ts';
+
+interface Uses {
+  readonly writes: Operation[];
+  readonly entries: HistoryEntry[];
+}
+
+export class Attribution {
+  readonly zxids = new Map<Operation, Zxid>();
+  readonly writes = new Map<Zxid, Operation>();
+  /** Transactions whose write has another one already. */
+  readonly repeated: { readonly zxid: Zxid; readonly write: Operation }[] = [];
+  /** Failures that may be those of several writes. They have changed nothing. */
+  readonly unclear = new Set<Zxid>();
+
+  constructor(operations: readonly Operation[], committed: readonly HistoryEntry[]) {
+    const uses = new Map<string, Uses>();
+    for (const write of operations) {
+      if (!isWrite(write)) continue;
+      const key = keyOf(write.session.id, write.xid);
+      const known = uses.get(key);
+      if (known === undefined) uses.set(key, { writes: [write], entries: [] });
+      else known.writes.push(write);
+    }
+    for (const entry of committed) {
+      const { session, cxid } = decodedOf(entry).header;
+      if (cxid !== 0) uses.get(keyOf(session, cxid))?.entries.push(entry);
+    }
+    for (const use of uses.values()) this.match(use);
+  }
+
+  private match({ writes, entries }: Uses): void {
+    const open = new Set(writes);
+    const left: HistoryEntry[] = [];
+    for (const entry of entries) {
+      const answered = writes.find(({ outcome }) => zxidIn(outcome) === entry.zxid);
+      if (answered === undefined || !open.delete(answered)) left.push(entry);
+      else this.note(answered, entry.zxid);
+    }
+    for (const entry of left) {
+      const { txn } = decodedOf(entry);
+      const candidates = [...open].filter(
+        (write) => writes.length === 1 || (!('zxid' in write.outcome) && fits(write, txn)),
+      );
+      const [write] = candidates;
+      if (candidates.length > 1 && hasFailed(txn)) this.unclear.add(entry.zxid);
+      else if (write === undefined) this.repeat(entry.zxid, writes[0]);
+      else {
+        open.delete(write);
+        this.writes.set(entry.zxid, write);
+        // Of several alike it is one, and their order is not known.
+        if (candidates.length === 1) this.zxids.set(write, entry.zxid);
+      }
+    }
+  }
+
+  private note(write: Operation, zxid: Zxid): void {
+    this.zxids.set(write, zxid);
+    this.writes.set(zxid, write);
+  }
+
+  private repeat(zxid: Zxid, write: Operation | undefined): void {
+    if (write !== undefined) this.repeated.push({ zxid, write });
+  }
+}
+
+const known = new WeakMap<readonly Operation[], { count: number; attribution: Attribution }>();
+
+/** Several checkers ask, at the end of a run. */
+export function attributionOf(
+  operations: readonly Operation[],
+  committed: readonly HistoryEntry[],
+): Attribution {
+  const before = known.get(operations);
+  const count = operations.length + committed.length;
+  if (before?.count === count) return before.attribution;
+  const attribution = new Attribution(operations, committed);
+  known.set(operations, { count, attribution });
+  return attribution;
+}
+
+export function isWrite({ request }: Pick<Operation, 'request'>): boolean {
+  switch (request.type) {
+    case OpCode.create:
+    case OpCode.create2:
+    case OpCode.createContainer:
+    case OpCode.createTtl:
+    case OpCode.delete:
+    case OpCode.setData:
+    case OpCode.setAcl:
+    case OpCode.multi:
+    case OpCode.closeSession:
+      return true;
+    default:
+      return false;
+  }
+}
+
+function keyOf({ hi, lo }: SessionId, cxid: number): string {
+  return `${hi},${lo},${cxid}`;
+}
+
+function zxidIn(outcome: Operation['outcome']): Zxid {
+  return 'zxid' in outcome ? outcome.zxid : -1;
+}
+
+export function hasFailed(txn: Txn): boolean {
+  if (txn.type !== OpCode.multi) return txn.type === OpCode.error;
+  return txn.txns.some(({ type }) => type === OpCode.error);
+}
+
+/** Whether the transaction can be what the write asked for. */
+function fits({ request, session }: Operation, txn: Txn): boolean {
+  if (txn.type === OpCode.error) return request.type !== OpCode.multi;
+  if (txn.type === OpCode.multi) {
+    if (request.type !== OpCode.multi || request.ops.length !== txn.txns.length) return false;
+    return hasFailed(txn) || request.ops.every((op, index) => isOf(op, txn.txns[index]));
+  }
+  if (request.type === OpCode.setAcl && txn.type === OpCode.setAcl) {
+    const acl = storedFor(request.acl, session.who ?? NOBODY);
+    return txn.path === request.path && textOfAcl(txn.acl) === textOfAcl(acl);
+  }
+  return txn.type === request.type && isOf(request, txn);
+}
+
+/** Whether both speak of the same path and data: data says which request it came from. */
+function isOf(request: Request | MultiOp, txn: Txn | undefined): boolean {
+  if (txn === undefined) return false;
+  if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;
+  return !('data' in txn && 'data' in request) || isSame(txn.data, request.data);
+}
+
+function isSame(a: Data, b: Data): boolean {
+  return a === null || b === null ? a === b : Buffer.compare(a, b) === 0;
+}

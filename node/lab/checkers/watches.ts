@@ -1,0 +1,183 @@
+/**
+ * Watches. A read with a watch registers it at the zxid of its answer, for one event on that
+ * connection; the changes that the transactions made (`Answers`) say which events are due, and the
+ * client must have got just these, in the order of their zxids, each before any answer that shows
+ * what it tells of. Only the end of a connection takes events away; the client may set its watches
+ * again on the next one (`restored.ts`). Who may not read a znode hears nothing of it.
+ */
+import { OpCode } from '../../core/request/op-code.ts';
+import type { AclList } from '../../core/tree/acl.ts';
+import { formatZxid, type Zxid } from '../../core/zxid.ts';
+import type { ClientHistory, Operation, SeenEvent } from '../clients/history.ts';
+import { NOBODY, type Who } from '../clients/who.ts';
+import { isAllowed, May } from './access-model.ts';
+import type { Answers } from './answers.ts';
+import { type Due, EventType, type Restored } from './restored.ts';
+import { Violation } from './violation.ts';
+import { type Change, parentOf } from './znode-model.ts';
+
+const RULE = 'watches';
+
+type Outcomes = Pick<Answers, 'changes' | 'restored'>;
+
+/** What happened on one connection. */
+interface Story {
+  readonly client: string;
+  readonly replies: Operation[];
+  readonly events: SeenEvent[];
+}
+
+export class Watches {
+  private readonly scene: { readonly history: ClientHistory };
+  private readonly results: Outcomes;
+
+  constructor(scene: { readonly history: ClientHistory }, results: Outcomes) {
+    this.scene = scene;
+    this.results = results;
+  }
+
+  finished(): void {
+    const { history } = this.scene;
+    const stories = new Map<string, Story>();
+    const storyOf = (client: string, connection: number): Story => {
+      const key = `${client} ${connection}`;
+      const story = stories.get(key) ?? { client, replies: [], events: [] };
+      stories.set(key, story);
+      return story;
+    };
+    for (const operation of history.operations) {
+      if (operation.order === undefined) continue;
+      storyOf(operation.client, operation.connection).replies.push(operation);
+    }
+    for (const event of history.events) {
+      storyOf(event.session.client, event.connection).events.push(event);
+    }
+    for (const story of stories.values()) checkStory(story, this.results);
+  }
+}
+
+function checkStory({ client, replies, events: all }: Story, results: Outcomes): void {
+  const due = dueOf(replies, results);
+  // Watches are set again first of all. Without the answer nobody knows as of when.
+  const isAnswered = replies.some(({ request }) => request.type === OpCode.setWatches);
+  const events = isAnswered ? all : all.filter(({ zxid }) => zxid !== -1);
+  for (const [index, event] of events.entries()) {
+    const { type, path, zxid } = event;
+    // Of one transaction the events may come in any order.
+    let found = index;
+    while (found < due.length && !isSame(due[found], event)) found += 1;
+    if (found === due.length) fail(client, event, 'was not due');
+    const skipped = due[index];
+    if (skipped === undefined) continue;
+    if (skipped.zxid !== zxid) fail(client, skipped, `was left out before ${formatZxid(zxid)}`);
+    due.splice(found, 1);
+    due.splice(index, 0, { type, path, zxid });
+  }
+  // Before an answer all that it shows has been told.
+  let told = 0;
+  for (const { outcome, order = 0 } of replies) {
+    if (!('zxid' in outcome)) continue;
+    while ((events[told]?.order ?? Infinity) < order) told += 1;
+    const next = due[told];
+    if (next !== undefined && next.zxid <= outcome.zxid) {
+      fail(client, next, `was not told before an answer of ${formatZxid(outcome.zxid)}`);
+    }
+  }
+}
+
+function isSame(due: Due | undefined, { type, path, zxid }: SeenEvent): boolean {
+  return due?.zxid === zxid && due.type === type && due.path === path;
+}
+
+/** The events that fall due on a connection, in order. */
+function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): Due[] {
+  const who = replies[0]?.session.who ?? NOBODY;
+  const data = new Set<string>();
+  const child = new Set<string>();
+  const due: Due[] = [];
+  let next = -1;
+  const runTo = (zxid: Zxid): void => {
+    for (; (changes[next]?.zxid ?? Infinity) <= zxid; next += 1) {
+      const change = changes[next];
+      if (change !== undefined && data.size + child.size > 0) fire(change, data, child, who, due);
+    }
+  };
+  for (const reply of replies) {
+    const again = restored.get(reply);
+    if (again !== undefined && 'zxid' in reply.outcome) {
+      next = firstAfter(changes, reply.outcome.zxid);
+      setAgain(again, data, child, due);
+    }
+    const set = setOf(reply, data, child);
+    if (set === null || !('zxid' in reply.outcome) || !('path' in reply.request)) continue;
+    if (next === -1) next = firstAfter(changes, reply.outcome.zxid);
+    runTo(reply.outcome.zxid);
+    set.add(reply.request.path);
+  }
+  if (next !== -1) runTo(Number.MAX_SAFE_INTEGER);
+  return due;
+}
+
+/** The index of the first change behind `zxid`. */
+function firstAfter(changes: readonly Change[], zxid: Zxid): number {
+  let low = 0;
+  let high = changes.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((changes[middle]?.zxid ?? 0) <= zxid) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function setAgain(again: Restored, data: Set<string>, child: Set<string>, due: Due[]): void {
+  due.push(...again.told);
+  for (const path of again.data) data.add(path);
+  for (const path of again.child) child.add(path);
+}
+
+function fire(change: Change, data: Set<string>, child: Set<string>, who: Who, due: Due[]): void {
+  const { type, path, zxid, acl, aclAbove } = change;
+  const tell = (event: number, about: string, guard: AclList | undefined): void => {
+    if (guard === undefined || isAllowed(guard, May.read, who)) {
+      due.push({ type: event, path: about, zxid });
+    }
+  };
+  if (type === 'changed') {
+    if (data.delete(path)) tell(EventType.changed, path, acl);
+    return;
+  }
+  if (type === 'created') {
+    if (data.delete(path)) tell(EventType.created, path, acl);
+  } else {
+    const hadData = data.delete(path);
+    // Who watches both hears of the end once.
+    if (child.delete(path) || hadData) tell(EventType.deleted, path, acl);
+  }
+  const above = parentOf(path);
+  if (child.delete(above)) tell(EventType.children, above, aclAbove);
+}
+
+/** Where the answer to a read has registered a watch, if it did. */
+function setOf(
+  { request, outcome }: Operation,
+  data: Set<string>,
+  child: Set<string>,
+): Set<string> | null {
+  switch (request.type) {
+    case OpCode.exists:
+      return request.watch ? data : null;
+    case OpCode.getData:
+      return request.watch && outcome.type === 'ok' ? data : null;
+    case OpCode.getChildren:
+    case OpCode.getChildren2:
+      return request.watch && outcome.type === 'ok' ? child : null;
+    default:
+      return null;
+  }
+}
+
+function fail(client: string, { type, path, zxid }: Due, text: string): never {
+  const [name = type] = Object.entries(EventType).find(([, code]) => code === type) ?? [];
+  throw new Violation(RULE, `${client}: event "${name}" on ${path} at ${formatZxid(zxid)} ${text}`);
+}

@@ -1,0 +1,305 @@
+/**
+ * ZooKeeper's tree as its documentation describes it, as plainly as it can be written and with
+ * nothing of the product's in it: it carries requests out one after the other and says what each is
+ * to be answered. Who may do what stands in access-model.ts.
+ */
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import type { CreateRequest, MultiOp, Request } from '../../core/request/requests.ts';
+import { CreateMode } from '../../core/request/requests.ts';
+import { NO_SESSION, SessionId } from '../../core/session-id.ts';
+import type { AclList } from '../../core/tree/acl.ts';
+import type { Stat } from '../../core/tree/stat.ts';
+import type { Data } from '../../core/tree/txn.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import { NOBODY, type Who } from '../clients/who.ts';
+import { isAllowed, May, storedFor } from './access-model.ts';
+
+export interface ModelZnode extends Omit<Stat, 'dataLength' | 'numChildren'> {
+  readonly data: Data;
+  readonly acl: AclList;
+  /** Children ever created: the next sequence number. */
+  readonly creates: number;
+}
+
+export interface ModelResult {
+  readonly err: number;
+  readonly path?: string;
+  readonly stat?: Stat;
+  readonly results?: readonly ModelResult[];
+}
+
+/** As a watch sees it. */
+export interface Change {
+  readonly type: 'created' | 'deleted' | 'changed';
+  readonly path: string;
+  readonly zxid: Zxid;
+  /** Who may hear of it: of the znode, and of the one above it. */
+  readonly acl?: AclList;
+  readonly aclAbove?: AclList;
+}
+
+/** Where and when a request is carried out. */
+export interface Moment {
+  readonly session: SessionId;
+  readonly zxid: Zxid;
+  readonly timeMs: number;
+  /** Who asks; nobody in particular unless said. */
+  readonly who?: Who;
+}
+
+/** The owners that are no sessions: a container has this one. */
+const CONTAINER = SessionId.fromBigInt(1n << 63n);
+const TTL = 0xffn << 56n;
+const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+
+export class ZnodeModel {
+  readonly nodes = new Map<string, ModelZnode>();
+  readonly children = new Map<string, Set<string>>();
+  /** Live ones. */
+  readonly sessions = new Set<string>();
+  changes: Change[] = [];
+  private undo: (() => void)[] = [];
+
+  constructor() {
+    for (const path of ['/', '/zookeeper', '/zookeeper/quota', '/zookeeper/config']) {
+      const moment = { session: NO_SESSION, zxid: 0, timeMs: 0 };
+      this.nodes.set(path, fresh(moment, Buffer.alloc(0), OPEN));
+      this.children.set(path, new Set());
+      if (path !== '/') this.children.get(parentOf(path))?.add(nameOf(path));
+    }
+    // A tree begins with these children and has never counted them.
+    for (const path of ['/', '/zookeeper']) {
+      const node = this.nodes.get(path);
+      const count = this.children.get(path)?.size ?? 0;
+      if (node !== undefined) this.nodes.set(path, { ...node, cversion: -count });
+    }
+  }
+
+  statOf(path: string): Stat | undefined {
+    const node = this.nodes.get(path);
+    if (node === undefined) return undefined;
+    const { data, creates: _, acl: __, ...stat } = node;
+    const numChildren = this.children.get(path)?.size ?? 0;
+    // What marks a container or a TTL znode is not shown.
+    const ephemeralOwner = isSession(node.ephemeralOwner) ? node.ephemeralOwner : NO_SESSION;
+    return { ...stat, ephemeralOwner, dataLength: data?.length ?? 0, numChildren };
+  }
+
+  write(request: Request, moment: Moment): ModelResult {
+    this.undo = [];
+    switch (request.type) {
+      case OpCode.closeSession:
+        this.closeSession(moment);
+        return { err: ErrorCode.ok };
+      case OpCode.multi:
+        return this.multi(request.ops, moment);
+      case OpCode.create:
+      case OpCode.create2:
+      case OpCode.createContainer:
+      case OpCode.createTtl:
+      case OpCode.delete:
+      case OpCode.setData:
+        return this.one(request, moment);
+      case OpCode.setAcl:
+        return this.setAcl(request, moment);
+      default:
+        throw new Error(`the model knows no write of type ${request.type}`);
+    }
+  }
+
+  closeSession(moment: Moment): void {
+    for (const [path, { ephemeralOwner }] of [...this.nodes]) {
+      if (!ephemeralOwner.isNone && ephemeralOwner.equals(moment.session)) this.drop(path, moment);
+    }
+    this.sessions.delete(`${moment.session}`);
+  }
+
+  /** The leader's own: null, or why this znode must not go. */
+  expire(path: string, moment: Moment): string | null {
+    const node = this.nodes.get(path);
+    if (node === undefined) return 'is not there';
+    if (this.childrenOf(path).size > 0) return 'has children';
+    if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner)) return 'is to stay';
+    if (node.ephemeralOwner.equals(CONTAINER) && node.creates === 0) return 'was never used';
+    this.undo = [];
+    this.drop(path, moment);
+    return null;
+  }
+
+  private setAcl(
+    { path, acl, version }: Extract<Request, { type: typeof OpCode.setAcl }>,
+    { who = NOBODY }: Moment,
+  ): ModelResult {
+    const stored = storedFor(acl, who);
+    if (stored === null) return { err: ErrorCode.invalidAcl };
+    const node = this.nodes.get(path);
+    if (node === undefined) return { err: ErrorCode.noNode };
+    if (!isAllowed(node.acl, May.admin, who)) return { err: ErrorCode.noAuth };
+    if (version !== -1 && version !== node.aversion) return { err: ErrorCode.badVersion };
+    this.put(path, { ...node, acl: stored, aversion: node.aversion + 1 });
+    return this.done(path);
+  }
+
+  private multi(ops: readonly MultiOp[], moment: Moment): ModelResult {
+    const results: ModelResult[] = [];
+    const changes = this.changes.length;
+    for (const op of ops) {
+      const result = this.one(op, moment);
+      if (result.err !== ErrorCode.ok) {
+        for (const undo of this.undo.reverse()) undo();
+        this.changes.length = changes;
+        const failedAt = results.length;
+        return {
+          err: result.err,
+          results: ops.map((_, index) => ({ err: errOf(index, failedAt, result.err) })),
+        };
+      }
+      results.push(result);
+    }
+    return { err: ErrorCode.ok, results };
+  }
+
+  private one(op: MultiOp, moment: Moment): ModelResult {
+    const { who = NOBODY } = moment;
+    switch (op.type) {
+      case OpCode.delete:
+      case OpCode.setData:
+      case OpCode.check: {
+        const node = this.nodes.get(op.path);
+        const guard = op.type === OpCode.delete ? this.nodes.get(parentOf(op.path)) : node;
+        if (guard === undefined) return { err: ErrorCode.noNode };
+        if (!isAllowed(guard.acl, PERMISSIONS[op.type], who)) return { err: ErrorCode.noAuth };
+        if (node === undefined) return { err: ErrorCode.noNode };
+        if (op.version !== -1 && op.version !== node.version) return { err: ErrorCode.badVersion };
+        if (op.type === OpCode.check) return { err: ErrorCode.ok };
+        if (op.type === OpCode.delete) return this.delete(op.path, moment);
+        const { zxid, timeMs } = moment;
+        const { data } = op;
+        const version = node.version + 1;
+        this.put(op.path, { ...node, data, version, mzxid: zxid, mtime: timeMs });
+        this.changes.push({ type: 'changed', path: op.path, zxid, acl: node.acl });
+        return this.done(op.path);
+      }
+      default:
+        return this.create(op, moment);
+    }
+  }
+
+  private create(op: CreateRequest, moment: Moment): ModelResult {
+    const { who = NOBODY } = moment;
+    const acl = storedFor(op.acl, who);
+    if (acl === null) return { err: ErrorCode.invalidAcl };
+    const above = parentOf(op.path);
+    const parent = this.nodes.get(above);
+    if (parent === undefined) return { err: ErrorCode.noNode };
+    if (!isAllowed(parent.acl, May.create, who)) return { err: ErrorCode.noAuth };
+    const { flags } = op;
+    const isSequential =
+      flags === CreateMode.persistentSequential || flags === CreateMode.ephemeralSequential;
+    const path = isSequential ? op.path + String(parent.creates).padStart(10, '0') : op.path;
+    if (this.nodes.has(path)) return { err: ErrorCode.nodeExists };
+    if (isSession(parent.ephemeralOwner)) return { err: ErrorCode.noChildrenForEphemerals };
+    const { zxid } = moment;
+    const { cversion, creates } = parent;
+    this.put(above, { ...parent, cversion: cversion + 1, creates: creates + 1, pzxid: zxid });
+    this.put(path, { ...fresh(moment, op.data, acl), ephemeralOwner: ownerOf(op, moment) });
+    const siblings = this.childrenOf(above);
+    siblings.add(nameOf(path));
+    this.undo.push(() => siblings.delete(nameOf(path)));
+    this.changes.push({ type: 'created', path, zxid, acl, aclAbove: parent.acl });
+    return { ...this.done(path), path };
+  }
+
+  private delete(path: string, moment: Moment): ModelResult {
+    if (this.childrenOf(path).size > 0) return { err: ErrorCode.notEmpty };
+    this.drop(path, moment);
+    return { err: ErrorCode.ok };
+  }
+
+  private drop(path: string, { zxid }: Moment): void {
+    const above = parentOf(path);
+    const parent = this.nodes.get(above);
+    const acl = this.nodes.get(path)?.acl ?? OPEN;
+    if (parent === undefined) throw new Error(`the model has lost the parent of ${path}`);
+    this.put(above, { ...parent, cversion: parent.cversion + 1, pzxid: zxid });
+    const siblings = this.childrenOf(above);
+    siblings.delete(nameOf(path));
+    this.undo.push(() => siblings.add(nameOf(path)));
+    this.put(path, undefined);
+    this.changes.push({ type: 'deleted', path, zxid, acl, aclAbove: parent.acl });
+  }
+
+  private done(path: string): ModelResult {
+    const stat = this.statOf(path);
+    return stat === undefined ? { err: ErrorCode.ok } : { err: ErrorCode.ok, stat };
+  }
+
+  private put(path: string, node: ModelZnode | undefined): void {
+    const before = this.nodes.get(path);
+    this.undo.push(() => this.set(path, before));
+    this.set(path, node);
+  }
+
+  private set(path: string, node: ModelZnode | undefined): void {
+    if (node === undefined) this.nodes.delete(path);
+    else this.nodes.set(path, node);
+  }
+
+  private childrenOf(path: string): Set<string> {
+    let names = this.children.get(path);
+    if (names === undefined) {
+      names = new Set();
+      this.children.set(path, names);
+    }
+    return names;
+  }
+}
+
+const PERMISSIONS = {
+  [OpCode.delete]: May.delete,
+  [OpCode.setData]: May.write,
+  [OpCode.check]: May.read,
+} as const;
+
+function isSession(owner: SessionId): boolean {
+  return !owner.isNone && !owner.equals(CONTAINER) && owner.hi >>> 24 !== 0xff;
+}
+
+function ownerOf({ type, flags, ttlMs }: CreateRequest, { session }: Moment): SessionId {
+  if (type === OpCode.createContainer) return CONTAINER;
+  if (type === OpCode.createTtl) return SessionId.fromBigInt(TTL | BigInt(ttlMs));
+  const isEphemeral = flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential;
+  return isEphemeral ? session : NO_SESSION;
+}
+
+function fresh({ zxid, timeMs }: Moment, data: Data, acl: AclList): ModelZnode {
+  return {
+    data,
+    acl,
+    czxid: zxid,
+    mzxid: zxid,
+    pzxid: zxid,
+    ctime: timeMs,
+    mtime: timeMs,
+    version: 0,
+    cversion: 0,
+    aversion: 0,
+    ephemeralOwner: NO_SESSION,
+    creates: 0,
+  };
+}
+
+/** Of an operation in a multi whose operation number `failedAt` has failed. */
+function errOf(index: number, failedAt: number, err: number): number {
+  if (index < failedAt) return ErrorCode.ok;
+  return index === failedAt ? err : ErrorCode.runtimeInconsistency;
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/')) || '/';
+}
+
+export function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}

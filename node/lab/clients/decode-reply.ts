@@ -1,0 +1,57 @@
+/** The record of a successful reply, by the request that it answers. */
+import { OpCode } from '../../core/request/op-code.ts';
+import type { Request } from '../../core/request/requests.ts';
+import type { AclList } from '../../core/tree/acl.ts';
+import type { Stat } from '../../core/tree/stat.ts';
+import type { Data } from '../../core/tree/txn.ts';
+import type { TxnResult } from '../../core/tree/txn-result.ts';
+import type { JuteReader } from '../../jute/reader.ts';
+import {
+  decodeCreate2Reply,
+  decodeEmptyReply,
+  decodeGetAclReply,
+  decodeGetChildren2Reply,
+  decodeGetChildrenReply,
+  decodeGetDataReply,
+  decodeMultiReply,
+  decodePathReply,
+  decodeStatReply,
+} from '../../jute/reply-decoder.ts';
+
+export interface ReplyBody {
+  readonly path?: string;
+  readonly stat?: Stat;
+  readonly data?: Data;
+  readonly children?: readonly string[];
+  readonly acl?: AclList;
+  readonly results?: readonly TxnResult[];
+}
+
+export function decodeReplyOf(request: Request, reader: JuteReader): ReplyBody {
+  switch (request.type) {
+    case OpCode.create:
+    case OpCode.sync:
+      return { path: decodePathReply(reader) };
+    case OpCode.create2:
+    case OpCode.createContainer:
+    case OpCode.createTtl:
+      return decodeCreate2Reply(reader);
+    case OpCode.exists:
+    case OpCode.setData:
+    case OpCode.setAcl:
+      return { stat: decodeStatReply(reader) };
+    case OpCode.getData:
+      return decodeGetDataReply(reader);
+    case OpCode.getAcl:
+      return decodeGetAclReply(reader);
+    case OpCode.getChildren:
+      return { children: decodeGetChildrenReply(reader) };
+    case OpCode.getChildren2:
+      return decodeGetChildren2Reply(reader);
+    case OpCode.multi:
+      return { results: decodeMultiReply(reader) };
+    default:
+      decodeEmptyReply(reader);
+      return {};
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The workload of most scenarios. Recording clients fight over a few znodes with random requests,
+ * and add entries to a ledger, which shows a lost write even where no journal can be read.
+ */
+import net from 'node:net';
+import { createRequest } from '../../client/create-request.ts';
+import { invariant } from '../../core/invariant.ts';
+import { Prng } from '../../core/prng.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import { CreateMode, type Request } from '../../core/request/requests.ts';
+import { BoardsError } from '../boards/boards.ts';
+import { isWrite } from '../checkers/attribution.ts';
+import { judgeClients, LEDGER, ToClients } from '../promises/to-clients.ts';
+import { OWN_ZNODE } from '../run/own-tree.ts';
+import type { RunningWorkload, Stage, Workload, WorkloadResult } from '../workload.ts';
+import { ClientHistory, type Operation } from './history.ts';
+import { RandomRequests, type RandomRequestsOptions } from './random-requests.ts';
+import { RecordingClient } from './recording-client.ts';
+
+const SESSION_TIMEOUT_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 3000;
+/** Of all clients together. */
+const LEDGER_EVERY_MS = 50;
+const PENDING_MAX = 32;
+
+type Pace = Pick<RandomRequestsOptions, 'thinkMaxMs' | 'window'>;
+
+export const MIXED = workloadOf('mixed', { thinkMaxMs: 100, window: 4 });
+/** Some write is on its way at nearly every moment. */
+export const BUSY = workloadOf('busy', { thinkMaxMs: 20, window: 8 });
+
+function workloadOf(name: string, pace: Pace): Workload {
+  return {
+    name,
+    promises: Object.values(ToClients),
+    start: (stage) => new MixedClients(stage, pace).start(),
+  };
+}
+
+class MixedClients implements RunningWorkload {
+  private readonly stage: Stage;
+  private readonly history = new ClientHistory();
+  private readonly requests: RandomRequests;
+  private readonly clients: readonly RecordingClient[];
+  private isWriting = true;
+
+  constructor(stage: Stage, pace: Pace) {
+    this.stage = stage;
+    this.requests = new RandomRequests({
+      ...pace,
+      dataBytesMax: 16,
+      root: OWN_ZNODE,
+      keepsSessions: true,
+    });
+    this.clients = Array.from({ length: stage.clientCount }, (_, index) => this.newClient(index));
+    stage.signal.addEventListener('abort', () => this.stop());
+  }
+
+  async start(): Promise<this> {
+    this.stage.signal.throwIfAborted();
+    for (const client of this.clients) client.start();
+    for (const path of [OWN_ZNODE, LEDGER]) {
+      if (await this.askAll(createRequest(OpCode.create2, path, '', {}))) continue;
+      throw new BoardsError('the clients could not write before the first step');
+    }
+    for (const client of this.clients) this.requests.begin(client);
+    void this.keepLedger();
+    return this;
+  }
+
+  async finish(): Promise<WorkloadResult> {
+    const { stage, clients, history } = this;
+    // Others go on writing until each client is back, so that it has something to catch up with.
+    const areBack = await this.askAll({ type: OpCode.sync, path: OWN_ZNODE });
+    this.requests.end();
+    this.isWriting = false;
+    for (const client of clients) {
+      this.requests.lookAround(client);
+      client.request({ type: OpCode.closeSession });
+    }
+    if (areBack)
+      await stage.until(stage.patienceMs, () => clients.every(({ pending }) => pending === 0));
+    this.stop();
+    return { findings: {}, judgeRemains: (remains) => judgeClients(history, remains) };
+  }
+
+  private stop(): void {
+    this.requests.end();
+    this.isWriting = false;
+    for (const client of this.clients) client.stop();
+  }
+
+  /** Each client sends the request until it has an answer. Null if one gets none. */
+  private askAll(request: Request): Promise<boolean | null> {
+    let sent: (Operation | null)[] = [];
+    return this.stage.until(this.stage.patienceMs, () => {
+      sent = this.clients.map((client, index) => {
+        const last = sent[index];
+        return last && last.outcome.type !== 'unknown' ? last : client.request(request);
+      });
+      return sent.every((operation) => operation !== null && 'zxid' in operation.outcome);
+    });
+  }
+
+  private async keepLedger(): Promise<void> {
+    const flags = CreateMode.persistentSequential;
+    for (let entry = 0; this.isWriting; entry += 1) {
+      const client = this.clients[entry % this.clients.length];
+      if (client !== undefined && client.pending < PENDING_MAX)
+        client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
+      // By itself a client looks only when a ping is due, which may be too late for its session.
+      if (client?.isServerSilent) client.move();
+      await this.stage.pause(LEDGER_EVERY_MS);
+    }
+  }
+
+  private newClient(index: number): RecordingClient {
+    const { stage } = this;
+    const name = `client ${index + 1}`;
+    const addresses = new Map(stage.boards.map(({ sid, client }) => [`${sid}`, client]));
+    return new RecordingClient({
+      name,
+      address: name,
+      prng: new Prng(stage.prng.next()),
+      history: this.history,
+      servers: [...addresses.keys()],
+      firstServer: index,
+      timeoutMs: SESSION_TIMEOUT_MS,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      restoresWatches: true,
+      surroundings: {
+        nowMs: () => stage.nowMs(),
+        later: (delayMs, action) => setTimeout(action, delayMs).unref(),
+        connect: (server) => {
+          const address = addresses.get(server);
+          invariant(address !== undefined, 'a client dials a board of the lab');
+          return net.connect({ ...address, noDelay: true });
+        },
+      },
+      onConnection: (state, server) => {
+        if (this.isWriting) stage.recorder.connection(name, state, Number(server));
+        else if (state === 'disconnected') stage.recorder.connection(name, 'closed');
+      },
+      onRequest: (operation) => {
+        const end = stage.recorder.request(name, isWrite(operation) ? 'write' : 'read');
+        return ({ type }) => end(type === 'ok' ? type : type === 'error' ? 'refused' : 'unknown');
+      },
+    });
+  }
+}

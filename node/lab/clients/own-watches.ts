@@ -1,0 +1,52 @@
+/** The watches that a client believes to have, so that it can set them again elsewhere. */
+import { OpCode } from '../../core/request/op-code.ts';
+import type { SetWatchesRequest } from '../../core/request/requests.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import type { Operation } from './history.ts';
+
+const CHILDREN = 4;
+
+export class OwnWatches {
+  private readonly data = new Set<string>();
+  private readonly exist = new Set<string>();
+  private readonly child = new Set<string>();
+
+  answered({ request, outcome }: Operation): void {
+    if (!('watch' in request) || !request.watch) return;
+    const isThere = outcome.type === 'ok';
+    if (request.type === OpCode.getChildren || request.type === OpCode.getChildren2) {
+      if (isThere) this.child.add(request.path);
+    } else if (isThere) this.data.add(request.path);
+    // Who may not read it has no watch either.
+    else if (request.type === OpCode.exists && outcome.type === 'error' && outcome.err === -101) {
+      this.exist.add(request.path);
+    }
+  }
+
+  told(type: number, path: string): void {
+    if (type === CHILDREN) this.child.delete(path);
+    else {
+      this.data.delete(path);
+      this.exist.delete(path);
+      if (type === 2) this.child.delete(path);
+    }
+  }
+
+  clear(): void {
+    for (const paths of [this.data, this.exist, this.child]) paths.clear();
+  }
+
+  /** Null when there are none. */
+  request(relativeZxid: Zxid): SetWatchesRequest | null {
+    if (this.data.size + this.exist.size + this.child.size === 0) return null;
+    return {
+      type: OpCode.setWatches,
+      relativeZxid,
+      dataWatches: [...this.data],
+      existWatches: [...this.exist],
+      childWatches: [...this.child],
+      persistentWatches: [],
+      recursiveWatches: [],
+    };
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * What the clients of a run ask for: a few znodes that all of them fight over, sequential and
+ * ephemeral ones, multis, reads with and without watches, a sync now and then.
+ */
+import type { Prng } from '../../core/prng.ts';
+import { OpCode } from '../../core/request/op-code.ts';
+import { CreateMode, type MultiOp, type Request } from '../../core/request/requests.ts';
+import { OPEN_ACL_UNSAFE } from '../../core/tree/acl.ts';
+import type { RecordingClient } from './recording-client.ts';
+
+const KEYS = ['/a', '/b', '/c', '/d', '/d/e'];
+const SEQUENCE_PARENT = '/q';
+const SEQUENTIAL_MAX = 200;
+
+export interface RandomRequestsOptions {
+  readonly thinkMaxMs: number;
+  /** Requests that a client may have in flight. */
+  readonly window: number;
+  readonly dataBytesMax: number;
+  /** The znode below which the clients work, if not the root of the tree. */
+  readonly root?: string;
+  /** Otherwise a client closes its session now and then. */
+  readonly keepsSessions?: boolean;
+}
+
+/** What became of one of two such requests with the same number can be told from the tree. */
+function unconditional(request: Request): Request {
+  return 'version' in request ? { ...request, version: -1 } : request;
+}
+
+export class RandomRequests {
+  private readonly thinkMaxMs: number;
+  private readonly window: number;
+  private readonly dataBytesMax: number;
+  private readonly root: string;
+  private readonly keys: readonly string[];
+  private readonly queue: string;
+  private readonly keepsSessions: boolean;
+  private isOver = false;
+  private serial = 0;
+  private sequential = 0;
+
+  constructor({
+    thinkMaxMs,
+    window,
+    dataBytesMax,
+    root = '',
+    keepsSessions = false,
+  }: RandomRequestsOptions) {
+    this.dataBytesMax = dataBytesMax;
+    this.thinkMaxMs = thinkMaxMs;
+    this.window = window;
+    this.keepsSessions = keepsSessions;
+    this.root = root || '/';
+    this.keys = KEYS.map((key) => root + key);
+    this.queue = root + SEQUENCE_PARENT;
+  }
+
+  /** No further requests. */
+  end(): void {
+    this.isOver = true;
+  }
+
+  begin(client: RecordingClient): void {
+    client.surroundings.later(client.prng.below(this.thinkMaxMs), () => this.act(client));
+  }
+
+  /** Everything as it is in the end. */
+  lookAround(client: RecordingClient): void {
+    for (const path of this.paths()) {
+      client.request({ type: OpCode.exists, path, watch: false });
+      client.request({ type: OpCode.getData, path, watch: false });
+      client.request({ type: OpCode.getChildren2, path, watch: false });
+    }
+  }
+
+  protected paths(): readonly string[] {
+    return [...this.keys, this.root, this.queue];
+  }
+
+  private act(client: RecordingClient): void {
+    if (this.isOver) return;
+    const { prng } = client;
+    if (client.isConnected) {
+      const burst = 1 + prng.below(this.window);
+      for (let i = 0; i < burst && client.pending < this.window; i += 1) {
+        for (const request of this.requests(prng)) {
+          client.request(client.countsAnew ? unconditional(request) : request);
+        }
+      }
+    }
+    client.surroundings.later(1 + prng.below(this.thinkMaxMs), () => this.act(client));
+  }
+
+  /** What goes together goes at once, even if there is one more in flight then. */
+  protected requests(prng: Prng): readonly Request[] {
+    return [this.next(prng)];
+  }
+
+  private next(prng: Prng): Request {
+    const path = prng.pick(this.keys);
+    const watch = prng.oneIn(3);
+    switch (prng.below(16)) {
+      case 0:
+      case 1:
+        return this.create(path, CreateMode.persistent);
+      case 2:
+        return this.create(path, CreateMode.ephemeral);
+      case 3:
+        // They stay, and every list of them is kept for the checkers.
+        this.sequential += 1;
+        if (this.sequential > SEQUENTIAL_MAX) return this.setData(path, -1);
+        return this.create(`${this.queue}/n-`, CreateMode.persistentSequential);
+      case 4:
+        return this.create(`${this.queue}/e-`, CreateMode.ephemeralSequential);
+      case 5:
+        return this.create(this.queue, CreateMode.persistent);
+      case 6:
+        return { type: OpCode.delete, path, version: prng.oneIn(3) ? prng.below(4) : -1 };
+      case 7:
+      case 8:
+      case 9:
+        return this.setData(path, prng.oneIn(3) ? prng.below(4) : -1);
+      case 10:
+        return { type: OpCode.multi, ops: this.multi(prng) };
+      case 11:
+      case 12:
+        return { type: OpCode.getData, path, watch };
+      case 13:
+        return { type: OpCode.exists, path, watch };
+      case 14:
+        return { type: OpCode.getChildren2, path: prng.oneIn(2) ? this.root : this.queue, watch };
+      default:
+        if (!this.keepsSessions && prng.oneIn(20)) return { type: OpCode.closeSession };
+        return { type: OpCode.sync, path };
+    }
+  }
+
+  private multi(prng: Prng): MultiOp[] {
+    const ops: MultiOp[] = [];
+    for (let i = 1 + prng.below(3); i > 0; i -= 1) {
+      const path = prng.pick(this.keys);
+      const kind = prng.below(4);
+      if (kind === 0) ops.push(this.create(path, CreateMode.persistent));
+      else if (kind === 1) ops.push({ type: OpCode.delete, path, version: -1 });
+      else if (kind === 2) ops.push(this.setData(path, -1));
+      else ops.push({ type: OpCode.check, path, version: prng.below(3) - 1 });
+    }
+    return ops;
+  }
+
+  protected create(path: string, flags: number) {
+    const data = this.data();
+    return { type: OpCode.create2, path, data, acl: OPEN_ACL_UNSAFE, flags, ttlMs: 0 } as const;
+  }
+
+  protected setData(path: string, version: number) {
+    return { type: OpCode.setData, path, data: this.data(), version } as const;
+  }
+
+  /** Says which request it came from. */
+  protected data(): Uint8Array {
+    this.serial += 1;
+    const text = `${this.serial} `;
+    // Sizes are spread without a draw.
+    const length = (this.serial * 7919) % this.dataBytesMax;
+    return Buffer.alloc(Math.max(text.length, length), text);
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * A client of a demonstration. Its requests go into the record of the run, and it takes a new
+ * session when its session has expired.
+ */
+import { hasCode } from '../../client/client-error.ts';
+import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { BoardsError } from '../boards/boards.ts';
+import type { TimedRequest } from '../record.ts';
+import type { Stage } from '../workload.ts';
+
+type Call<T> = (session: ZooKeeperClient) => Promise<T>;
+
+export class CourseClient {
+  readonly name: string;
+  private readonly stage: Stage;
+  private readonly boards: readonly number[] | undefined;
+  private session: ZooKeeperClient | undefined;
+
+  /** Without `boards` it uses any board. */
+  constructor(stage: Stage, name: string, boards?: readonly number[]) {
+    this.stage = stage;
+    this.name = name;
+    this.boards = boards;
+  }
+
+  /** Null if no answer came: a write may then have happened or not. Rejects with a refusal. */
+  async attempt<T>(type: TimedRequest['type'], call: Call<T>): Promise<T | null> {
+    try {
+      if (this.session === undefined || this.session.state === 'CLOSED') {
+        this.session = await this.stage.connect(this.name, this.boards);
+      }
+      return await this.stage.timed(this.name, type, call(this.session));
+    } catch (error) {
+      const { connectionLoss, sessionExpired, sessionMoved } = ErrorCode;
+      const isLost = [connectionLoss, sessionExpired, sessionMoved].some((it) =>
+        hasCode(error, it),
+      );
+      if (isLost || error instanceof BoardsError || this.stage.signal.aborted) return null;
+      throw error;
+    }
+  }
+
+  /** Repeats the request until it is answered, so it must be safe to repeat. */
+  async insist<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
+    const boxed: Call<{ value: T }> = async (session) => ({ value: await call(session) });
+    const answer = await this.stage.until(this.stage.patienceMs, () => this.attempt(type, boxed));
+    if (answer === null) throw new BoardsError(`${this.name} got no answer from the boards`);
+    return answer.value;
+  }
+
+  async create(path: string, data = ''): Promise<void> {
+    await unless(
+      ErrorCode.nodeExists,
+      this.insist('write', (zk) => zk.create(path, data)),
+    );
+  }
+
+  /** The znode's data after all writes that have been acknowledged; undefined if it is missing. */
+  latest(path: string): Promise<string | undefined> {
+    const read: Call<string> = async (zk) => {
+      await zk.sync('/');
+      return String((await zk.getData(path)).data);
+    };
+    return unless(ErrorCode.noNode, this.insist('read', read));
+  }
+
+  async close(): Promise<void> {
+    await this.session?.close();
+  }
+}
+
+/** Undefined if the request is refused with `code`. */
+export async function unless<T>(code: ErrorCode, answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (hasCode(error, code)) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * The workload `election`: brings three boards into the textbook's position, in which board 1 has
+ * logged six transactions and the others five, and lets them elect.
+ */
+import { counterOf } from '../../core/zxid.ts';
+import type { Finding } from '../record.ts';
+import type { Stage, Workload } from '../workload.ts';
+import { awaitState, stateOf, waitFor, zxidOf } from './board-waits.ts';
+import { CourseClient } from './course-client.ts';
+import { findingOf, notTried } from './findings.ts';
+import { type Ballot, diagramOf, judgeChanges, judgeWinner } from './votes.ts';
+
+const BEST_WINS = 'the newest history among the voters wins';
+const ONLY_BETTER = 'a board changes its vote only for a better one';
+const NONE_LOST = 'the last acknowledged write is not lost';
+
+const MAKE_LEADER = 'make board 1 the leader';
+const ELECT = 'put the leader one write ahead, and hold an election';
+
+const ZNODE = '/counter';
+const COMMON_COUNTER = 5;
+
+export const ELECTION: Workload = {
+  name: 'election',
+  hearsVotes: true,
+  localOnly: 'overhears votes',
+  promises: [BEST_WINS, ONLY_BETTER, NONE_LOST],
+  steps: [MAKE_LEADER, ELECT],
+  writesSeldom: true,
+  // `makeLeader` needs a minority that becomes a majority with one more board.
+  needs: (boards) =>
+    boards.length > 1 && boards.length % 2 === 1 && !boards.some(({ isObserver }) => isObserver)
+      ? null
+      : '3, 5, 7 or 9 boards, and no observers',
+  async start(stage) {
+    const script = new Script(stage);
+    await script.client.create(ZNODE, '0');
+    let ballot: Ballot | null = null;
+    return {
+      async step(sentence) {
+        if (sentence === MAKE_LEADER) await script.makeLeader(1);
+        else ballot = await script.elect();
+      },
+      async finish() {
+        const found = Number(await script.client.latest(ZNODE));
+        const unheard = notTried(`Only the election of the step "${ELECT}" is judged.`);
+        const findings = {
+          [BEST_WINS]: ballot === null ? unheard : judgeWinner(ballot),
+          [ONLY_BETTER]: ballot === null ? unheard : judgeChanges(ballot),
+          [NONE_LOST]: judgeCounter(script.acknowledged, found),
+        };
+        return { findings, exhibits: ballot === null ? [] : [diagramOf(ballot)] };
+      },
+    };
+  },
+};
+
+/** The counter may be ahead: the write that began the election may have been stored, too. */
+export function judgeCounter(acknowledged: number, found: number): Finding {
+  const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and ends at ${found}.`;
+  return {
+    ...findingOf(acknowledged, found >= acknowledged ? [] : [fact], fact),
+    isAboutLoss: true,
+  };
+}
+
+class Script {
+  client: CourseClient;
+  acknowledged = 0;
+  private readonly stage: Stage;
+
+  constructor(stage: Stage) {
+    this.stage = stage;
+    this.client = new CourseClient(stage, 'client', [1]);
+  }
+
+  /** A minority misses a write. Then it meets nobody but `board`, which has that write. */
+  async makeLeader(board: number): Promise<void> {
+    const { stage } = this;
+    if ((await this.settledLeader()) === board) return;
+    stage.note(`To prepare the election, two restarts make board ${board} the leader`);
+    const others = stage.boardIds.filter((sid) => sid !== board);
+    const behind = others.splice(0, Math.floor(others.length / 2));
+    const startBehind = await stage.inject({ kind: 'stop', sids: behind });
+    await this.count();
+    const startOthers = await stage.inject({ kind: 'kill', sids: others });
+    await startBehind?.();
+    await awaitState(stage, [board], 'leading');
+    await startOthers?.();
+  }
+
+  async elect(): Promise<Ballot | null> {
+    const { stage } = this;
+    const boards = stage.boardIds;
+    const ahead = await this.settledLeader();
+    await this.client.close();
+    this.client = new CourseClient(stage, 'client', [ahead]);
+    let zxid = await this.count();
+    while (counterOf(zxid) < COMMON_COUNTER) zxid = await this.count();
+    for (const board of boards) {
+      await waitFor(stage, `board ${board} to catch up`, async () => {
+        return (await zxidOf(stage, board)) >= zxid;
+      });
+    }
+    const heal = await stage.inject({ kind: 'partition', groups: boards.map((sid) => [sid]) });
+    if (heal === null) return null;
+    stage.note(`Board ${ahead} logs one more write, which cannot reach the others`);
+    const next = String(this.acknowledged + 1);
+    const lone = this.client.attempt('write', (zk) => zk.setData(ZNODE, next));
+    const [ballot] = await Promise.all([this.meet(heal), lone]);
+    return ballot;
+  }
+
+  private async meet(heal: () => Promise<void>): Promise<Ballot> {
+    const { stage } = this;
+    const boards = stage.boardIds;
+    await awaitState(stage, boards, 'looking');
+    const beganMs = stage.nowMs();
+    await heal();
+    const leader = await this.settledLeader();
+    const heard = stage.votes.filter(({ atMs }) => atMs >= beganMs);
+    return { boards, leader, heard: heard.sort((a, b) => a.atMs - b.atMs) };
+  }
+
+  /** Writes the next number, and resolves to the zxid of that write. */
+  private async count(): Promise<number> {
+    const next = String(this.acknowledged + 1);
+    const { mzxid } = await this.client.insist('write', (zk) => zk.setData(ZNODE, next));
+    this.acknowledged += 1;
+    return mzxid;
+  }
+
+  private settledLeader(): Promise<number> {
+    const { stage } = this;
+    return waitFor(stage, 'all boards to follow one leader', () => {
+      const [first, ...more] = stage.boardIds.filter((board) => {
+        return !['following', 'observing'].includes(stateOf(stage, board) ?? '');
+      });
+      return more.length === 0 && stateOf(stage, first) === 'leading' && first;
+    });
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * Gives a peer that does not run a tree that is not the ensemble's: a snapshot as the peer itself
+ * would have written it, every checksum right, in which one znode has other data.
+ */
+import { OsDisk } from '../../log/os-disk.ts';
+import { MetricsRegistry } from '../../metrics/metrics.ts';
+import { systemTimers } from '../../net/system-clock.ts';
+import { Store } from '../../replica/store.ts';
+import { BoardsError } from '../boards/boards.ts';
+
+export async function falsify(
+  dataDir: string,
+  sid: number,
+  znode: string,
+  data: string,
+): Promise<void> {
+  let settle: (error?: Error) => void = () => undefined;
+  const failed = (error: Error): void => settle(error);
+  const { store, tree, history } = Store.open({
+    disk: new OsDisk(),
+    dataDir,
+    dataLogDir: dataDir,
+    sid,
+    journal: { segmentBytes: 1024 * 1024, isPacked: false, flushIntervalMs: 0 },
+    log: { debug() {}, info() {}, warn() {}, error() {} },
+    onFailed: failed,
+    onFull: failed,
+    onSnapshotFailed: failed,
+    metrics: new MetricsRegistry(),
+    newSeed: undefined,
+    defer: setImmediate,
+    timers: systemTimers,
+    onDurable: () => settle(),
+  });
+  try {
+    const node = tree.get(znode);
+    if (node === undefined) throw new BoardsError(`the data of board ${sid} has no ${znode}`);
+    node.data = Buffer.from(data);
+    await new Promise<void>((resolve, reject) => {
+      settle = (error) => (error === undefined ? resolve() : reject(error));
+      const { zxid } = store.writeTree(tree, (error) => {
+        if (error !== null) return reject(error);
+        const records = [{ type: 'snapshot', zxid, isReset: false }] as const;
+        store.append({ records, committed: history.committed, token: 1 });
+      });
+    });
+  } finally {
+    await new Promise<void>((resolve) => store.close(resolve));
+  }
+}

@@ -1,0 +1,112 @@
+/** The workload `generals`: armies of four sizes in the model of the Byzantine generals. */
+import type { Finding } from '../record.ts';
+import type { Exhibit, MessageStep } from '../report/exhibit.ts';
+import { counted, figure } from '../report/words.ts';
+import type { Workload } from '../workload.ts';
+import { type Battle, battleOf, type Campaign, COMMANDER, campaignOf } from './oral-messages.ts';
+
+type Size = Pick<Campaign, 'generals' | 'traitors'>;
+
+const SIZES: readonly Size[] = [
+  { generals: 3, traitors: 1 },
+  { generals: 4, traitors: 1 },
+  { generals: 6, traitors: 2 },
+  { generals: 7, traitors: 2 },
+];
+
+export const GENERALS: Workload = {
+  name: 'generals',
+  isModel: true,
+  promises: SIZES.map(promiseOf),
+  meantToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(promiseOf),
+  async start(stage) {
+    stage.note('This is a model: the generals are function calls, and no peer runs');
+    const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, stage.prng));
+    const findings = Object.fromEntries(campaigns.map((it) => [promiseOf(it), judge(it)]));
+    const order = 'attack';
+    const drawn = [
+      battleOf({ generals: 3, traitors: [2], order }, () => true),
+      battleOf({ generals: 4, traitors: [3], order }, () => true),
+      battleOf({ generals: 4, traitors: [COMMANDER], order }, (n) => n === 1),
+    ];
+    return { finish: async () => ({ findings, exhibits: [...drawn.map(diagramOf), sizing()] }) };
+  },
+};
+
+function promiseOf({ generals, traitors }: Size): string {
+  return `${generals} generals with ${counted(traitors, 'traitor')} agree`;
+}
+
+function judge({ battles, isExhaustive }: Campaign): Finding {
+  const failed = battles.filter(({ isAgreed }) => !isAgreed);
+  const lies = isExhaustive ? 'every way to lie' : 'random lies';
+  const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
+  const [example] = failed;
+  if (example === undefined) {
+    return { verdict: 'held', evidence: [`In the model, the loyal ones agreed in all ${tried}`] };
+  }
+  const count = `In the model, the loyal ones disagreed in ${figure(failed.length)} of ${tried}`;
+  return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
+}
+
+function outcomeText({ traitors, order, decisions }: Battle): string {
+  const start = traitors.includes(COMMANDER)
+    ? 'The commander is a traitor'
+    : `The loyal commander orders "${order}"`;
+  const deeds = [...decisions].map(([general, done]) => `${nameOf(general)} ${done}s`);
+  return `${start}; ${deeds.join(', ')}.`;
+}
+
+/** For one traitor: each lieutenant then decides by the messages that reach him. */
+function diagramOf(battle: Battle): Exhibit {
+  const { generals, traitors, messages, decisions, isAgreed } = battle;
+  const sent = messages.map(({ from, to, order, isLie }): MessageStep => {
+    const honest = from === COMMANDER ? 'The commander gives his order.' : 'Passed on as heard.';
+    return {
+      from,
+      to,
+      label: order,
+      remark: isLie ? 'The traitor lies.' : honest,
+      isStressed: isLie,
+    };
+  });
+  const decided = [...decisions].map(([general, order]): MessageStep => {
+    const heard = messages.filter(({ to }) => to === general).map((message) => message.order);
+    const hasMajority = heard.filter((it) => it === order).length * 2 > heard.length;
+    const why = hasMajority ? 'the majority decides' : 'he cannot tell who lies, and retreats';
+    const remark = `He has heard ${heard.join(', ')}: ${why}.`;
+    return { from: general, to: general, label: `${order}s`, remark, isStressed: true };
+  });
+  const liar = traitors.includes(COMMANDER) ? 'the commander' : 'a lieutenant';
+  return {
+    type: 'messages',
+    title: `${generals} generals, ${liar} lies`,
+    caption: `${outcomeText(battle)} The loyal generals ${isAgreed ? 'agree' : 'do not agree'}.`,
+    parties: Array.from({ length: generals }, (_, general) => {
+      return `${nameOf(general)}${traitors.includes(general) ? ' (traitor)' : ''}`;
+    }),
+    steps: [...sent, ...decided],
+  };
+}
+
+function sizing(): Exhibit {
+  return {
+    type: 'table',
+    title: 'Why Picket needs 2f+1 boards',
+    caption:
+      'Picket assumes that a board may stop or be cut off, but does not lie. One board that two ' +
+      'majorities share is then enough to carry a write from one to the other. Picket does not ' +
+      'tolerate a traitor, however many boards it has. A board whose data goes wrong by accident ' +
+      'is caught afterwards: picket lab run digests shows that on real peers.',
+    columns: ['Faulty boards, f', 'If they stop: 2f+1 (Picket)', 'If they lie: 3f+1'],
+    rows: [1, 2, 3].map((f) => [
+      String(f),
+      `${2 * f + 1} boards, quorum ${f + 1}`,
+      `${3 * f + 1} boards, quorum ${2 * f + 1}`,
+    ]),
+  };
+}
+
+function nameOf(general: number): string {
+  return general === COMMANDER ? 'commander' : `lieutenant ${general}`;
+}

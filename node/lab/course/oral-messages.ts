@@ -1,0 +1,114 @@
+/**
+ * A model of the Byzantine generals: the algorithm OM(m) of Lamport, Shostak and Pease (1982), with
+ * function calls for messengers. No peer runs this; Zab assumes that no peer lies.
+ */
+import type { Prng } from '../../core/prng.ts';
+
+export type Order = 'attack' | 'retreat';
+
+export const COMMANDER = 0;
+
+export interface Army {
+  /** The commander included; the lieutenants are numbered from 1. */
+  readonly generals: number;
+  readonly traitors: readonly number[];
+  /** What a loyal commander orders. */
+  readonly order: Order;
+}
+
+export interface OralMessage {
+  readonly from: number;
+  readonly to: number;
+  readonly order: Order;
+  readonly isLie: boolean;
+}
+
+export interface Battle extends Army {
+  readonly messages: readonly OralMessage[];
+  /** What each loyal lieutenant does. */
+  readonly decisions: ReadonlyMap<number, Order>;
+  /** All loyal lieutenants do the same, and that is the commander's order if he is loyal. */
+  readonly isAgreed: boolean;
+}
+
+/** `lies` says of the traitors' n-th message whether it is the opposite of the truth. */
+export function battleOf(army: Army, lies: (n: number) => boolean): Battle {
+  const { generals, traitors, order } = army;
+  const messages: OralMessage[] = [];
+  let treacherous = 0;
+  const send: Send = (from, to, truth) => {
+    const isLie = traitors.includes(from) && lies(treacherous++);
+    const opposite = truth === 'attack' ? 'retreat' : 'attack';
+    const said = isLie ? opposite : truth;
+    messages.push({ from, to, order: said, isLie });
+    return said;
+  };
+  const all = oralMessages(traitors.length, COMMANDER, order, range(generals).slice(1), send);
+  const decisions = new Map([...all].filter(([general]) => !traitors.includes(general)));
+  const done = new Set(decisions.values());
+  if (!traitors.includes(COMMANDER)) done.add(order);
+  return { ...army, messages, decisions, isAgreed: done.size <= 1 };
+}
+
+type Send = (from: number, to: number, truth: Order) => Order;
+
+/** What each lieutenant concludes that `sender` has ordered, after `m` rounds of passing it on. */
+function oralMessages(
+  m: number,
+  sender: number,
+  order: Order,
+  lieutenants: readonly number[],
+  send: Send,
+): Map<number, Order> {
+  const heard = new Map(lieutenants.map((to) => [to, send(sender, to, order)]));
+  if (m === 0) return heard;
+  const passedOn = [...heard].map(([from, said]) => {
+    const others = lieutenants.filter((other) => other !== from);
+    return oralMessages(m - 1, from, said, others, send).set(from, said);
+  });
+  return new Map(
+    lieutenants.map((general) => {
+      const attacks = passedOn.filter((word) => word.get(general) === 'attack').length;
+      return [general, attacks * 2 > passedOn.length ? 'attack' : 'retreat'];
+    }),
+  );
+}
+
+export interface Campaign {
+  readonly generals: number;
+  readonly traitors: number;
+  readonly battles: readonly Battle[];
+  /** Every way to lie was tried; otherwise a random sample of them. */
+  readonly isExhaustive: boolean;
+}
+
+const WAYS_MAX = 32;
+
+/** Battles with every choice of traitors and both orders. */
+export function campaignOf(generals: number, traitorCount: number, prng: Prng): Campaign {
+  const battles: Battle[] = [];
+  let isExhaustive = true;
+  for (const traitors of choices(range(generals), traitorCount)) {
+    for (const order of ['attack', 'retreat'] as const) {
+      const army = { generals, traitors, order };
+      const ways = 2 ** battleOf(army, () => true).messages.filter(({ isLie }) => isLie).length;
+      if (ways > WAYS_MAX) isExhaustive = false;
+      for (const way of range(Math.min(ways, WAYS_MAX))) {
+        const lies = (n: number): boolean => (ways > WAYS_MAX ? prng.oneIn(2) : (way >> n) % 2 > 0);
+        battles.push(battleOf(army, lies));
+      }
+    }
+  }
+  return { generals, traitors: traitorCount, battles, isExhaustive };
+}
+
+function choices(items: readonly number[], count: number): number[][] {
+  if (count === 0) return [[]];
+  return items.flatMap((item, index) =>
+    choices(items.slice(index + 1), count - 1).map((rest) => [item, ...rest]),
+  );
+}
+
+function range(length: number): number[] {
+  return Array.from({ length }, (_, index) => index);
+}

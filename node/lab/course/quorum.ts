@@ -1,0 +1,173 @@
+/**
+ * The workload `quorum`: a client on each side of a cut stores a znode, and at the end every board
+ * is asked for both. The scenario makes the cut, and says which server lists the boards have.
+ */
+import { ErrorCode } from '../../core/request/error-code.ts';
+import type { Fault } from '../boards/faults.ts';
+import type { Finding } from '../record.ts';
+import type { Exhibit } from '../report/exhibit.ts';
+import { moment } from '../report/words.ts';
+import type { Stage, Workload } from '../workload.ts';
+import { stateOf, waitFor } from './board-waits.ts';
+import { CourseClient, unless } from './course-client.ts';
+import { findingOf, notTried } from './findings.ts';
+
+const NONE_LOST = 'no stored znode is lost';
+const ONE_SIDE = 'only one side of the cut stores a znode';
+
+const STORE_OSGI = 'store /osgi through board 1';
+const STORE_OTHER = 'store /other through board 2, and go on writing';
+const MEET = 'let all boards meet with right lists';
+
+const GIVE_UP_MS = 4000;
+/** These give board 2's side the longer history, which wins the election when the sides meet. */
+const FURTHER_WRITES = 20;
+
+interface Write {
+  readonly path: string;
+  readonly board: number;
+  /** Null if the write was never acknowledged. */
+  readonly storedMs: number | null;
+  /** The cuts that kept the two clients' boards apart meanwhile. */
+  readonly cuts: readonly Fault[];
+}
+
+interface Traced extends Write {
+  /** The boards that lack the znode at the end. */
+  readonly lacking: readonly number[];
+}
+
+export const QUORUM: Workload = {
+  name: 'quorum',
+  promises: [NONE_LOST, ONE_SIDE],
+  steps: [STORE_OSGI, STORE_OTHER, MEET],
+  writesSeldom: true,
+  needs: (boards) =>
+    [1, 2].every((sid) => boards.some((it) => it.sid === sid))
+      ? null
+      : 'at least 2 boards, with the numbers 1 and 2',
+  async start(stage) {
+    const first = new CourseClient(stage, 'client 1', [1]);
+    const second = new CourseClient(stage, 'client 2', [2]);
+    await Promise.all([first.latest('/'), second.latest('/')]);
+    const writes: Write[] = [];
+    const noteWrite = (path: string, board: number, isStored: boolean): void => {
+      writes.push({ path, board, storedMs: isStored ? stage.nowMs() : null, cuts: cutsOf(stage) });
+      const told = isStored ? `is told that ${path} is stored` : `gets no answer for ${path}`;
+      stage.note(`The client of board ${board} ${told}`);
+    };
+    return {
+      async step(sentence) {
+        if (sentence === MEET) return await meet(stage);
+        if (sentence === STORE_OSGI) {
+          const create = first.attempt('write', (zk) => zk.create('/osgi', ''));
+          const givenUp = stage.pause(GIVE_UP_MS).then(() => null);
+          const answer = await Promise.race([unless(ErrorCode.nodeExists, create), givenUp]);
+          noteWrite('/osgi', 1, answer !== null);
+          return await first.close();
+        }
+        await second.create('/other');
+        noteWrite('/other', 2, true);
+        // Both sides have the root. A peer halts at a write to a znode that it has never heard of.
+        for (let count = 0; count < FURTHER_WRITES; count += 1) {
+          await second.insist('write', (zk) => zk.setData('/', String(count)));
+        }
+        await second.close();
+      },
+      async finish() {
+        const traced = await trace(stage, writes);
+        const findings = { [NONE_LOST]: judgeLoss(traced), [ONE_SIDE]: judgeSides(writes) };
+        return { findings, exhibits: [tableOf(traced, stage.boardIds)] };
+      },
+    };
+  },
+};
+
+/**
+ * The minority remembers its wrong list, so neither of its boards joins a leader that was elected
+ * without the other. The last board therefore starts late: until then, an election needs both.
+ */
+async function meet(stage: Stage): Promise<void> {
+  const servers = stage.boardIds;
+  const change = { servers };
+  const startLast = await stage.inject({ kind: 'stop', sids: servers.slice(-1), change });
+  if (startLast === null) return;
+  const startOthers = await stage.inject({ kind: 'stop', sids: servers.slice(0, -1), change });
+  await startOthers?.();
+  await waitFor(stage, 'all boards but the last to serve', () =>
+    servers
+      .slice(0, -1)
+      .every((sid) => ['leading', 'following'].includes(stateOf(stage, sid) ?? '')),
+  );
+  await startLast();
+}
+
+/** Waits until the boards agree: one with another history serves until its digest is compared. */
+async function trace(stage: Stage, writes: readonly Write[]): Promise<Traced[]> {
+  let traced: (Write & { lacking: number[] })[] = [];
+  await stage.until(stage.patienceMs, async () => {
+    traced = writes.map((write) => ({ ...write, lacking: [] }));
+    for (const board of stage.boardIds) {
+      const reader = new CourseClient(stage, 'reader', [board]);
+      for (const { path, lacking } of traced) {
+        if ((await reader.latest(path)) === undefined) lacking.push(board);
+      }
+      await reader.close();
+    }
+    return traced.every(({ lacking }) => [0, stage.boardIds.length].includes(lacking.length));
+  });
+  return traced;
+}
+
+function judgeLoss(writes: readonly Traced[]): Finding {
+  const stored = writes.filter(({ storedMs }) => storedMs !== null);
+  const objections = stored
+    .filter(({ lacking }) => lacking.length > 0)
+    .map((it) => `${toldText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`);
+  const proof = `${writes.map(toldText).join(' ')} Every board has what was acknowledged.`;
+  return { ...findingOf(stored.length, objections, proof), isAboutLoss: true };
+}
+
+/** A cut that leaves a board out does not count: that board still reaches both sides. */
+function cutsOf(stage: Stage): Fault[] {
+  return stage
+    .lastingFaults()
+    .filter(
+      (fault) =>
+        fault.kind === 'partition' &&
+        fault.groups.flat().length === stage.boardIds.length &&
+        !fault.groups.some((side) => side.includes(1) && side.includes(2)),
+    );
+}
+
+function judgeSides(writes: readonly Write[]): Finding {
+  const isTwoSided = (some: readonly Write[]): boolean =>
+    new Set(some.map((it) => it.board)).size > 1;
+  const textOf = (some: readonly Write[]): string => some.map(toldText).join(' ');
+  const trials = [...new Set(writes.flatMap(({ cuts }) => cuts))]
+    .map((cut) => writes.filter(({ cuts }) => cuts.includes(cut)))
+    .filter(isTwoSided);
+  if (trials.length === 0)
+    return notTried('No cut through the whole ensemble had a write on each side.');
+  const failed = trials.filter((trial) => isTwoSided(trial.filter((it) => it.storedMs !== null)));
+  return findingOf(trials.length, failed.map(textOf), textOf(trials.flat()));
+}
+
+function toldText({ path, board, storedMs }: Write): string {
+  if (storedMs === null) return `Board ${board} did not acknowledge ${path}.`;
+  return `Board ${board} acknowledged ${path} at ${moment(storedMs)}.`;
+}
+
+function tableOf(writes: readonly Traced[], boards: readonly number[]): Exhibit {
+  return {
+    type: 'table',
+    title: 'What was told, and what is there',
+    caption: 'Each board was asked for both znodes after all boards had met.',
+    columns: ['Znode', 'Its client heard', ...boards.map((board) => `Board ${board}`)],
+    rows: writes.map(({ path, storedMs, lacking }) => [
+      path,
+      storedMs === null ? 'nothing' : '"stored"',
+      ...boards.map((board) => (lacking.includes(board) ? 'missing' : 'there')),
+    ]),
+  };
+}

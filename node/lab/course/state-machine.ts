@@ -1,0 +1,155 @@
+/**
+ * The workload `state-machine`: clocks step a turnstile, of which each board feeds a replica. The
+ * turnstile's state depends on the order of its inputs, so replicas agree only if that is the same.
+ */
+import type { Finding } from '../record.ts';
+import type { Exhibit } from '../report/exhibit.ts';
+import { counted, figure } from '../report/words.ts';
+import type { Stage, Workload } from '../workload.ts';
+import { CourseClient } from './course-client.ts';
+import { addClock, append, type ClockEvent, readOn } from './event-log.ts';
+import { findingOf, notTried } from './findings.ts';
+import { Loops } from './loops.ts';
+
+const SAME_ORDER = 'all replicas take the same steps in the same order';
+const NONE_LOST = 'no clock event is lost';
+const NONE_TWICE = 'no clock event is applied twice';
+
+const TICK_MS = 50;
+const STEPS_SHOWN = 8;
+
+export interface Replica {
+  readonly name: string;
+  readonly steps: ClockEvent[];
+}
+
+interface Turnstile {
+  readonly isOpen: boolean;
+  readonly passed: number;
+}
+
+/** A coin opens the turnstile. A push lets one person pass if it is open, and locks it. */
+function nextState({ isOpen, passed }: Turnstile, { input }: ClockEvent): Turnstile {
+  if (input === 'coin') return { isOpen: true, passed };
+  return { isOpen: false, passed: isOpen ? passed + 1 : passed };
+}
+
+export const STATE_MACHINE: Workload = {
+  name: 'state-machine',
+  promises: [SAME_ORDER, NONE_LOST, NONE_TWICE],
+  async start(stage) {
+    const loops = new Loops(stage);
+    const sent: Sent = { acknowledged: [], repetitions: 0 };
+    for (let clock = 1; clock <= stage.clientCount; clock += 1) {
+      await startClock(stage, loops, clock, sent);
+    }
+    const replicaOf = (name: string, boards?: number[]): Replica & { client: CourseClient } => {
+      return { name, steps: [], client: new CourseClient(stage, name, boards) };
+    };
+    const replicas = stage.boardIds.map((board) => replicaOf(`replica ${board}`, [board]));
+    for (const { client, steps } of replicas) loops.repeat(TICK_MS, () => readOn(client, steps));
+    return {
+      async finish() {
+        await loops.stop();
+        // The others would not notice the loss of an event that they had read before.
+        replicas.push(replicaOf('new replica'));
+        const behind: string[] = [];
+        const catchingUp = replicas.map(async ({ name, client, steps }) => {
+          const isDone = await stage.until(stage.patienceMs, async () => {
+            const synced = await client.attempt('read', (zk) => zk.sync('/'));
+            return synced !== null && readOn(client, steps);
+          });
+          if (!isDone) behind.push(name);
+        });
+        await Promise.all(catchingUp);
+        const findings = judgeReplicas(replicas, sent);
+        if (behind.length > 0) {
+          const why = `${behind.join(', ')} could not read the log to its end.`;
+          findings[NONE_LOST] = { ...notTried(why), isAboutLoss: true };
+        }
+        return { findings, exhibits: exhibitsOf(replicas) };
+      },
+    };
+  },
+};
+
+interface Sent {
+  readonly acknowledged: ClockEvent[];
+  /** How often a clock got no answer, and had to send its event again. */
+  repetitions: number;
+}
+
+async function startClock(stage: Stage, loops: Loops, clock: number, sent: Sent): Promise<void> {
+  const client = new CourseClient(stage, `clock ${clock}`);
+  await addClock(client, clock);
+  const eventAt = (tick: number): ClockEvent => {
+    return { clock, tick, input: stage.prng.pick(['coin', 'push']) };
+  };
+  let event = eventAt(1);
+  loops.repeat(TICK_MS, async () => {
+    if (await append(client, event)) {
+      sent.acknowledged.push(event);
+      event = eventAt(event.tick + 1);
+    } else {
+      sent.repetitions += 1;
+    }
+  });
+}
+
+export function judgeReplicas(replicas: readonly Replica[], sent: Sent): Record<string, Finding> {
+  const [longest] = replicas.toSorted((a, b) => b.steps.length - a.steps.length);
+  const order = longest?.steps.map(eventText) ?? [];
+  const acknowledged = sent.acknowledged.map(eventText);
+  const differences: string[] = [];
+  const lost: string[] = [];
+  const twice: string[] = [];
+  for (const { name, steps } of replicas) {
+    const own = steps.map(eventText);
+    const at = own.findIndex((event, index) => event !== order[index]);
+    if (at >= 0) {
+      differences.push(
+        `Step ${at + 1} is ${own[at]} in ${name}, ${order[at]} in ${longest?.name}.`,
+      );
+    }
+    const applied = new Set<string>();
+    for (const event of own) {
+      if (applied.has(event)) twice.push(`${name} applied ${event} twice.`);
+      applied.add(event);
+    }
+    for (const event of acknowledged) {
+      if (!applied.has(event)) lost.push(`${name} never got ${event}, which was acknowledged.`);
+    }
+  }
+  const compared = `No two replicas differ in any of ${counted(order.length, 'step')}.`;
+  const complete = `Each replica has all ${counted(acknowledged.length, 'acknowledged event')}.`;
+  const once = `No step was repeated, with ${counted(sent.repetitions, 'event')} sent again.`;
+  return {
+    [SAME_ORDER]: findingOf(order.length, differences, compared),
+    [NONE_LOST]: { ...findingOf(acknowledged.length, lost, complete), isAboutLoss: true },
+    [NONE_TWICE]: findingOf(order.length, twice, once),
+  };
+}
+
+function exhibitsOf(replicas: readonly Replica[]): Exhibit[] {
+  const all = replicas.at(-1)?.steps ?? [];
+  const rows = [...all.entries()].slice(-STEPS_SHOWN).map(([index, event]) => {
+    const states = replicas.map(({ steps }) =>
+      index < steps.length ? stateText(steps.slice(0, index + 1)) : '–',
+    );
+    return [figure(index + 1), eventText(event), ...states];
+  });
+  const caption =
+    'The state of each replica after each step. A coin opens the turnstile; a push lets one ' +
+    'person pass if it is open, and locks it. The new replica read the whole log after the faults.';
+  const columns = ['Step', 'Event', ...replicas.map(({ name }) => name)];
+  return [{ type: 'table', title: 'The last steps', caption, columns, rows }];
+}
+
+function stateText(steps: readonly ClockEvent[]): string {
+  const { isOpen, passed } = steps.reduce(nextState, { isOpen: false, passed: 0 });
+  return `${isOpen ? 'open' : 'locked'}, ${passed} passed`;
+}
+
+function eventText({ clock, tick, input }: ClockEvent): string {
+  return `tick ${tick} of clock ${clock} (${input})`;
+}

@@ -1,0 +1,164 @@
+/** The workload `vector`: both vector services side by side, and whether their sums stay. */
+import type { Prng } from '../../core/prng.ts';
+import type { Finding } from '../record.ts';
+import type { Exhibit } from '../report/exhibit.ts';
+import { counted, figure, moment } from '../report/words.ts';
+import type { Stage, Workload } from '../workload.ts';
+import { CourseClient } from './course-client.ts';
+import { findingOf, notTried } from './findings.ts';
+import { Loops } from './loops.ts';
+import {
+  type Cell,
+  COORDINATED,
+  createVector,
+  FIRST_VALUES,
+  NAIVE,
+  type VectorService,
+} from './vector-service.ts';
+
+const SUM = FIRST_VALUES.reduce((a, b) => a + b);
+const SUM_STAYS = `with coordination the sum stays ${SUM}`;
+const NAIVE_SUM_STAYS = `without coordination the sum stays ${SUM}`;
+const NONE_LOST = 'with coordination no acknowledged move is lost';
+
+const PAUSE_MS = 40;
+/** A writer computes for this long between reading and writing; others get in between. */
+const THINK_MS = 10;
+const AMOUNT_MAX = 50;
+
+/** What the clients of one service were told. */
+interface Trial {
+  readonly name: string;
+  readonly readings: { readonly atMs: number; readonly cells: readonly Cell[] }[];
+  /** The acknowledged moves: two cells with their new values, and the versions replaced. */
+  readonly moves: (readonly Cell[])[];
+  readLast(): Promise<readonly Cell[] | null>;
+}
+
+export const VECTOR: Workload = {
+  name: 'vector',
+  promises: [SUM_STAYS, NONE_LOST, NAIVE_SUM_STAYS],
+  meantToBreak: [NAIVE_SUM_STAYS],
+  async start(stage) {
+    const loops = new Loops(stage);
+    const [careful, naive] = await Promise.all([
+      startTrial(stage, loops, COORDINATED),
+      startTrial(stage, loops, NAIVE),
+    ]);
+    return {
+      async finish() {
+        await loops.stop();
+        const [last] = await Promise.all([careful.readLast(), naive.readLast()]);
+        const findings = {
+          [SUM_STAYS]: judgeSum(careful),
+          [NONE_LOST]: { ...judgeMoves(careful.moves, last), isAboutLoss: true },
+          [NAIVE_SUM_STAYS]: judgeSum(naive),
+        };
+        return { findings, exhibits: exhibitsOf([careful, naive]) };
+      },
+    };
+  },
+};
+
+async function startTrial(stage: Stage, loops: Loops, service: VectorService): Promise<Trial> {
+  const prefix = service === NAIVE ? 'naive ' : '';
+  const reader = new CourseClient(stage, `${prefix}reader`);
+  const readings: Trial['readings'] = [];
+  const moves: Trial['moves'] = [];
+  const read = async (client: CourseClient): Promise<Cell[] | null> => {
+    const cells = await service.read(client);
+    if (cells !== null) readings.push({ atMs: stage.nowMs(), cells });
+    return cells;
+  };
+  await createVector(service, reader);
+  loops.repeat(PAUSE_MS, () => read(reader));
+  for (let number = 1; number <= stage.clientCount; number += 1) {
+    const writer = new CourseClient(stage, `${prefix}writer ${number}`);
+    await writer.latest(service.root);
+    loops.repeat(PAUSE_MS, async () => {
+      const cells = await read(writer);
+      if (cells?.length !== FIRST_VALUES.length) return;
+      const move = randomMove(cells, stage.prng);
+      await stage.pause(THINK_MS);
+      if (await service.write(writer, move)) moves.push(move);
+    });
+  }
+  const readLast = (): Promise<Cell[] | null> =>
+    stage.until(stage.patienceMs, async () => {
+      return (await reader.attempt('read', (zk) => zk.sync('/'))) !== null && read(reader);
+    });
+  const name = service === NAIVE ? 'without coordination' : 'with coordination';
+  return { name, readings, moves, readLast };
+}
+
+function randomMove(cells: readonly Cell[], prng: Prng): Cell[] {
+  const from = prng.pick(cells);
+  const to = prng.pick(cells.filter((cell) => cell !== from));
+  const amount = Math.min(from.value, 1 + prng.below(AMOUNT_MAX));
+  return [
+    { ...from, value: from.value - amount },
+    { ...to, value: to.value + amount },
+  ];
+}
+
+function judgeSum({ readings, moves }: Trial): Finding {
+  const wrong = readings.filter(({ cells }) => sumOf(cells) !== SUM);
+  const [first] = wrong;
+  const all = counted(readings.length, 'reading');
+  if (first === undefined) {
+    const proof = `All ${all} added up to ${SUM}, during ${counted(moves.length, 'move')}.`;
+    return findingOf(moves.length, [], proof);
+  }
+  const { atMs, cells } = first;
+  const evidence = [
+    `At ${moment(atMs)} a client read ${textOf(cells)}, which adds up to ${sumOf(cells)}.`,
+    `${figure(wrong.length)} of ${all} had a wrong sum.`,
+  ];
+  return { verdict: 'broken', evidence, atMs };
+}
+
+/** A move makes a new version of two cells. If it is lost, that version is missing or reused. */
+export function judgeMoves(moves: Trial['moves'], last: readonly Cell[] | null): Finding {
+  if (last === null) return notTried('The vector could not be read at the end.');
+  const made = new Set<string>();
+  const objections = moves.flat().flatMap(({ path, version }) => {
+    const name = `Version ${version + 1} of ${path}`;
+    if (made.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
+    made.add(name);
+    const isKept = last.some((cell) => cell.path === path && cell.version > version);
+    return isKept ? [] : `${name} was acknowledged, and is not there at the end.`;
+  });
+  const proof = `The coordinated vector holds all ${counted(moves.length, 'acknowledged move')}.`;
+  return findingOf(moves.length, objections, proof);
+}
+
+function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
+  return [
+    {
+      type: 'curves',
+      title: 'The sum over time',
+      caption: 'What clients got when they added the four numbers up.',
+      curves: trials.map(({ name, readings }) => {
+        return { name, points: readings.map(({ atMs, cells }) => [atMs, sumOf(cells)]) };
+      }),
+    },
+    {
+      type: 'table',
+      title: 'The vectors at the end',
+      caption: `Both began as [${FIRST_VALUES.join(', ')}], on the same boards.`,
+      columns: ['Service', 'Moves', 'Vector', 'Sum'],
+      rows: trials.map(({ name, moves, readings }) => {
+        const cells = readings.at(-1)?.cells ?? [];
+        return [name, figure(moves.length), textOf(cells), String(sumOf(cells))];
+      }),
+    },
+  ];
+}
+
+function sumOf(cells: readonly Cell[]): number {
+  return cells.reduce((sum, { value }) => sum + value, 0);
+}
+
+function textOf(cells: readonly Cell[]): string {
+  return `[${cells.map(({ value }) => value).join(', ')}]`;
+}

@@ -1,0 +1,226 @@
+/** Promises that are judged after the last repair, by the boards' trees, journals and logs. */
+import type { DataAndStat } from '../../client/zookeeper-client.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import type { Journal } from '../boards/boards.ts';
+import type { FaultKind } from '../boards/faults.ts';
+import { checkJournalsAgree, committedIn } from '../checkers/journals.ts';
+import type { Finding } from '../record.ts';
+import { counted, duration, moment, STATE_WORDS } from '../report/words.ts';
+import { endingText } from '../run/board-states.ts';
+import { boardsText } from '../run/fault-text.ts';
+import { OWN_ZNODE, readTree, takesSession, type Znodes } from '../run/own-tree.ts';
+import { awaitAllBoards, type Scene } from '../run/scene.ts';
+import type { Remains, WorkloadResult } from '../workload.ts';
+import { Promised } from './catalogue.ts';
+import { judgeFaults } from './during-faults.ts';
+import { broken, held, logLines, notTried, objection } from './findings.ts';
+
+const READINGS_MAX = 3;
+
+/** The exit codes with which a peer rightly stops for a fault of its board. */
+const RIGHT_ENDINGS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
+  heat: [ExitCode.failStop],
+  readOnlyCard: [
+    ExitCode.journalIo,
+    ExitCode.snapshotIo,
+    ExitCode.dataDir,
+    ExitCode.cardFailed,
+    ExitCode.failStop,
+  ],
+};
+
+/** Waits until all boards serve again. */
+export async function recovery(scene: Scene): Promise<Finding> {
+  const { clock, states, boards, faults, patienceMs } = scene;
+  const missing = await awaitAllBoards(scene);
+  if (missing.length > 0) {
+    const late = missing.map((sid) => `board ${sid} ${STATE_WORDS[states.stateOf(sid)]}`);
+    return broken(
+      [
+        `${duration(patienceMs)} after the last repair, ${late.join(', ')}`,
+        ...missing.flatMap((sid) => logLines(boards, sid)),
+      ],
+      clock.nowMs(),
+    );
+  }
+  // A leader that has lost its followers without noticing still says that it leads.
+  for (const board of boards.all) {
+    if (await clock.until(patienceMs, () => takesSession(board, clock.signal))) continue;
+    const claim = `board ${board.sid} says that it ${STATE_WORDS[states.stateOf(board.sid)]}`;
+    const text = `${claim}, but gave no client a session in ${duration(patienceMs)}`;
+    return broken([text, ...logLines(boards, board.sid)], clock.nowMs());
+  }
+  return faults.length === 0
+    ? notTried('no fault was made')
+    : held(`every board served again at ${moment(clock.nowMs())}`);
+}
+
+/** The clients have stopped. Ends the peers that the lab has started. */
+export async function judgeBoards(
+  scene: Scene,
+  result: WorkloadResult,
+): Promise<Record<string, Finding>> {
+  const { boards, states, scenario } = scene;
+  const trees = await treesOf(scene);
+  const sinceMs = scene.clock.nowMs();
+  const leader = await scene.clock.until(trees.size > 0 ? scene.patienceMs : 0, () =>
+    states.leader(sinceMs),
+  );
+  const last = states.lastZxid();
+  scene.clock.signal.throwIfAborted();
+  states.freeze();
+
+  const journals = new Map<number, Journal>();
+  let whyNot =
+    leader === null
+      ? 'no board led in the end, so nobody knows what is committed'
+      : 'no journal reaches from the first transaction to the last; ' +
+        'the lab reads a journal only from its last snapshot on, so try a shorter run';
+  for (const [sid, journal] of await boards.journals()) {
+    if ('whyNot' in journal) whyNot = journal.whyNot;
+    // A board that has not rejoined may rightly hold proposals that were never committed.
+    else if (trees.has(sid)) journals.set(sid, journal.value);
+  }
+  const leaderFirst = [...journals].sort(([a], [b]) => Number(b === leader) - Number(a === leader));
+  const value =
+    leader === null
+      ? null
+      : committedIn(
+          leaderFirst.map(([, journal]) => journal),
+          last,
+        );
+  const remains: Remains = {
+    trees,
+    committed: value === null ? { whyNot } : { value },
+    isPicketOnly:
+      boards.kind !== 'real' && !scenario.layout.boards.some(({ program }) => program === 'apache'),
+  };
+  const own = { ...result.findings, ...result.judgeRemains?.(remains) };
+  return {
+    ...judgeFaults(scene),
+    [Promised.sameData]:
+      objection(() => checkJournalsAgree(journals, last)) ?? sameData(scene, trees, journals.size),
+    [Promised.noCrash]: noCrash(scene, result.falsified),
+    [Promised.powerCut]: powerCut(
+      scene,
+      Object.values(own).find(({ isAboutLoss }) => isAboutLoss),
+    ),
+    ...withCaveats(scene, own),
+  };
+}
+
+/** Trees that differ are read again: an abandoned write may land between two boards' answers. */
+async function treesOf({ boards, states, clock }: Scene): Promise<Remains['trees']> {
+  const root = boards.kind === 'real' ? OWN_ZNODE : '/';
+  for (let reading = 1; ; reading += 1) {
+    clock.signal.throwIfAborted();
+    const serving = boards.all.filter(({ sid }) => states.serves(sid));
+    const read = await Promise.all(serving.map((board) => readTree(board, root, clock.signal)));
+    const trees = new Map(
+      serving.flatMap(({ sid }, index): [number, Znodes][] =>
+        read[index] ? [[sid, read[index]]] : [],
+      ),
+    );
+    if (
+      reading === READINGS_MAX ||
+      (trees.size === boards.all.length && differencesOf(trees).length === 0)
+    )
+      return trees;
+    await clock.pause(500);
+  }
+}
+
+function sameData({ boards }: Scene, trees: Remains['trees'], journals: number): Finding {
+  const differences = differencesOf(trees);
+  if (differences.length > 0) return broken(differences);
+  const unread = boards.all.map(({ sid }) => sid).filter((sid) => !trees.has(sid));
+  if (unread.length > 0) return notTried(`the tree of ${boardsText(unread)} could not be read`);
+  const [size = 0] = [...trees.values()].map((tree) => tree.size);
+  if (trees.size < 2 || size < 2) return notTried('there was nothing to compare');
+  return held(
+    `${counted(size, 'znode')} are alike on ` +
+      `${counted(trees.size, 'board')}${journals > 1 ? `, and ${journals} journals agree` : ''}`,
+  );
+}
+
+/** Ephemeral znodes are left out: their sessions run out while the boards are read. */
+export function differencesOf(trees: Remains['trees']): string[] {
+  const lasting = [...trees.values()].flatMap((tree) =>
+    [...tree].filter(([, { stat }]) => stat.ephemeralOwner.isNone),
+  );
+  return [...new Set(lasting.map(([path]) => path))].flatMap((path) => {
+    const states = [...trees].map(([sid, tree]) => ({ sid, text: znodeText(tree.get(path)) }));
+    const [first] = states;
+    const other = states.find(({ text }) => text !== first?.text);
+    return first && other
+      ? [`${path} is ${first.text} on board ${first.sid}, but ${other.text} on board ${other.sid}`]
+      : [];
+  });
+}
+
+function znodeText(znode: DataAndStat | undefined): string {
+  if (znode === undefined) return 'missing';
+  return (
+    `${JSON.stringify(znode.data?.toString('latin1') ?? '')} (version ` +
+    `${znode.stat.version}, zxid ${formatZxid(znode.stat.mzxid)})`
+  );
+}
+
+export function noCrash(
+  { boards, endings, faults }: Scene,
+  falsified: readonly number[] = [],
+): Finding {
+  if (boards.kind === 'real') return notTried('the lab does not see the processes of real boards');
+  const crash = endings.find(
+    ({ sid, how, atMs }) =>
+      !(how === ExitCode.diverged && falsified.includes(sid)) &&
+      !faults.some(
+        ({ fault, sids, askedMs }) =>
+          sids.includes(sid) && askedMs <= atMs && RIGHT_ENDINGS[fault.kind]?.includes(how),
+      ),
+  );
+  if (crash !== undefined)
+    return broken(
+      [
+        `the peer of board ${crash.sid} ended by itself with ${endingText(crash.how)}`,
+        ...crash.log,
+      ],
+      crash.atMs,
+    );
+  const stops = new Set(
+    endings.map(
+      ({ sid, how }) => `board ${sid} stopped for its fault, as it should (${endingText(how)})`,
+    ),
+  );
+  return stops.size === 0 ? held('no peer ended unless the lab ended it') : held(...stops);
+}
+
+function powerCut({ faults }: Scene, loss: Finding | undefined): Finding {
+  const cuts = faults.filter(({ fault }) => fault.kind === 'power');
+  if (cuts.length === 0) return notTried('no board was unplugged');
+  if (loss === undefined) return notTried('this workload does not look for lost writes');
+  if (loss.verdict !== 'held') return { ...loss, isAboutLoss: false };
+  const caveat = cuts.find((cut) => cut.caveat !== undefined)?.caveat;
+  return caveat === undefined
+    ? held(`no acknowledged write is missing after ${counted(cuts.length, 'power cut')}`)
+    : notTried(caveat);
+}
+
+/** "Nothing was lost" must not be read as more than these boards can show. */
+function withCaveats(
+  { faults }: Scene,
+  findings: Record<string, Finding>,
+): Record<string, Finding> {
+  const caveats = new Set(
+    faults.flatMap(({ fault, caveat }) => (fault.kind === 'power' && caveat) || []),
+  );
+  return Object.fromEntries(
+    Object.entries(findings).map(([promise, found]) => [
+      promise,
+      found.isAboutLoss && found.verdict === 'held'
+        ? { ...found, evidence: [...found.evidence, ...caveats] }
+        : found,
+    ]),
+  );
+}

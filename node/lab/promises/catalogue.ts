@@ -1,0 +1,53 @@
+/** The promises that a scenario with boards may name, whatever its workload. */
+import { Mistake, quote, suggestion } from '../scenario/mistake.ts';
+import { parseTime } from '../scenario/times.ts';
+import type { Workload } from '../workload.ts';
+
+export const Promised = {
+  recovery: 'the boards recover',
+  sameData: 'all boards hold the same data',
+  oneLeader: 'each epoch has one leader',
+  noCrash: 'no peer crashes',
+  writesGoOn: 'writes go on during the fault',
+  newLeader: 'another board takes the lead',
+  minority: 'a minority acknowledges no write',
+  sessions: 'no session expires',
+  powerCut: 'acknowledged writes survive a power cut',
+} as const;
+
+/** Stands for the workload's promises, and for those that hold whatever the faults are. */
+export const USUAL = 'the usual promises';
+
+const ALWAYS = [Promised.sameData, Promised.oneLeader, Promised.noCrash, Promised.recovery];
+
+/** The promises that a sentence of a scenario file stands for. */
+export function promisesNamed(
+  sentence: string,
+  { promises, meantToBreak = [], isModel, writesSeldom }: Workload,
+): readonly string[] {
+  const usual = promises.filter((promise) => !meantToBreak.includes(promise));
+  if (sentence === USUAL) return isModel ? usual : [...usual, ...ALWAYS];
+  const isPause = !isModel && pauseLimitOf(sentence) !== undefined;
+  if (
+    writesSeldom &&
+    (isPause || sentence === Promised.writesGoOn || sentence === Promised.minority)
+  )
+    throw new Mistake(
+      `this workload does not keep writing; remove ${quote(sentence)}, or use "workload: mixed"`,
+    );
+  if (isPause) return [sentence];
+  const known = isModel
+    ? promises
+    : [...promises, ...Object.values(Promised), 'writes pause for at most 2s'];
+  const promise = known.find((it) => it.toLowerCase() === sentence);
+  if (promise !== undefined) return [promise];
+  throw new Mistake(
+    `${quote(sentence)} is no promise of this workload; ${suggestion(sentence, [USUAL, ...known])}`,
+  );
+}
+
+/** Undefined for every other promise. */
+export function pauseLimitOf(promise: string): number | undefined {
+  const [, time] = /^writes pause for at most (.+)$/.exec(promise) ?? [];
+  return time === undefined ? undefined : parseTime(time);
+}

@@ -1,0 +1,101 @@
+/** The lines at the foot of the terminal that change during a run: boards, clients, a request. */
+import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
+import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
+import { PHASE_WORDS, stateText } from './story.ts';
+import type { Piece, Style, Terminal } from './terminal.ts';
+import { WAIT_MS_MIN } from './waits.ts';
+import { byName, counted, duration, moment } from './words.ts';
+
+export interface PanelState {
+  readonly heading: RunHeading;
+  readonly events: readonly RunEvent[];
+  readonly now: RunMoment;
+  /** What a person is asked to do. */
+  readonly request: string | null;
+}
+
+/** Each state has a character of its own, so the strip can be read without colour. */
+const MARKS: Readonly<Record<BoardState, Piece>> = {
+  leading: ['█', 'leader'],
+  following: ['─', 'good'],
+  observing: ['-', 'good'],
+  looking: ['?', 'open'],
+  silent: ['·', 'bad'],
+  stopped: ['x', 'bad'],
+  off: ['_', 'bad'],
+};
+
+const MARK_MS = 500;
+const MARKS_MAX = 30;
+/** What name, state and fault need of a line; the strip gets the rest. */
+const WORDS_COLUMNS = 48;
+
+/** Never more lines than the screen has. Clients give way first, the request last. */
+export function panelLines(terminal: Terminal, state: PanelState): string[] {
+  const { heading, events, now, request } = state;
+  const history = { events, durationMs: now.atMs };
+  const phase = PHASE_WORDS[eventsOf(events, 'phase').at(-1)?.phase ?? 'starting'];
+  const boards = [
+    terminal.line([`${moment(now.atMs)}  `, 'strong'], [phase, 'faint']),
+    ...heading.boards.map(({ id }) => boardLine(terminal, history, id)),
+  ];
+  const asking = request === null ? [] : ['', ...requestLines(terminal, request)];
+  const rows = Math.max(1, terminal.rows - 2);
+  const clients = clientLines(terminal, now, rows - boards.length - asking.length - 1);
+  return [...boards, ...(clients.length > 0 ? ['', ...clients] : []), ...asking].slice(-rows);
+}
+
+export function requestLines(terminal: Terminal, request: string): string[] {
+  return terminal.paragraph([request, 'request'], ['>>> ', 'strong']);
+}
+
+function boardLine(terminal: Terminal, history: History, id: number): string {
+  const spans = boardSpans(history, id);
+  const last = spans.at(-1);
+  const words = last === undefined ? 'starts' : stateText(last);
+  const faults = faultSpans(history)
+    .filter(({ boards, isRepaired }) => !isRepaired && boards.includes(id))
+    .map(({ label }) => label)
+    .filter((label) => !words.includes(label));
+  return terminal.line(
+    [`board ${id}  `, 'strong'],
+    ...strip(spans, history.durationMs, Math.min(MARKS_MAX, terminal.columns - WORDS_COLUMNS)),
+    [words, last === undefined ? 'faint' : MARKS[last.state][1]],
+    [faults.length > 0 ? ` (${faults.join(', ')})` : '', 'bad'],
+  );
+}
+
+/** The board's last seconds, the present at the right. */
+function strip(spans: readonly BoardSpan[], nowMs: number, length: number): Piece[] {
+  if (length <= 0) return [];
+  const marks = Array.from({ length }, (_, index): Piece => {
+    const markMs = (Math.ceil(nowMs / MARK_MS) - (length - 1 - index)) * MARK_MS;
+    const span = spans.findLast(({ atMs }) => atMs <= markMs);
+    return span === undefined ? [' ', 'plain'] : MARKS[span.state];
+  });
+  return [...marks, [' ', 'plain']];
+}
+
+function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): string[] {
+  if (rows <= 0) return [];
+  const waitOf = (ms: number): number => (ms >= WAIT_MS_MIN ? ms : 0);
+  const shown =
+    clients.length <= rows
+      ? clients.toSorted((a, b) => byName(a.name, b.name))
+      : clients.toSorted((a, b) => waitOf(b.waitingMs) - waitOf(a.waitingMs)).slice(0, rows - 1);
+  const nameColumns = Math.max(...shown.map(({ name }) => name.length)) + 2;
+  const lines = shown.map(({ name, board, answered, waitingMs }) => {
+    const isWaiting = waitOf(waitingMs) > 0;
+    const style: Style = isWaiting ? 'open' : 'plain';
+    const doing = isWaiting ? `waits ${duration(waitingMs)}` : counted(answered, 'answer');
+    return terminal.line(
+      [name.padEnd(nameColumns), 'plain'],
+      [`${doing.padEnd(14)} `, style],
+      [board === null ? 'no connection' : `on board ${board}`, 'faint'],
+    );
+  });
+  const hidden = clients.length - shown.length;
+  return hidden === 0
+    ? lines
+    : [...lines, terminal.line([counted(hidden, 'more client'), 'faint'])];
+}

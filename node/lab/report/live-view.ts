@@ -1,0 +1,109 @@
+/**
+ * Shows a run while it goes on. On a terminal the main events scroll by above a panel that is drawn
+ * again ten times a second. A pipe gets every event as a plain line, and the clients' long waits.
+ */
+import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
+import { panelLines, requestLines } from './live-panel.ts';
+import { isHeadline, storyLine, toneOf } from './story.ts';
+import { summaryLines } from './summary.ts';
+import { type Piece, type Screen, Terminal } from './terminal.ts';
+import { duration, moment, sentence, settingText } from './words.ts';
+
+const REDRAW_MS = 100;
+const LONG_WAIT_MS = 500;
+
+const ERASE_LINE = '\x1b[K';
+const ERASE_BELOW = '\x1b[J';
+const WRAP_OFF = '\x1b[?7l';
+const WRAP_ON = '\x1b[?7h';
+const BELL = '\x07';
+
+export function liveView(screen: Screen): RunListener {
+  return new LiveView(screen);
+}
+
+class LiveView implements RunListener {
+  private readonly screen: Screen;
+  private readonly terminal: Terminal;
+  private run: { readonly heading: RunHeading; readonly now: () => RunMoment } | null = null;
+  private events: RunEvent[] = [];
+  private request: string | null = null;
+  private timer: NodeJS.Timeout | undefined;
+  /** By client, how long it had been waiting at the last look. */
+  private readonly waitsMs = new Map<string, number>();
+
+  constructor(screen: Screen) {
+    this.screen = screen;
+    this.terminal = new Terminal(screen);
+  }
+
+  began(heading: RunHeading, now: () => RunMoment): void {
+    const { terminal } = this;
+    this.run = { heading, now };
+    this.print([
+      ...terminal.paragraph([heading.scenario.title, 'strong']),
+      ...terminal.paragraph([`${settingText(heading)}; seed ${heading.seed}`, 'faint']),
+      '',
+      ...terminal.prose(heading.scenario.lesson),
+    ]);
+    const look = (): void => (terminal.canRedraw ? this.drawPanel() : this.printWaits(now()));
+    this.timer = setInterval(look, REDRAW_MS).unref();
+  }
+
+  happened(event: RunEvent): void {
+    this.events.push(event);
+    if (this.terminal.canRedraw && !isHeadline(event)) return;
+    this.printAt(event.atMs, [storyLine(event), toneOf(event)]);
+  }
+
+  asks(request: string | null): void {
+    this.request = request;
+    if (request === null) return this.drawPanel();
+    if (this.run === null || !this.terminal.canRedraw) {
+      return this.print(requestLines(this.terminal, request));
+    }
+    // The person may be looking at the boards.
+    this.screen.write(BELL);
+    this.drawPanel();
+  }
+
+  ended(record: RunRecord): void {
+    clearInterval(this.timer);
+    this.run = null;
+    this.events = [];
+    this.waitsMs.clear();
+    this.print(['', ...summaryLines(this.terminal, record)]);
+  }
+
+  private printWaits({ atMs, clients }: RunMoment): void {
+    for (const { name, waitingMs } of clients) {
+      const beforeMs = this.waitsMs.get(name) ?? 0;
+      this.waitsMs.set(name, waitingMs);
+      if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
+      this.printAt(atMs, [sentence(`${name} has waited about ${duration(beforeMs)}`), 'open']);
+    }
+  }
+
+  private printAt(atMs: number, text: Piece): void {
+    this.print(this.terminal.paragraph(text, [`${moment(atMs).padStart(7)}  `, 'faint']));
+  }
+
+  private print(lines: readonly string[]): void {
+    const erase = this.terminal.canRedraw ? `\r${ERASE_BELOW}` : '';
+    this.screen.write(`${erase}${lines.join('\n')}\n`);
+    this.drawPanel();
+  }
+
+  /**
+   * The cursor rests on an empty line above the panel. So the echo of a person's Enter, or a window
+   * that changes its size, leaves no copy of the panel behind. No mode of the terminal stays
+   * changed, because a run may be killed at any time.
+   */
+  private drawPanel(): void {
+    const { run, terminal, events, request } = this;
+    if (run === null || !terminal.canRedraw) return;
+    const lines = panelLines(terminal, { heading: run.heading, now: run.now(), events, request });
+    const text = ['', ...lines, ''].join(`${ERASE_LINE}\n`);
+    this.screen.write(`\r${WRAP_OFF}${text}${ERASE_BELOW}${WRAP_ON}\x1b[${lines.length + 1}A\r`);
+  }
+}

@@ -1,0 +1,110 @@
+/** Turns the events of a run into stretches of time: states of boards, faults, leaders. */
+import type { RunEvent } from '../record.ts';
+
+/** Boards are polled ten times a second, so the order of two changes this close is unknown. */
+const POLLING_ERROR_MS = 250;
+
+export interface Span {
+  readonly atMs: number;
+  readonly endMs: number;
+}
+
+export type EventOf<Type> = Extract<RunEvent, { readonly type: Type }>;
+export type BoardSpan = EventOf<'board'> & Span;
+export type ClientSpan = EventOf<'client'> & Span;
+export type FaultSpan = EventOf<'fault'> & Span & { readonly isRepaired: boolean };
+
+/** A whole run, or a run so far. */
+export interface History {
+  readonly events: readonly RunEvent[];
+  readonly durationMs: number;
+}
+
+export function eventsOf<Type extends RunEvent['type']>(
+  events: readonly RunEvent[],
+  type: Type,
+): EventOf<Type>[] {
+  return events.filter((event): event is EventOf<Type> => event.type === type);
+}
+
+export function boardSpans({ events, durationMs }: History, id: number): BoardSpan[] {
+  const all = eventsOf(events, 'board');
+  const own = all.filter(({ board }) => board === id);
+  const rivals = all.filter(({ board, state }) => board !== id && state === 'leading');
+  // An old leader that is polled just after its successor must not be drawn as a second leader.
+  const dated = own.map((event, index) => {
+    const before = own[index - 1];
+    if (before?.state !== 'leading' || ['leading', 'off'].includes(event.state)) return event;
+    const earliestMs = Math.max(before.atMs, event.atMs - POLLING_ERROR_MS);
+    const successor = rivals.find(({ atMs }) => earliestMs < atMs && atMs < event.atMs);
+    return { ...event, atMs: successor?.atMs ?? event.atMs };
+  });
+  return untilNext(dated, durationMs);
+}
+
+/** Ends where judging begins: the lab then stops the peers, and no client is at work any more. */
+export function clientSpans({ events, durationMs }: History, name: string): ClientSpan[] {
+  const judging = eventsOf(events, 'phase').find(({ phase }) => phase === 'judging');
+  const endMs = judging?.atMs ?? durationMs;
+  const own = eventsOf(events, 'client').filter((it) => it.client === name && it.atMs < endMs);
+  return untilNext(own, endMs);
+}
+
+export function faultSpans({ events, durationMs }: History): FaultSpan[] {
+  const repairs = new Map(eventsOf(events, 'repair').map(({ id, atMs }) => [id, atMs]));
+  return eventsOf(events, 'fault').map((fault) => ({
+    ...fault,
+    endMs: repairs.get(fault.id) ?? durationMs,
+    isRepaired: repairs.has(fault.id),
+  }));
+}
+
+/** When boards said that they lead. Spans overlap while a leader has not noticed a cut. */
+export function leaderSpans(history: History): BoardSpan[] {
+  const spans: BoardSpan[] = [];
+  for (const id of new Set(eventsOf(history.events, 'board').map(({ board }) => board))) {
+    for (const span of boardSpans(history, id).filter(({ state }) => state === 'leading')) {
+      const last = spans.at(-1);
+      const goesOn = last?.board === id && last.endMs === span.atMs && last.epoch === span.epoch;
+      if (goesOn) spans[spans.length - 1] = { ...last, endMs: span.endMs };
+      else spans.push(span);
+    }
+  }
+  return spans.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Deals spans, which are in order of time, into as few rows as show them without overlap. */
+export function inRows<T extends Span>(spans: readonly T[]): T[][] {
+  const rows: T[][] = [];
+  for (const span of spans) {
+    const free = rows.find((row) => (row.at(-1)?.endMs ?? 0) <= span.atMs);
+    if (free === undefined) rows.push([span]);
+    else free.push(span);
+  }
+  return rows;
+}
+
+/** The longest part of `span` that none of `covers` hides. They are in order of time. */
+export function longestUncovered(span: Span, covers: readonly Span[]): Span {
+  const parts = [span.atMs, ...covers.map(({ endMs }) => endMs)].map((fromMs, index) => ({
+    atMs: Math.max(fromMs, span.atMs),
+    endMs: Math.min(covers[index]?.atMs ?? span.endMs, span.endMs),
+  }));
+  return parts.reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
+}
+
+export function longestFirst<T extends Span>(spans: readonly T[]): T[] {
+  return spans.toSorted((a, b) => lengthOf(b) - lengthOf(a));
+}
+
+export function lengthOf({ atMs, endMs }: Span): number {
+  return endMs - atMs;
+}
+
+/** Each event lasts until the next, and the last one until `endMs`. */
+export function untilNext<T extends { readonly atMs: number }>(
+  events: readonly T[],
+  endMs: number,
+): (T & Span)[] {
+  return events.map((event, index) => ({ ...event, endMs: events[index + 1]?.atMs ?? endMs }));
+}

@@ -1,0 +1,68 @@
+/** An event of a run as a sentence, for the terminal and for the report's list of events. */
+import type { Phase, RunEvent } from '../record.ts';
+import type { EventOf } from './spans.ts';
+import { duration, STATE_WORDS, sentence, type Tone } from './words.ts';
+
+export const PHASE_WORDS: Readonly<Record<Phase, string>> = {
+  starting: 'the boards start',
+  running: 'the scenario runs',
+  settling: 'all faults end, and the boards catch up',
+  judging: 'the promises are checked',
+};
+
+export function storyLine(event: RunEvent): string {
+  return sentence(clauseOf(event));
+}
+
+/** Whether the event belongs to the short version of the story. */
+export function isHeadline(event: RunEvent): boolean {
+  if (event.type === 'board') return event.state === 'leading' || isOwnStop(event);
+  if (event.type === 'client') return event.state === 'expired';
+  return event.type !== 'phase';
+}
+
+/** A peer has ended by itself, and not because the lab ended it. */
+export function isOwnStop(event: RunEvent): boolean {
+  return event.type === 'board' && event.state === 'stopped' && event.detail !== undefined;
+}
+
+export function stateText({ state, detail }: EventOf<'board'>): string {
+  return state === 'silent' && detail === 'starting' ? 'starts' : STATE_WORDS[state];
+}
+
+export function toneOf(event: RunEvent): Tone {
+  const { type } = event;
+  if (type === 'fault' || isOwnStop(event)) return 'bad';
+  if (type === 'repair') return 'good';
+  return type === 'not tried' ? 'open' : 'plain';
+}
+
+function clauseOf(event: RunEvent): string {
+  switch (event.type) {
+    case 'phase':
+      return PHASE_WORDS[event.phase];
+    case 'board': {
+      const { board, state, epoch, detail } = event;
+      const term = state === 'leading' && epoch !== undefined ? ` in epoch ${epoch}` : '';
+      if (isOwnStop(event)) return `board ${board} stops by itself, with ${detail}`;
+      return `board ${board} ${stateText(event)}${term}`;
+    }
+    case 'fault':
+    case 'repair':
+      if (event.personMs === undefined) return event.text;
+      return `${event.text}, by hand, ${duration(event.personMs)} after the request`;
+    case 'not tried':
+      return event.text;
+    case 'client': {
+      const what = {
+        connected: `is connected to board ${event.board ?? '?'}`,
+        disconnected: 'loses its connection',
+        expired: 'loses its session',
+        closed: 'leaves',
+      };
+      return `${event.client} ${what[event.state]}`;
+    }
+    case 'note':
+      return event.text;
+  }
+}

@@ -1,0 +1,60 @@
+/** What the terminal says when a run has ended: promises, the short answers, the outcome. */
+import type { JudgedPromise, RunRecord } from '../record.ts';
+import { answersOf } from './answers.ts';
+import type { Terminal } from './terminal.ts';
+import { OUTCOME_TONES, promiseText, sentence, VERDICT_TONES } from './words.ts';
+
+const EVIDENCE_MAX = 3;
+const VERDICT_COLUMNS = 11;
+const QUESTION_COLUMNS = 28;
+
+export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
+  const isWide = terminal.columns >= 2 * QUESTION_COLUMNS;
+  const answers = answersOf(record).flatMap(({ question, headline, tone }) =>
+    isWide
+      ? terminal.paragraph([headline, tone], [question.padEnd(QUESTION_COLUMNS), 'strong'])
+      : terminal.paragraph([`${question} ${headline}`, tone]),
+  );
+  const promises = folded(record.promises).flatMap((promise) => promiseLines(terminal, promise));
+  const shown = titlesOf(terminal, record);
+  return [
+    ...[promises, answers, shown].flatMap((lines) => (lines.length > 0 ? [...lines, ''] : [])),
+    ...terminal.paragraph([sentence(record.summary), OUTCOME_TONES[record.outcome]]),
+  ];
+}
+
+/**
+ * Makes one entry of promises that were all left untried for one reason. A screen of them would
+ * push away what came before, such as the reminder to plug a board back in.
+ */
+function folded(promises: readonly JudgedPromise[]): readonly JudgedPromise[] {
+  const [first] = promises;
+  if (first === undefined || promises.length === 1) return promises;
+  const isAlike = promises.every(
+    ({ verdict, evidence }) => verdict === 'not tried' && evidence.join() === first.evidence.join(),
+  );
+  return isAlike ? [{ ...first, promise: 'all promises', expected: 'held' }] : promises;
+}
+
+function promiseLines(terminal: Terminal, promise: JudgedPromise): string[] {
+  const { verdict, isAboutLoss } = promise;
+  // With all evidence, the summary of a good run would not fit a screen.
+  const evidence = verdict === 'held' && !isAboutLoss ? [] : promise.evidence;
+  const shown = evidence.slice(0, EVIDENCE_MAX);
+  if (evidence.length > shown.length) shown.push('the report has more');
+  return [
+    ...terminal.paragraph(
+      [promiseText(promise), 'plain'],
+      [verdict.padEnd(VERDICT_COLUMNS), VERDICT_TONES[verdict]],
+    ),
+    ...shown.flatMap((line) =>
+      terminal.paragraph([sentence(line), 'faint'], [' '.repeat(VERDICT_COLUMNS + 2), 'plain']),
+    ),
+  ];
+}
+
+function titlesOf(terminal: Terminal, { exhibits }: RunRecord): string[] {
+  if (exhibits.length === 0) return [];
+  const titles = exhibits.map(({ title }) => `"${title}"`).join(', ');
+  return terminal.paragraph([`The report also shows ${titles}.`, 'plain']);
+}

@@ -1,0 +1,85 @@
+/**
+ * Text for a terminal or a pipe: made printable, fitted to the width, and coloured where the
+ * terminal and its user want colour (NO_COLOR, TERM).
+ */
+import process from 'node:process';
+import { printable } from '../../core/printable.ts';
+import { paragraphsOf, type Tone } from './words.ts';
+
+export type Screen = Partial<Pick<NodeJS.WriteStream, 'isTTY' | 'columns' | 'rows'>> & {
+  write(text: string): unknown;
+  hasColors?(): boolean;
+};
+
+export type Style = Tone | 'strong' | 'faint' | 'leader' | 'request';
+export type Piece = readonly [text: string, style: Style];
+
+const CODES: Readonly<Record<Exclude<Style, 'plain'>, string>> = {
+  good: '32',
+  bad: '1;31',
+  open: '33',
+  strong: '1',
+  faint: '2',
+  leader: '1;36',
+  request: '1;7',
+};
+
+/** Longer lines are hard to read. */
+const COLUMNS_MAX = 100;
+
+export class Terminal {
+  /** Whether lines can be drawn again in their place. */
+  readonly canRedraw: boolean;
+  private readonly screen: Screen;
+
+  constructor(screen: Screen) {
+    const { TERM } = process.env;
+    this.screen = screen;
+    this.canRedraw = screen.isTTY === true && TERM !== 'dumb';
+  }
+
+  /** The last column stays free: some terminals start a new line when it is written. */
+  get columns(): number {
+    return Math.min(COLUMNS_MAX, (this.screen.columns || 80) - 1);
+  }
+
+  get rows(): number {
+    return this.screen.rows || 24;
+  }
+
+  /** One line, cut at the edge of the screen. */
+  line(...pieces: readonly Piece[]): string {
+    let room = this.columns;
+    const painted = pieces.map(([text, style]) => {
+      const chars = [...printable(text)].slice(0, room);
+      room -= chars.length;
+      return this.paint(chars.join(''), style);
+    });
+    return painted.join('').trimEnd();
+  }
+
+  /** Text behind a margin, broken between words. In a pipe it stays one line, for `grep`. */
+  paragraph([text, style]: Piece, [margin, marginStyle]: Piece = ['', 'plain']): string[] {
+    const width = this.screen.isTTY ? this.columns - margin.length : Number.POSITIVE_INFINITY;
+    const lines: string[] = [];
+    for (const word of printable(text).split(' ')) {
+      const longer = `${lines.at(-1)} ${word}`;
+      if (lines.length > 0 && longer.length <= width) lines[lines.length - 1] = longer;
+      else lines.push(word);
+    }
+    return lines.map((line, index) => {
+      const before = index === 0 ? this.paint(margin, marginStyle) : ' '.repeat(margin.length);
+      return before + this.paint(line, style);
+    });
+  }
+
+  /** Paragraphs, each followed by an empty line. */
+  prose(text: string): string[] {
+    return paragraphsOf(text).flatMap((it) => [...this.paragraph([it, 'plain']), '']);
+  }
+
+  private paint(text: string, style: Style): string {
+    if (style === 'plain' || text === '' || !this.screen.hasColors?.()) return text;
+    return `\x1b[${CODES[style]}m${text}\x1b[0m`;
+  }
+}

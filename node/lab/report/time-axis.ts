@@ -1,0 +1,21 @@
+/** The axis of seconds below the timeline and below curves. */
+import { type Html, html, percent } from './html.ts';
+
+const STEPS_S = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600];
+const TICKS_MAX = 6;
+/** Between two ticks stand finer ones, which show when the timeline is magnified. */
+const FINE_TICKS = 5;
+
+export function timeAxis(durationMs: number): Html {
+  const seconds = durationMs / 1000;
+  const leastS = seconds / TICKS_MAX;
+  const fineS = (STEPS_S.find((step) => step >= leastS) ?? Math.ceil(leastS)) / FINE_TICKS;
+  const ticks = Array.from({ length: Math.ceil(seconds / fineS) }, (_, index) => {
+    const share = (index * fineS) / seconds;
+    // A label at the very end would be cut off.
+    const kind = index % FINE_TICKS === 0 && share < 0.92 ? 'tick' : 'tick fine';
+    const label = Number((index * fineS).toFixed(2));
+    return html`<span class="${kind}" style="left:${percent(share)}">${label} s</span>`;
+  });
+  return html`<div class="axis">${ticks}</div>`;
+}

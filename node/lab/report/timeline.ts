@@ -1,0 +1,169 @@
+/** The report's timeline: faults, leaders, boards, clients and writes, on one axis of time. */
+import type { BoardHeading, RunRecord } from '../record.ts';
+import { period } from './answers.ts';
+import { type Content, type Html, html, percent } from './html.ts';
+import {
+  boardSpans,
+  clientSpans,
+  eventsOf,
+  faultSpans,
+  inRows,
+  leaderSpans,
+  lengthOf,
+  longestFirst,
+  longestUncovered,
+  type Span,
+  untilNext,
+} from './spans.ts';
+import { stateText, storyLine } from './story.ts';
+import { timeAxis } from './time-axis.ts';
+import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
+import { duration, figure, STATE_WORDS } from './words.ts';
+
+interface Bar extends Span {
+  /** A class of the style sheet, and a key of the legend. */
+  readonly kind: string;
+  readonly label: string;
+  readonly explanation: string;
+}
+
+interface Lane {
+  readonly name: string;
+  readonly note?: string;
+  readonly bars: readonly Bar[];
+}
+
+const LEGEND: Readonly<Record<string, string>> = {
+  fault: 'fault',
+  breach: 'a promise breaks',
+  ...STATE_WORDS,
+  silent: 'starts, or does not answer',
+  connected: 'client is connected',
+  waiting: 'client waits',
+};
+
+/** These two keep the report of a long run small. */
+const WAITS_MAX = 200;
+const COLUMNS_MAX = 300;
+const COLUMN_MS_MIN = 100;
+
+export function timeline(record: RunRecord): Html {
+  const groups = [
+    [...noteLanes(record), ...faultLanes(record), ...breachLanes(record), ...leaderLanes(record)],
+    record.boards.map((board) => boardLane(record, board)),
+    clientNames(record).map((name) => clientLane(record, name)),
+  ];
+  const kinds = new Set(groups.flat().flatMap(({ bars }) => bars.map(({ kind }) => kind)));
+  const legend = Object.entries(LEGEND).filter(([kind]) => kinds.has(kind));
+  const draw = ({ name, note, bars }: Lane): Html =>
+    laneHtml(
+      name,
+      note,
+      bars.map((bar) => barHtml(bar, record.durationMs)),
+    );
+  return html`<div class="card timeline">
+    <fieldset><legend>Magnify</legend>
+      <label><input type="radio" name="zoom" checked> 1×</label>
+      <label><input type="radio" name="zoom" id="zoom4"> 4×</label>
+      <label><input type="radio" name="zoom" id="zoom16"> 16×</label>
+    </fieldset>
+    <div class="scroll" tabindex="0"><div class="lanes">
+      ${groups.map((lanes) => html`<div class="group">${lanes.map(draw)}</div>`)}
+      ${writesLane(record)}
+      ${laneHtml('', undefined, timeAxis(record.durationMs))}
+    </div></div>
+    <ul class="legend">
+      ${legend.map(([kind, words]) => html`<li><i class="${kind}"></i>${words}</li>`)}
+    </ul>
+  </div>`;
+}
+
+function noteLanes({ events, durationMs }: RunRecord): Lane[] {
+  const bars = untilNext(eventsOf(events, 'note'), durationMs).map((note) => {
+    return { ...note, kind: 'note', label: note.text, explanation: storyLine(note) };
+  });
+  return stacked('Notes', bars);
+}
+
+function faultLanes(record: RunRecord): Lane[] {
+  const bars = faultSpans(record).map((fault) => {
+    return { ...fault, kind: 'fault', explanation: storyLine(fault) };
+  });
+  return stacked('Faults', bars);
+}
+
+function breachLanes({ promises }: RunRecord): Lane[] {
+  const bars = promises.flatMap(({ verdict, atMs, promise }) => {
+    if (verdict !== 'broken' || atMs === undefined) return [];
+    return { atMs, endMs: atMs, kind: 'breach', label: '', explanation: `Broken: ${promise}` };
+  });
+  return bars.length > 0 ? [{ name: 'Broken', bars }] : [];
+}
+
+function leaderLanes(record: RunRecord): Lane[] {
+  const bars = leaderSpans(record).map((span) => {
+    return { ...span, kind: 'leading', label: `board ${span.board}`, explanation: storyLine(span) };
+  });
+  return stacked('Leader', bars);
+}
+
+function stacked(name: string, all: readonly Bar[]): Lane[] {
+  return inRows(all).map((bars, row) => ({ name: row === 0 ? name : '', bars }));
+}
+
+function boardLane(record: RunRecord, { id, rack, supply }: BoardHeading): Lane {
+  const bars = boardSpans(record, id).map((span) => {
+    return { ...span, kind: span.state, label: stateText(span), explanation: storyLine(span) };
+  });
+  const struck = faultSpans(record)
+    .filter(({ boards }) => boards.includes(id))
+    .map((fault) => ({ ...fault, kind: 'fault struck', label: '', explanation: storyLine(fault) }));
+  const note = [rack && `rack ${rack}`, supply && `supply ${supply}`].filter(Boolean).join(', ');
+  return { name: `Board ${id}`, note, bars: [...bars, ...struck] };
+}
+
+function clientLane(record: RunRecord, name: string): Lane {
+  const waits = clientWaits(record, name);
+  const connections = clientSpans(record, name)
+    .filter(({ state }) => state === 'connected')
+    .flatMap((span) => {
+      const bar = { ...span, kind: 'connected', label: '', explanation: storyLine(span) };
+      const label = `on board ${span.board ?? '?'}`;
+      return [bar, { ...bar, ...longestUncovered(span, waits), kind: 'label', label }];
+    });
+  const waiting = longestFirst(waits)
+    .slice(0, WAITS_MAX)
+    .map((wait) => {
+      const label = duration(lengthOf(wait));
+      return { ...wait, kind: 'waiting', label, explanation: `${name} waits for ${label}.` };
+    });
+  return { name, bars: [...connections, ...waiting] };
+}
+
+function writesLane({ requests, durationMs }: RunRecord): Content {
+  const columnMs = Math.max(COLUMN_MS_MIN, durationMs / COLUMNS_MAX);
+  const counts = new Map<number, number>();
+  for (const request of requests) {
+    if (request.type !== 'write' || !isAnswered(request)) continue;
+    const column = Math.floor(spanOf(request).endMs / columnMs);
+    counts.set(column, (counts.get(column) ?? 0) + 1);
+  }
+  if (counts.size === 0) return false;
+  const most = Math.max(...counts.values());
+  const path = [...counts].map(([column, count]) => `M${column} 0v-${count}h1V0z`).join('');
+  const chart = html`<svg class="writes" role="img" aria-label="Answered writes over time"
+    viewBox="0 -${most} ${durationMs / columnMs} ${most}" preserveAspectRatio="none">
+    <path d="${path}"/></svg>`;
+  return laneHtml('Writes', `up to ${figure(Math.round((most * 1000) / columnMs))}/s`, chart);
+}
+
+function laneHtml(name: string, note: string | undefined, track: Content): Html {
+  return html`<div class="lane"><div class="name">${name}<small>${note ?? ''}</small></div>
+    <div class="track">${track}</div></div>`;
+}
+
+function barHtml(bar: Bar, durationMs: number): Html {
+  const [left, width] = [bar.atMs, lengthOf(bar)].map((ms) => percent(ms / durationMs));
+  return html`<div class="bar ${bar.kind}" style="${`left:${left};width:${width}`}"
+    title="${period(bar)}: ${bar.explanation}"><span>${bar.label}</span></div>`;
+}

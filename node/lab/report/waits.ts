@@ -1,0 +1,93 @@
+/** How long the clients of a run waited: latencies, and gaps in which no write was answered. */
+import type { RunRecord, TimedRequest } from '../record.ts';
+import { clientSpans, eventsOf, lengthOf, longestFirst, type Span } from './spans.ts';
+import { byName } from './words.ts';
+
+/** A shorter wait is ordinary latency, and is not shown by itself. */
+export const WAIT_MS_MIN = 100;
+
+export function clientNames({ events, requests }: RunRecord): string[] {
+  const names = new Set([...eventsOf(events, 'client'), ...requests].map(({ client }) => client));
+  return [...names].sort(byName);
+}
+
+export function isAnswered({ outcome }: TimedRequest): boolean {
+  return outcome !== 'unknown';
+}
+
+export function spanOf({ atMs, tookMs }: TimedRequest): Span {
+  return { atMs, endMs: atMs + tookMs };
+}
+
+/**
+ * When a client waited for an answer or a connection, in order of time. Requests that overlap are
+ * one wait, until one of them is answered.
+ */
+export function clientWaits(record: RunRecord, name: string): Span[] {
+  const slow = record.requests
+    .filter((it) => it.client === name && (it.tookMs >= WAIT_MS_MIN || !isAnswered(it)))
+    .map((request) => ({ ...spanOf(request), isOver: isAnswered(request) }));
+  const cutOff = clientSpans(record, name)
+    .filter(({ state }) => state === 'disconnected' || state === 'expired')
+    .map((span) => ({ ...span, isOver: false }));
+  const waits: { atMs: number; endMs: number; isOver: boolean }[] = [];
+  for (const { atMs, endMs, isOver } of [...slow, ...cutOff].sort((a, b) => a.atMs - b.atMs)) {
+    const last = waits.at(-1);
+    if (last === undefined || last.isOver || atMs > last.endMs + WAIT_MS_MIN) {
+      const fromMs = Math.max(atMs, last?.endMs ?? 0);
+      if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isOver });
+    } else {
+      last.endMs = Math.max(last.endMs, endMs);
+      last.isOver = isOver;
+    }
+  }
+  return waits
+    .map(({ atMs, endMs }) => ({ atMs, endMs }))
+    .filter((wait) => lengthOf(wait) >= WAIT_MS_MIN);
+}
+
+/**
+ * The times in which clients waited and no write of any client was answered, the longest first.
+ * A time in which nobody asked is no gap. `requests` are in the order in which they ended.
+ */
+export function writeGaps(requests: readonly TimedRequest[]): Span[] {
+  const gaps: Span[] = [];
+  let endMs: number | undefined;
+  let askedMs = Number.POSITIVE_INFINITY;
+  const writers = new Set(requests.filter(({ type }) => type === 'write').map((it) => it.client));
+  for (const request of requests.filter(({ client }) => writers.has(client)).reverse()) {
+    // A writer that is stuck in a read does not get to its next write, so that read counts.
+    if (request.type === 'read' && isAnswered(request) && request.tookMs < WAIT_MS_MIN) continue;
+    const endedMs = spanOf(request).endMs;
+    if (request.type === 'write') endMs ??= endedMs;
+    if (request.type === 'write' && isAnswered(request)) {
+      gaps.push({ atMs: Math.max(endedMs, askedMs), endMs: endMs ?? endedMs });
+      endMs = endedMs;
+    }
+    askedMs = Math.min(askedMs, request.atMs);
+  }
+  if (endMs !== undefined) gaps.push({ atMs: askedMs, endMs });
+  return longestFirst(gaps.filter((gap) => lengthOf(gap) >= WAIT_MS_MIN));
+}
+
+export interface Latencies {
+  readonly answered: number;
+  readonly unanswered: number;
+  /** Of the answered requests; undefined if there is none. */
+  readonly medianMs: number | undefined;
+  readonly p99Ms: number | undefined;
+  /** Of all requests. */
+  readonly longestMs: number;
+}
+
+export function latenciesOf(requests: readonly TimedRequest[]): Latencies {
+  const times = Float64Array.from(requests.filter(isAnswered), ({ tookMs }) => tookMs).sort();
+  const rank = (share: number): number | undefined => times[Math.ceil(times.length * share) - 1];
+  return {
+    answered: times.length,
+    unanswered: requests.length - times.length,
+    medianMs: rank(0.5),
+    p99Ms: rank(0.99),
+    longestMs: requests.reduce((most, { tookMs }) => Math.max(most, tookMs), 0),
+  };
+}

@@ -1,0 +1,82 @@
+/** How the terminal and the report write times, numbers and states, so that both read alike. */
+import type { BoardState, JudgedPromise, RunHeading, RunRecord } from '../record.ts';
+
+export const STATE_WORDS: Readonly<Record<BoardState, string>> = {
+  leading: 'leads',
+  following: 'follows',
+  observing: 'observes',
+  looking: 'has no leader',
+  silent: 'does not answer',
+  stopped: 'is stopped',
+  off: 'has no power',
+};
+
+export const OUTCOME_WORDS: Readonly<Record<RunRecord['outcome'], string>> = {
+  'as expected': 'As expected',
+  broken: 'Broken',
+  'not tried': 'Not tried',
+  aborted: 'Aborted',
+};
+
+/** Chooses a colour. Colour only repeats what the words say. */
+export type Tone = 'good' | 'bad' | 'open' | 'plain';
+
+export const OUTCOME_TONES: Readonly<Record<RunRecord['outcome'], Tone>> = {
+  'as expected': 'good',
+  broken: 'bad',
+  'not tried': 'open',
+  aborted: 'open',
+};
+
+export const VERDICT_TONES: Readonly<Record<JudgedPromise['verdict'], Tone>> = {
+  held: 'good',
+  broken: 'bad',
+  'not tried': 'open',
+};
+
+export function promiseText({ promise, expected }: JudgedPromise): string {
+  return `${capitalised(promise)}${expected === 'broken' ? ' (meant to break)' : ''}`;
+}
+
+export function settingText({ kind, boards }: RunHeading): string {
+  if (kind === 'model') return 'a model, without boards';
+  if (boards.length === 0) return 'no board was used';
+  if (kind === 'virtual' || kind === 'real') return counted(boards.length, `${kind} board`);
+  return `${counted(boards.length, 'board')}, played by processes`;
+}
+
+/** A moment of the run. */
+export function moment(atMs: number): string {
+  return `${(atMs / 1000).toFixed(1)} s`;
+}
+
+export function duration(ms: number): string {
+  if (ms >= 999.5) return moment(ms);
+  return `${ms.toFixed(ms < 9.95 ? 1 : 0)} ms`;
+}
+
+export function figure(count: number): string {
+  return count.toLocaleString('en-US');
+}
+
+export function counted(count: number, noun: string): string {
+  return `${figure(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Puts `client 2` before `client 10`. */
+export function byName(a: string, b: string): number {
+  return a.localeCompare(b, 'en', { numeric: true });
+}
+
+export function capitalised(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+export function sentence(text: string): string {
+  return capitalised(/[.!?]$/.test(text) ? text : `${text}.`);
+}
+
+/** Empty lines divide paragraphs; other line ends are only those of the scenario file. */
+export function paragraphsOf(text: string): string[] {
+  return text.split(/\n\s*\n/).map((paragraph) => paragraph.trim().replace(/\s*\n\s*/g, ' '));
+}

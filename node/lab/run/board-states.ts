@@ -1,0 +1,133 @@
+/**
+ * Keeps track of what each board does. Roles come from `srvr`, which every ZooKeeper server
+ * answers; that a board is off or its peer has ended, the lab knows without asking.
+ */
+import { askWord } from '../../client/four-letter-word.ts';
+import { epochOf, type Zxid } from '../../core/zxid.ts';
+import { exitCodeTable } from '../../runtime/exit-codes.ts';
+import type { Board, BoardEvent } from '../boards/boards.ts';
+import type { BoardState, RunEvent } from '../record.ts';
+import type { Recorder } from './recorder.ts';
+import type { RunClock } from './run-clock.ts';
+
+const POLL_MS = 100;
+const ANSWER_TIMEOUT_MS = 1500;
+const ROLES: ReadonlyMap<string, BoardState> = new Map([
+  ['leader', 'leading'],
+  ['standalone', 'leading'],
+  ['follower', 'following'],
+  ['observer', 'observing'],
+]);
+
+interface Seen {
+  readonly state: BoardState;
+  readonly event: RunEvent & { epoch?: number };
+  /** Of the last answer. */
+  askedMs: number;
+  zxid: Zxid | undefined;
+}
+
+export class BoardStates {
+  /** Boards that are being unplugged: the end of their peers is no event of its own. */
+  unplugging: readonly number[] = [];
+  private readonly seen = new Map<number, Seen>();
+  private readonly clock: RunClock;
+  private readonly recorder: Recorder;
+  private isOver = false;
+
+  constructor(clock: RunClock, recorder: Recorder) {
+    this.clock = clock;
+    this.recorder = recorder;
+  }
+
+  stateOf(sid: number): BoardState {
+    return this.seen.get(sid)?.state ?? 'stopped';
+  }
+
+  /** Whether the board served when it was last asked, which was not before `sinceMs`. */
+  serves(sid: number, sinceMs = 0): boolean {
+    const seen = this.seen.get(sid);
+    return seen?.zxid !== undefined && seen.askedMs >= sinceMs;
+  }
+
+  /** The newest one, if a deposed leader has not noticed yet. */
+  leader(sinceMs = 0): number | undefined {
+    const leaders = [...this.seen].filter(
+      ([sid, { state }]) => state === 'leading' && this.serves(sid, sinceMs),
+    );
+    return leaders.sort(([, a], [, b]) => b.event.atMs - a.event.atMs)[0]?.[0];
+  }
+
+  /** The newest transaction that a board which serves has applied. */
+  lastZxid(): Zxid {
+    return Math.max(0, ...[...this.seen.values()].map(({ zxid = 0 }) => zxid));
+  }
+
+  async watch({ sid, client }: Board): Promise<void> {
+    const { signal } = this.clock;
+    while (!this.isOver && !signal.aborted) {
+      const [askedMs, before] = [this.clock.nowMs(), this.seen.get(sid)];
+      if (before?.state !== 'off' && before?.state !== 'stopped') {
+        const answer = await askWord('srvr', { ...client, timeoutMs: ANSWER_TIMEOUT_MS, signal });
+        if (this.seen.get(sid) === before) this.answered(sid, answer, askedMs);
+      }
+      await this.clock.pause(POLL_MS);
+    }
+  }
+
+  /** Keeps the states as they are, while the lab ends the peers. */
+  freeze(): void {
+    this.isOver = true;
+  }
+
+  switched(sid: number, isOn: boolean, atMs: number): void {
+    if (!isOn) this.change(sid, 'off', atMs);
+    else if (this.stateOf(sid) === 'off') this.change(sid, 'silent', atMs, 'starting');
+  }
+
+  heard(event: BoardEvent): void {
+    const atMs = this.clock.timeOf(event.atMs);
+    if (event.type === 'started') this.change(event.sid, 'silent', atMs, 'starting');
+    else if (this.stateOf(event.sid) !== 'off' && !this.unplugging.includes(event.sid)) {
+      this.change(event.sid, 'stopped', atMs, event.isAsked ? undefined : endingText(event.how));
+    }
+  }
+
+  private answered(sid: number, answer: string, askedMs: number): void {
+    const nowMs = this.clock.nowMs();
+    if (answer === '') {
+      if (this.clock.stalledMs(askedMs, nowMs) === 0) this.change(sid, 'silent', askedMs);
+      return;
+    }
+    const role = ROLES.get(/^Mode: (\w+)$/m.exec(answer)?.[1] ?? '');
+    const zxid = Number(/^Zxid: (0x[0-9a-f]+)$/m.exec(answer)?.[1] ?? 0);
+    const known = this.seen.get(sid)?.event.epoch;
+    const isReelected = known !== undefined && known !== epochOf(zxid);
+    if (isReelected && !this.isOver) this.seen.delete(sid);
+    this.change(sid, role ?? 'looking', nowMs);
+    const seen = this.seen.get(sid);
+    if (seen === undefined || role === undefined || this.isOver) return;
+    // Until it has committed something, a new leader shows a zxid of its predecessor's epoch.
+    const hasCommitted =
+      seen.zxid !== undefined && zxid > seen.zxid && epochOf(zxid) === epochOf(seen.zxid);
+    if (role === 'leading' && hasCommitted) seen.event.epoch = epochOf(zxid);
+    seen.askedMs = askedMs;
+    seen.zxid = zxid;
+  }
+
+  private change(board: number, state: BoardState, atMs: number, detail?: string): void {
+    const before = this.seen.get(board);
+    if (this.isOver || before?.state === state) return;
+    const event = this.recorder.add(
+      { type: 'board', board, state, ...(detail === undefined ? {} : { detail }) },
+      Math.max(atMs, before?.event.atMs ?? 0),
+    );
+    this.seen.set(board, { state, event, askedMs: 0, zxid: undefined });
+  }
+}
+
+export function endingText(how: number | string): string {
+  if (typeof how === 'string') return `signal ${how}`;
+  const meaning = exitCodeTable.find(({ code }) => code === how)?.meaning;
+  return `exit code ${how}${meaning === undefined ? '' : `: ${meaning}`}`;
+}

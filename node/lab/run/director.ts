@@ -1,0 +1,216 @@
+/** Carries out the steps of a plan on the boards: makes faults, waits, and repairs them. */
+import { Prng } from '../../core/prng.ts';
+import type { Effect, Injected } from '../boards/boards.ts';
+import { type Fault, sidsOf } from '../boards/faults.ts';
+import { isStillAwaited } from '../promises/during-faults.ts';
+import { duration, sentence } from '../report/words.ts';
+import type { PlannedStep } from '../scenario/plan.ts';
+import type { FaultStep } from '../scenario/scenario.ts';
+import { absentOf, resolveTarget, type Situation } from '../scenario/targets.ts';
+import { boardsText, faultText, repairText } from './fault-text.ts';
+import { awaitAllBoards, type MadeFault, type Scene } from './scene.ts';
+
+/** A fault that outlasts its time by more than this gets a note that says why. */
+const QUIET_OVERTIME_MS = 2000;
+
+export class Director {
+  /** Why a step was not carried out. The steps after it would mean something else, and are left. */
+  obstacle: string | undefined;
+  private readonly scene: Scene;
+  private readonly isByHand: boolean;
+  private readonly lasting = new Map<MadeFault, Injected>();
+  private named: readonly number[] = [];
+
+  constructor(scene: Scene, isByHand: boolean) {
+    this.scene = scene;
+    this.isByHand = isByHand;
+  }
+
+  /** Looks for a fault that these boards cannot make, before anything is done to them. */
+  rehearse(plan: readonly PlannedStep[]): void {
+    const { boards } = this.scene;
+    const sids = boards.all.map(({ sid }) => sid);
+    for (const { action } of plan) {
+      if (action.type !== 'fault') continue;
+      const absent = absentOf([...action.target, ...action.other], boards.all);
+      if (absent !== undefined) this.giveUp(action.sentence, `there is no ${absent}`);
+      const reasons = sids.flatMap((sid) => {
+        const ability = boards.ability(
+          action.faultOf(
+            [sid],
+            sids.filter((other) => other !== sid),
+          ),
+        );
+        return ability.can === 'not' ? [ability.why] : [];
+      });
+      if (reasons.length === sids.length) this.giveUp(action.sentence, reasons[0] ?? '');
+    }
+  }
+
+  async carryOut(step: PlannedStep): Promise<void> {
+    const { clock, states, patienceMs } = this.scene;
+    const { action } = step;
+    const waited = `after ${duration(patienceMs)}`;
+    if (action.type === 'fault') await this.faultStep(action, step);
+    else if (action.type === 'repair everything') await this.repairAll();
+    else if (action.type === 'correct the server lists') await this.correctLists(action.sentence);
+    else if (action.type === 'wait for a leader') {
+      const sinceMs = clock.nowMs();
+      const leader = await clock.until(patienceMs, () => states.leader(sinceMs));
+      if (leader === null) this.giveUp(action.sentence, `no board led ${waited}`);
+    } else if (action.type === 'wait for all boards') {
+      const missing = await awaitAllBoards(this.scene);
+      if (missing.length > 0)
+        this.giveUp(action.sentence, `${boardsText(missing)} did not serve ${waited}`);
+    }
+  }
+
+  /** For a workload that makes faults of its own. */
+  async inject(fault: Fault): Promise<(() => Promise<void>) | null> {
+    await this.make(faultText(fault, undefined).text, fault, sidsOf(fault), undefined);
+    const made = [...this.lasting.keys()].findLast((it) => it.fault === fault);
+    return made === undefined ? null : () => this.repair([made]);
+  }
+
+  repairAll(): Promise<void> {
+    return this.repair([...this.lasting.keys()]);
+  }
+
+  private async faultStep(action: FaultStep, { ms, seed, board }: PlannedStep): Promise<void> {
+    const { clock, patienceMs } = this.scene;
+    const sides = await clock.until(patienceMs, () => {
+      const prng = new Prng(seed);
+      const now = this.situation(board === undefined ? this.named : [board]);
+      const sids = resolveTarget(action.target, now, prng);
+      if (sids === null) return null;
+      // "The others" are the rest, and "a follower" is drawn from the rest.
+      const boards = now.boards.map((it) =>
+        sids.includes(it.sid) ? { ...it, isStruck: true } : it,
+      );
+      const named = action.other.includes('the others') ? sids : now.named;
+      const others =
+        resolveTarget(action.other, { ...now, boards, named }, prng)?.filter(
+          (sid) => !sids.includes(sid),
+        ) ?? [];
+      return (others.length > 0 || action.other.length === 0) && { sids, others };
+    });
+    if (sides === null)
+      return this.giveUp(action.sentence, `there was no such board for ${duration(patienceMs)}`);
+    this.named = sides.sids;
+    await this.make(action.sentence, action.faultOf(sides.sids, sides.others), sides.sids, ms);
+  }
+
+  private async correctLists(step: string): Promise<void> {
+    const { boards, scenario } = this.scene;
+    const servers = boards.all.map(({ sid }) => sid);
+    const sids = servers.filter(
+      (sid) => (scenario.layout.boards[sid - 1]?.servers ?? servers).length < servers.length,
+    );
+    if (sids.length > 0)
+      await this.make(step, { kind: 'stop', sids, change: { servers } }, sids, 0);
+  }
+
+  private async make(
+    step: string,
+    fault: Fault,
+    sids: readonly number[],
+    forMs: number | undefined,
+  ): Promise<void> {
+    const { boards, clock, recorder, states, faults } = this.scene;
+    clock.signal.throwIfAborted();
+    const ability = boards.ability(fault);
+    if (ability.can === 'not') return this.giveUp(step, ability.why);
+    const leader = states.leader();
+    const { label, text } = faultText(fault, leader);
+    if (fault.kind === 'power') states.unplugging = sids;
+    const injected = await boards.inject(fault);
+    states.unplugging = [];
+    const fromMs = clock.timeOf(injected.atMs);
+    const caveat = ability.can === 'partly' ? sentence(ability.why) : undefined;
+    recorder.add(
+      { type: 'fault', id: faults.length, boards: sids, label, text, ...this.delayOf(injected) },
+      fromMs,
+    );
+    if (fault.kind === 'power') for (const sid of sids) states.switched(sid, false, fromMs);
+    if (caveat !== undefined && !faults.some((earlier) => earlier.caveat === caveat))
+      recorder.add({ type: 'note', text: caveat });
+    const made = {
+      fault,
+      sids,
+      text,
+      leader,
+      caveat,
+      askedMs: clock.timeOf(injected.askedMs),
+      fromMs,
+      toMs: Number.POSITIVE_INFINITY,
+    };
+    faults.push(made);
+    this.lasting.set(made, injected);
+    if (forMs === undefined) return;
+    await clock.pause(forMs);
+    await this.repair([made]);
+  }
+
+  /** On a slow machine an election may outlast the fault. That must not read as a broken promise. */
+  private async awaitPromised(due: readonly MadeFault[]): Promise<void> {
+    const { clock, recorder, patienceMs } = this.scene;
+    const isKept = (): boolean => !due.some((made) => isStillAwaited(this.scene, made));
+    const quietMs = Math.min(patienceMs, QUIET_OVERTIME_MS);
+    if ((await clock.until(quietMs, isKept)) || quietMs === patienceMs || clock.signal.aborted)
+      return;
+    const text =
+      `The fault lasts up to ${duration(patienceMs)} longer (--patience): ` +
+      'the lab waits for the write or the new leader that the scenario promises.';
+    recorder.add({ type: 'note', text });
+    await clock.until(patienceMs - quietMs, isKept);
+  }
+
+  private async repair(due: readonly MadeFault[]): Promise<void> {
+    const { clock, recorder, states, faults } = this.scene;
+    await this.awaitPromised(due);
+    for (const made of due) {
+      clock.signal.throwIfAborted();
+      const injected = this.lasting.get(made);
+      if (injected === undefined) continue;
+      this.lasting.delete(made);
+      made.toMs = clock.nowMs();
+      const effect = await injected.undo();
+      const atMs = clock.timeOf(effect.atMs);
+      const others = [...this.lasting.keys()].map(({ fault }) => fault);
+      const text = repairText(made.fault, others);
+      recorder.add(
+        { type: 'repair', id: faults.indexOf(made), text, ...this.delayOf(effect) },
+        atMs,
+      );
+      for (const sid of made.sids) {
+        if (!this.faultsOn(sid).some(({ fault }) => fault.kind === 'power'))
+          states.switched(sid, true, atMs);
+      }
+    }
+  }
+
+  private situation(named: readonly number[]): Situation {
+    const { boards, states } = this.scene;
+    const all = boards.all.map(({ sid, domains }) => ({
+      sid,
+      domains,
+      state: states.stateOf(sid),
+      isStruck: this.faultsOn(sid).length > 0,
+    }));
+    return { boards: all, leader: states.leader(), named };
+  }
+
+  private faultsOn(sid: number): MadeFault[] {
+    return [...this.lasting.keys()].filter(({ sids }) => sids.includes(sid));
+  }
+
+  private delayOf({ askedMs, atMs }: Effect): { personMs?: number } {
+    return this.isByHand ? { personMs: Math.round(atMs - askedMs) } : {};
+  }
+
+  private giveUp(step: string, why: string): void {
+    if (this.obstacle !== undefined) return;
+    this.obstacle = `The step "${step}" was not carried out. ${sentence(why)}`;
+    this.scene.recorder.add({ type: 'not tried', text: this.obstacle });
+  }
+}

@@ -1,0 +1,90 @@
+/** The part of the tree that the lab's clients write: reads it from one board, and removes it. */
+import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
+import { formatHostPort } from '../../client/connect-string.ts';
+import { type DataAndStat, ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import type { Board } from '../boards/boards.ts';
+
+/** On real boards, the lab writes below this znode only. */
+export const OWN_ZNODE = '/picket-lab';
+
+const SESSION_TIMEOUT_MS = 10_000;
+const IN_FLIGHT_MAX = 200;
+
+/** By path, parents first. */
+export type Znodes = ReadonlyMap<string, DataAndStat>;
+
+export function addressOf({ client }: Board): string {
+  return formatHostPort(client);
+}
+
+/** As of all that is committed. Null if the board does not answer. */
+export function readTree(board: Board, root: string, signal: AbortSignal): Promise<Znodes | null> {
+  return withClient([board], signal, (client) => znodesOf(client, root));
+}
+
+/** Whether the board opens a session, which takes a commit. */
+export function takesSession(board: Board, signal: AbortSignal): Promise<true | null> {
+  return withClient([board], signal, async () => true as const);
+}
+
+/** Leaves the lab's znode absent or empty. Null if the boards do not answer, or refuse. */
+export function resetOwnTree(
+  boards: readonly Board[],
+  to: 'absent' | 'empty',
+  signal: AbortSignal,
+): Promise<true | null> {
+  return withClient(boards, signal, async (client) => {
+    const paths = [...(await znodesOf(client, OWN_ZNODE)).keys()].reverse();
+    await forEachPath(paths, (path) => client.delete(path));
+    if (to === 'empty') await client.create(OWN_ZNODE, '');
+    return true as const;
+  });
+}
+
+async function znodesOf(client: ZooKeeperClient, root: string): Promise<Znodes> {
+  await client.sync('/');
+  const znodes = new Map<string, DataAndStat>();
+  const paths = [root];
+  await forEachPath(paths, async (path) => {
+    if (path === '/zookeeper') return;
+    const znode = await client.getData(path);
+    znodes.set(path, znode);
+    if (znode.stat.numChildren === 0) return;
+    for (const name of await client.getChildren(path))
+      paths.push(`${path === '/' ? '' : path}/${name}`);
+  });
+  return znodes;
+}
+
+/** Uses `paths` up; `visit` may add to them. Ephemeral znodes may vanish meanwhile. */
+async function forEachPath(paths: string[], visit: (path: string) => Promise<void>): Promise<void> {
+  const unlessGone = (error: unknown): void => {
+    if (!hasCode(error, ErrorCode.noNode)) throw error;
+  };
+  while (paths.length > 0)
+    await Promise.all(paths.splice(0, IN_FLIGHT_MAX).map((path) => visit(path).catch(unlessGone)));
+}
+
+async function withClient<T>(
+  boards: readonly Board[],
+  signal: AbortSignal,
+  use: (client: ZooKeeperClient) => Promise<T>,
+): Promise<T | null> {
+  const client = new ZooKeeperClient({
+    connectString: boards.map(addressOf).join(),
+    sessionTimeoutMs: SESSION_TIMEOUT_MS,
+  });
+  const close = (): Promise<void> => client.close();
+  signal.addEventListener('abort', close);
+  try {
+    await client.connect();
+    return await use(client);
+  } catch (error) {
+    if (error instanceof ZooKeeperError) return null;
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', close);
+    await close();
+  }
+}

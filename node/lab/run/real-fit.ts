@@ -1,0 +1,35 @@
+/** A scenario file is checked against the boards that it describes. Real boards may be others. */
+import type { Board, BoardPlan } from '../boards/boards.ts';
+import { Promised } from '../promises/catalogue.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { boardsText } from './fault-text.ts';
+
+/** Fewer voters lose their majority with any one of them. */
+const VOTERS_MIN = 3;
+const NEED_A_MAJORITY: readonly string[] = [Promised.writesGoOn, Promised.newLeader];
+
+/** Why the scenario cannot be tried on these real boards; null if it can. */
+export function misfitOf(
+  { workload, layout, promises }: Scenario,
+  boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
+): string | null {
+  const subject = `The workload ${workload.name}`;
+  if (workload.localOnly !== undefined)
+    return `${subject} ${workload.localOnly}, so it needs processes or virtual boards.`;
+  const needed = workload.needs?.(boards);
+  if (needed)
+    return `${subject} needs ${needed}; you have ${boardsText(boards.map(({ sid }) => sid))}.`;
+  const [voters, planned] = [countVoters(boards), countVoters(layout.boards)];
+  const atRisk = promises.find(
+    ({ promise, expected }) => expected === 'held' && NEED_A_MAJORITY.includes(promise),
+  );
+  if (atRisk === undefined || voters >= Math.min(VOTERS_MIN, planned)) return null;
+  return (
+    `The scenario promises "${atRisk.promise}" for ${planned} voting boards. You have ${voters}, ` +
+    'so no majority is left when one fails: add boards, or use a copy without that promise.'
+  );
+}
+
+function countVoters(boards: readonly Pick<BoardPlan, 'isObserver'>[]): number {
+  return boards.filter(({ isObserver }) => !isObserver).length;
+}

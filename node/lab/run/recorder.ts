@@ -1,0 +1,100 @@
+/** Collects the events and requests of a run, and knows at each moment which client waits. */
+import type { Happening, RunEvent, RunMoment, TimedRequest } from '../record.ts';
+import type { RunClock } from './run-clock.ts';
+
+type ClientState = Extract<Happening, { type: 'client' }>['state'];
+
+interface Client {
+  board: number | null;
+  answered: number;
+  /** Since when it has been without a connection, or without the answer that it lost with it. */
+  cutOffMs: number | null;
+  /** Oldest first. */
+  readonly open: Set<{ readonly atMs: number }>;
+}
+
+export class Recorder {
+  readonly events: RunEvent[] = [];
+  readonly requests: TimedRequest[] = [];
+  private readonly clients = new Map<string, Client>();
+  private readonly clock: RunClock;
+  private readonly onEvent: (event: RunEvent) => void;
+
+  constructor(clock: RunClock, onEvent: (event: RunEvent) => void) {
+    this.clock = clock;
+    this.onEvent = onEvent;
+  }
+
+  /** Events after the end of the run come from its cleaning up, and are dropped. */
+  add(happening: Happening, atMs = this.clock.nowMs()): RunEvent {
+    const event = { ...happening, atMs: rounded(atMs) };
+    if (this.clock.signal.aborted) return event;
+    this.events.push(event);
+    this.onEvent(event);
+    return event;
+  }
+
+  connection(name: string, state: ClientState, board?: number): void {
+    const client = this.clientOf(name);
+    const [oldest] = client.open;
+    const isCutOff = state === 'disconnected' || state === 'expired';
+    client.cutOffMs = isCutOff ? (client.cutOffMs ?? oldest?.atMs ?? this.clock.nowMs()) : null;
+    client.board = state === 'connected' ? (board ?? null) : null;
+    this.add({
+      type: 'client',
+      client: name,
+      state,
+      ...(client.board === null ? {} : { board: client.board }),
+    });
+  }
+
+  /** A request is sent now. The result is to be called when it ends. */
+  request(name: string, type: TimedRequest['type']): (outcome: TimedRequest['outcome']) => void {
+    const client = this.clientOf(name);
+    const sent = {
+      client: name,
+      type,
+      atMs: rounded(this.clock.nowMs()),
+      ...(client.board === null ? {} : { board: client.board }),
+    };
+    client.open.add(sent);
+    return (outcome) => {
+      client.open.delete(sent);
+      if (outcome !== 'unknown') client.answered += 1;
+      this.requests.push({ ...sent, tookMs: rounded(this.clock.nowMs() - sent.atMs), outcome });
+    };
+  }
+
+  moment(): RunMoment {
+    const atMs = this.clock.nowMs();
+    const clients = [...this.clients].map(
+      ([
+        name,
+        {
+          board,
+          answered,
+          cutOffMs,
+          open: [oldest],
+        },
+      ]) => {
+        return { name, board, answered, waitingMs: atMs - (cutOffMs ?? oldest?.atMs ?? atMs) };
+      },
+    );
+    return { atMs, clients };
+  }
+
+  private clientOf(name: string): Client {
+    const client = this.clients.get(name) ?? {
+      board: null,
+      answered: 0,
+      cutOffMs: null,
+      open: new Set(),
+    };
+    this.clients.set(name, client);
+    return client;
+  }
+}
+
+function rounded(ms: number): number {
+  return Math.floor(ms * 10) / 10;
+}

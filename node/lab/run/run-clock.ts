@@ -1,0 +1,67 @@
+/**
+ * The time of one run, and waiting in it. The clock notices when the lab itself could not run, on a
+ * machine that is overloaded or suspended. That time is never held against the boards.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Maybe } from '../workload.ts';
+
+const POLL_MS = 25;
+const STALL_MS = 250;
+
+export class RunClock {
+  readonly signal: AbortSignal;
+  private readonly originMs = performance.now();
+  private readonly stalls: { readonly fromMs: number; readonly toMs: number }[] = [];
+  private lastBeatMs = 0;
+
+  /** All waiting ends when `signal` is aborted. */
+  constructor(signal: AbortSignal) {
+    this.signal = signal;
+    const timer = setInterval(() => this.beat(), POLL_MS).unref();
+    signal.addEventListener('abort', () => clearInterval(timer));
+  }
+
+  nowMs(): number {
+    return this.timeOf(performance.now());
+  }
+
+  timeOf(performanceMs: number): number {
+    return performanceMs - this.originMs;
+  }
+
+  /** For how long the lab was held up between two moments. */
+  stalledMs(fromMs: number, toMs: number): number {
+    this.beat();
+    return this.stalls.reduce(
+      (sum, stall) =>
+        sum + Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),
+      0,
+    );
+  }
+
+  async pause(ms: number): Promise<void> {
+    await sleep(ms, undefined, { signal: this.signal }).catch(() => undefined);
+  }
+
+  /** Null if the condition has given nothing within the time, or the run has ended. */
+  async until<T>(
+    timeoutMs: number,
+    condition: () => Maybe<T> | Promise<Maybe<T>>,
+  ): Promise<T | null> {
+    const fromMs = this.nowMs();
+    while (!this.signal.aborted) {
+      const found = await condition();
+      if (found !== null && found !== undefined && found !== false) return found;
+      const nowMs = this.nowMs();
+      if (nowMs - fromMs - this.stalledMs(fromMs, nowMs) >= timeoutMs) break;
+      await this.pause(POLL_MS);
+    }
+    return null;
+  }
+
+  private beat(): void {
+    const toMs = this.nowMs();
+    if (toMs - this.lastBeatMs > STALL_MS) this.stalls.push({ fromMs: this.lastBeatMs, toMs });
+    this.lastBeatMs = toMs;
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * The plan of one run: a scenario's steps in a row, with everything drawn that the file leaves to
+ * chance. A seed gives the same plan each time; what the peers make of it differs from run to run.
+ */
+import { Prng } from '../../core/prng.ts';
+import type { Action, Step } from './scenario.ts';
+
+export interface PlannedStep {
+  readonly action: Action;
+  /** How long to wait, or how long the fault lasts. */
+  readonly ms: number | undefined;
+  /** Draws "a follower" and "any board" when the step is due. */
+  readonly seed: number;
+  /** Within `for each board`: what "that board" means. */
+  readonly board: number | undefined;
+}
+
+export function planOf(
+  steps: readonly Step[],
+  sids: readonly number[],
+  seed: number,
+): PlannedStep[] {
+  const prng = new Prng(seed);
+  const unfold = (block: readonly Step[], board?: number): PlannedStep[] =>
+    block.flatMap((step) => {
+      switch (step.type) {
+        case 'repeat':
+          return Array.from({ length: step.times }, () => unfold(step.steps, board)).flat();
+        case 'for each board':
+          return sids.flatMap((sid) => unfold(step.steps, sid));
+        case 'one of':
+          return unfold([prng.pick(step.steps)], board);
+        default: {
+          const time = 'time' in step ? step.time : undefined;
+          const ms = time && time.minMs + prng.below(time.maxMs - time.minMs + 1);
+          return [{ action: step, ms, seed: prng.next(), board }];
+        }
+      }
+    });
+  return unfold(steps);
+}
+
+/** Upper bounds for the number of steps and the sum of their times, whatever the seed. */
+export function sizeOf(steps: readonly Step[], boards: number): { count: number; ms: number } {
+  const size = { count: 0, ms: 0 };
+  for (const step of steps) {
+    if (!('steps' in step)) {
+      size.count += 1;
+      size.ms += 'time' in step ? step.time.maxMs : 0;
+      continue;
+    }
+    const choices = step.type === 'one of' ? step.steps.map((one) => [one]) : [step.steps];
+    const sizes = choices.map((choice) => sizeOf(choice, boards));
+    const times = step.type === 'repeat' ? step.times : step.type === 'one of' ? 1 : boards;
+    size.count += Math.max(1, ...sizes.map(({ count }) => times * count));
+    size.ms += times * Math.max(0, ...sizes.map(({ ms }) => ms));
+  }
+  return size;
+}

@@ -1,0 +1,127 @@
+/** The keys of a scenario file that describe its boards: how many, where, and what they run. */
+
+import { findKnownKey, nearestKnownKey } from '../../config/known-keys.ts';
+import type { BoardPlan, Layout } from '../boards/boards.ts';
+import { BOARDS_MAX } from '../boards/local/zoo-cfg.ts';
+import { Mistake, quote, suggestion } from './mistake.ts';
+import { DOMAIN, parseTarget } from './targets.ts';
+import { countOf, sentenceOf, textOf, type Value, type YamlValues } from './yaml-values.ts';
+
+export const LAYOUT_KEYS = [
+  'boards',
+  'observers',
+  'racks',
+  'supplies',
+  'software',
+  'server lists',
+  'settings',
+];
+
+const BOARDS_DEFAULT = 3;
+const PROGRAMS = ['this', 'other', 'apache'] as const;
+
+/**
+ * Scenario files are passed around and run as root, so they may set times and limits, but no key
+ * that names a file, a program, an address or a port.
+ */
+const SETTABLE =
+  /^(tickTime|(init|sync)Limit|m(in|ax)SessionTimeout|forceSync|picket\.fault\.[\w.]+|picket\.[\w.]+(Ms|Max|Bytes))$/;
+
+export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): Layout {
+  const given = yaml.read(keys.get('boards'), (value) =>
+    countOf(sentenceOf(value), '"boards"', BOARDS_MAX),
+  );
+  // After a wrong count, no board number is reported as a second mistake.
+  const length = given ?? (keys.has('boards') ? BOARDS_MAX : BOARDS_DEFAULT);
+  const boards = Array.from({ length }, (): BoardPlan => ({}));
+  const listed = (value: Value | undefined): number[] =>
+    yaml.list(value, (item) => numbersOf(sentenceOf(item), boards)).flat();
+  const change = (
+    sids: readonly number[],
+    to: (board: BoardPlan, sid: number) => BoardPlan,
+  ): void => {
+    for (const sid of sids)
+      boards[sid - 1] = { ...boards[sid - 1], ...to(boards[sid - 1] ?? {}, sid) };
+  };
+  const eachEntry = (
+    key: string,
+    example: string,
+    read: (name: string, value: Value) => void,
+  ): void => {
+    for (const [name, value] of yaml.entries(keys.get(key), example))
+      yaml.read(value, () => read(name, value));
+  };
+
+  yaml.read(keys.get('observers'), (value) => {
+    const names = yaml.list(value, sentenceOf).join(', ');
+    if (/^\d+$/.test(names))
+      throw new Mistake(`say which boards observe, not how many: "board ${length}"`);
+    if (names === '') return;
+    change(numbersOf(names, boards), () => ({ isObserver: true }));
+    if (boards.filter(({ isObserver }) => !isObserver).length < 2)
+      throw new Mistake('observers need an ensemble; leave at least two boards to vote');
+  });
+  for (const [key, domain] of [
+    ['racks', DOMAIN.rack],
+    ['supplies', DOMAIN.supply],
+  ] as const) {
+    eachEntry(key, 'a: boards 1 and 2', (name, value) => {
+      if (!/^[\w-]{1,32}$/.test(name))
+        throw new Mistake(
+          `${quote(name)} is no name; use one word of up to 32 letters (a to z) and digits`,
+        );
+      change(listed(value), ({ domains = {} }, sid) => {
+        if (domain in domains)
+          throw new Mistake(`board ${sid} is under "${key}" twice; keep one of the two`);
+        return { domains: { ...domains, [domain]: name } };
+      });
+    });
+  }
+  eachEntry('software', 'board 1: apache', (who, value) => {
+    const name = sentenceOf(value);
+    const program = PROGRAMS.find((known) => known === name);
+    if (program === undefined)
+      throw new Mistake(`the lab cannot run ${quote(name)}; ${suggestion(name, PROGRAMS)}`);
+    change(numbersOf(who, boards), () => ({ program }));
+  });
+  eachEntry('server lists', 'boards 1 and 2: boards 1, 2 and 3', (who, value) => {
+    const servers = [...new Set(listed(value))];
+    change(numbersOf(who, boards), (_, sid) => {
+      if (servers.includes(sid)) return { servers };
+      throw new Mistake(`board ${sid} is missing from its own list; add it`);
+    });
+  });
+  return { boards, config: readSettings(yaml, keys.get('settings')) };
+}
+
+function readSettings(yaml: YamlValues, settings: Value | undefined): Record<string, string> {
+  const config: Record<string, string> = {};
+  for (const [key, value] of yaml.entries(settings, 'tickTime: 2000', textOf)) {
+    yaml.read(value, () => {
+      if (findKnownKey(key) === undefined) {
+        const nearest = nearestKnownKey(key);
+        const remedy = nearest === undefined ? 'remove it' : `did you mean "${nearest}"?`;
+        throw new Mistake(`${quote(key)} is no key of zoo.cfg; ${remedy}`);
+      }
+      if (!SETTABLE.test(key))
+        throw new Mistake(
+          `a scenario may set times, limits and picket.fault keys only; remove ${quote(key)}`,
+        );
+      const text = sentenceOf(value);
+      if (!/^[\w.-]+$/.test(text))
+        throw new Mistake(`${key} is ${quote(text)}; write one number or word`);
+      config[key] = text;
+    });
+  }
+  return config;
+}
+
+function numbersOf(text: string, boards: readonly BoardPlan[]): number[] {
+  return parseTarget(text, boards).flatMap((part) => {
+    if (typeof part === 'number') return part;
+    if (part === 'all boards') return boards.map((_, index) => index + 1);
+    throw new Mistake(
+      `${quote(text)} cannot stand here; name boards by number, like "boards 1 and 2"`,
+    );
+  });
+}

@@ -1,0 +1,220 @@
+/** Reads a scenario file. Every mistake in it is named, with its line and a remedy. */
+import path from 'node:path';
+import { readWrittenFile } from '../../config/written-text.ts';
+import type { BoardPlan } from '../boards/boards.ts';
+import { BUSY, MIXED } from '../clients/mixed-workload.ts';
+import { COURSE_WORKLOADS } from '../course/workloads.ts';
+import { Promised, promisesNamed, USUAL } from '../promises/catalogue.ts';
+import { ToClients } from '../promises/to-clients.ts';
+import type { Workload } from '../workload.ts';
+import { Mistake, quote, suggestion } from './mistake.ts';
+import { sizeOf } from './plan.ts';
+import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
+import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
+import { parseAction } from './sentences.ts';
+import { countOf, hasEntries, sentenceOf, textOf, type Value, YamlValues } from './yaml-values.ts';
+
+export const SCENARIO_KEYS = [
+  'title',
+  'lesson',
+  ...LAYOUT_KEYS,
+  'clients',
+  'workload',
+  'from the start',
+  'steps',
+  'must hold',
+  'must break',
+];
+
+const WORKLOADS = [MIXED, BUSY, ...COURSE_WORKLOADS];
+const FILE_BYTES_MAX = 64 * 1024;
+const CLIENTS_MAX = 16;
+const STEPS_MAX = 1000;
+const MINUTES_MAX = 30;
+
+/** The message is for the user, and has a line for each mistake. */
+export class ScenarioError extends Error {}
+
+/** Throws ScenarioError or WrittenFileError. */
+export function readScenario(file: string): Scenario {
+  return parseScenario(file, readWrittenFile(file, FILE_BYTES_MAX).text);
+}
+
+export function parseScenario(file: string, text: string): Scenario {
+  const yaml = new YamlValues(text);
+  const scenario =
+    yaml.mistakes.length === 0 ? scenarioOf(yaml, path.parse(file).name, text) : null;
+  if (scenario !== null && yaml.mistakes.length === 0) return scenario;
+  const mistakes = yaml.mistakes.sort((a, b) => a.line - b.line);
+  throw new ScenarioError(mistakes.map((it) => `${file}:${it.line}: ${it.text}`).join('\n'));
+}
+
+function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
+  const keys = yaml.entries(yaml.root, 'boards: 3');
+  const workload = yaml.read(keys.get('workload'), workloadOf) ?? MIXED;
+  for (const [key, value] of keys) {
+    if (!SCENARIO_KEYS.includes(key))
+      yaml.refuse(
+        value,
+        `${quote(key)} is no key of a scenario; ${suggestion(key, SCENARIO_KEYS)}`,
+      );
+    else if (workload.isModel && LAYOUT_KEYS.includes(key))
+      yaml.refuse(
+        value,
+        `the workload ${workload.name} is a model without boards; remove "${key}"`,
+      );
+  }
+  if (!keys.has('steps') && !workload.isModel && yaml.mistakes.length === 0) {
+    yaml.refuse(
+      yaml.root,
+      'nothing happens in this scenario; add "steps: unplug the leader for 3s"',
+    );
+  }
+  const { boards, config } = workload.isModel ? { boards: [], config: {} } : readLayout(yaml, keys);
+  yaml.read(keys.get('workload'), () => {
+    const needed = workload.needs?.(
+      boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
+    );
+    if (needed) throw new Mistake(`the workload ${workload.name} needs ${needed}`);
+  });
+  const reader = new StepReader(yaml, boards, workload);
+  const firstFaults = yaml.list(keys.get('from the start'), (value) => reader.firstFault(value));
+  const steps = reader.steps(keys.get('steps'));
+  yaml.read(keys.get('steps'), () => {
+    const { count, ms } = sizeOf(steps, boards.length);
+    if (count > STEPS_MAX)
+      throw new Mistake(`these are more than ${STEPS_MAX} steps; repeat them less often`);
+    if (ms > MINUTES_MAX * 60_000)
+      throw new Mistake(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
+  });
+  return {
+    name,
+    title: yaml.read(keys.get('title'), textOf) ?? name,
+    lesson: yaml.read(keys.get('lesson'), textOf) ?? '',
+    text,
+    layout: {
+      boards,
+      config: { ...workload.settings, ...config },
+      portKeys: workload.portKeys ?? [],
+    },
+    clients:
+      yaml.read(keys.get('clients'), (value) =>
+        countOf(sentenceOf(value), '"clients"', CLIENTS_MAX),
+      ) ?? boards.length,
+    workload,
+    firstFaults,
+    steps,
+    promises: promisesOf(yaml, keys, workload, reader.hasPowerCut),
+  };
+}
+
+function workloadOf(value: Value): Workload {
+  const name = sentenceOf(value);
+  const workload = WORKLOADS.find((known) => known.name === name);
+  if (workload !== undefined) return workload;
+  throw new Mistake(
+    `${quote(name)} is no workload; ${suggestion(
+      name,
+      WORKLOADS.map((known) => known.name),
+    )}`,
+  );
+}
+
+function promisesOf(
+  yaml: YamlValues,
+  keys: ReadonlyMap<string, Value>,
+  workload: Workload,
+  hasPowerCut: boolean,
+): Scenario['promises'] {
+  const broken = yaml
+    .list(keys.get('must break'), (value) => promisesNamed(sentenceOf(value), workload))
+    .flat();
+  const held = yaml
+    .list(keys.get('must hold'), (value) => {
+      const sentence = sentenceOf(value);
+      const named = promisesNamed(sentence, workload);
+      if (sentence === USUAL || !named.some((promise) => broken.includes(promise))) return named;
+      throw new Mistake(`${quote(sentence)} is under "must break" too; keep one of the two`);
+    })
+    .flat();
+  const all = new Set([
+    ...(keys.has('must hold') ? held : promisesNamed(USUAL, workload)),
+    ...broken,
+  ]);
+  // Where a power cut is only a kill, the report has to say that this part was not tried.
+  const { nothingLost } = ToClients;
+  if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
+    all.add(Promised.powerCut);
+  return [...all].map((promise) => ({
+    promise,
+    expected: broken.includes(promise) ? 'broken' : 'held',
+  }));
+}
+
+class StepReader {
+  hasPowerCut = false;
+  private readonly yaml: YamlValues;
+  private readonly boards: readonly BoardPlan[];
+  private readonly workload: Workload;
+  /** "That board" needs an earlier step that names one. */
+  private isBoardNamed = false;
+
+  constructor(yaml: YamlValues, boards: readonly BoardPlan[], workload: Workload) {
+    this.yaml = yaml;
+    this.boards = boards;
+    this.workload = workload;
+  }
+
+  steps(list: Value | undefined): Step[] {
+    return this.yaml
+      .list(list, (value): Step[] => {
+        if (!hasEntries(value)) return [this.action(value)];
+        return [...this.yaml.entries(value, '3 times:')].map(([head, body]) =>
+          this.block(head, body),
+        );
+      })
+      .flat();
+  }
+
+  firstFault(value: Value): FaultStep {
+    const step = this.action(value);
+    if (step.type !== 'fault' || step.time !== undefined)
+      throw new Mistake(
+        'only faults without a time can be there from the start; move this to "steps"',
+      );
+    if (/leader|follower|observer/.test(step.sentence))
+      throw new Mistake('no board has a role before the start; name boards by number');
+    return step;
+  }
+
+  private block(head: string, body: Value): Step {
+    this.isBoardNamed ||= head === 'for each board';
+    if (head === 'for each board' || head === 'one of')
+      return { type: head, steps: this.steps(body) };
+    const [, times] = /^(\S+) times?$/.exec(head) ?? [];
+    if (times !== undefined)
+      return {
+        type: 'repeat',
+        steps: this.steps(body),
+        times: countOf(times, 'the number of times', STEPS_MAX),
+      };
+    throw new Mistake(
+      `${quote(head)} takes no colon; write a step as one sentence, ` +
+        'or begin a block with "3 times:", "one of:" or "for each board:"',
+    );
+  }
+
+  private action(value: Value): Action {
+    const step = parseAction(sentenceOf(value), this.boards, this.workload.steps ?? []);
+    if (step.type !== 'fault') return step;
+    const unclear = step.target.find((part) => part === 'that board' || part === 'the others');
+    if (unclear !== undefined && !this.isBoardNamed && this.yaml.mistakes.length === 0) {
+      throw new Mistake(
+        `no earlier step names a board, so "${unclear}" is unclear; name the board`,
+      );
+    }
+    this.isBoardNamed = true;
+    this.hasPowerCut ||= step.faultOf([], []).kind === 'power';
+    return step;
+  }
+}

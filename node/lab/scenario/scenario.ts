@@ -1,0 +1,51 @@
+/** A scenario as its file says it: boards are still "the leader", and times may be ranges. */
+import type { Layout } from '../boards/boards.ts';
+import type { Fault } from '../boards/faults.ts';
+import type { Workload } from '../workload.ts';
+import type { Target } from './targets.ts';
+import type { TimeRange } from './times.ts';
+
+export interface Scenario {
+  readonly name: string;
+  readonly title: string;
+  readonly lesson: string;
+  readonly text: string;
+  /** A model has no boards. */
+  readonly layout: Layout;
+  readonly clients: number;
+  readonly workload: Workload;
+  /** Made before the peers start. */
+  readonly firstFaults: readonly FaultStep[];
+  readonly steps: readonly Step[];
+  readonly promises: readonly { readonly promise: string; readonly expected: 'held' | 'broken' }[];
+}
+
+export type Step =
+  | Action
+  | { readonly type: 'repeat'; readonly times: number; readonly steps: readonly Step[] }
+  | { readonly type: 'for each board' | 'one of'; readonly steps: readonly Step[] };
+
+/** A step of one sentence. */
+export type Action =
+  | FaultStep
+  | { readonly type: 'wait'; readonly sentence: string; readonly time: TimeRange }
+  | { readonly type: FixedSentence | 'workload'; readonly sentence: string };
+
+export const FIXED_SENTENCES = [
+  'wait for a leader',
+  'wait for all boards',
+  'repair everything',
+  'correct the server lists',
+] as const;
+export type FixedSentence = (typeof FIXED_SENTENCES)[number];
+
+export interface FaultStep {
+  readonly type: 'fault';
+  readonly sentence: string;
+  readonly target: Target;
+  /** The far side of a cut; empty for other faults. */
+  readonly other: Target;
+  readonly faultOf: (sids: readonly number[], others: readonly number[]) => Fault;
+  /** Without a time, the fault lasts until everything is repaired. */
+  readonly time?: TimeRange;
+}

@@ -1,0 +1,180 @@
+/** The sentences that a scenario may have as steps, and the fault that each of them stands for. */
+import type { BoardPlan } from '../boards/boards.ts';
+import { Mistake, quote, suggestion } from './mistake.ts';
+import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
+import { parseTarget } from './targets.ts';
+import { parseTime, parseTimeRange } from './times.ts';
+
+const CELSIUS_MAX = 125;
+const CARD_DELAY_MS_MAX = 10_000;
+const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
+/** Attempts to end a fault. The step that is nearest in spelling would do the opposite. */
+const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restore|repair) /;
+
+interface FaultSentence {
+  readonly example: string;
+  /** Groups: `who` is struck, `other` is the far side of a cut, `amount` goes to `read`. */
+  readonly pattern: RegExp;
+  readonly read: (amount: string) => FaultStep['faultOf'];
+  /** Repaired at once, unless the sentence gives a time. */
+  readonly isBrief?: true;
+}
+
+const FAULT_SENTENCES: readonly FaultSentence[] = [
+  {
+    example: 'unplug the leader',
+    pattern: /^unplug (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'power', sids }),
+  },
+  {
+    example: 'pull the cable of the leader',
+    pattern: /^pull the cables? of (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'cable', sids }),
+  },
+  {
+    example: 'cut the leader from the others',
+    pattern: /^cut (?<who>.+?)(?: off)? from (?<other>.+)$/,
+    read: () => (sids, others) => ({ kind: 'partition', groups: [sids, others] }),
+  },
+  {
+    example: 'drop what the leader sends to the others',
+    pattern: /^drop what (?<who>.+) sends? to (?<other>.+)$/,
+    read: () => (from, to) => ({ kind: 'oneWay', from, to }),
+  },
+  {
+    example: 'drop what the leader receives from the others',
+    pattern: /^drop what (?<who>.+) receives? from (?<other>.+)$/,
+    read: () => (to, from) => ({ kind: 'oneWay', from, to }),
+  },
+  {
+    example: 'kill the leader',
+    pattern: /^kill (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'kill', sids }),
+  },
+  {
+    example: 'freeze the leader',
+    pattern: /^freeze (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'hang', sids }),
+  },
+  {
+    example: 'stop the leader',
+    pattern: /^stop (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'stop', sids }),
+  },
+  {
+    example: 'restart the leader',
+    pattern: /^restart (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'stop', sids }),
+    isBrief: true,
+  },
+  {
+    example: 'upgrade the leader',
+    pattern: /^upgrade (?<who>.+)$/,
+    read: () => (sids) => ({ kind: 'stop', sids, change: { program: 'this' } }),
+    isBrief: true,
+  },
+  {
+    example: 'heat the leader to 90 degrees',
+    pattern: /^heat (?<who>.+) to (?<amount>\d+) ?(?:[°º]? ?c|degrees)$/,
+    read: (amount) => {
+      const celsius = atMost(Number(amount), CELSIUS_MAX, `${CELSIUS_MAX} degrees`);
+      return (sids) => ({ kind: 'heat', sids, celsius });
+    },
+  },
+  {
+    example: 'set the clock of the leader forward by 1h',
+    pattern: /^set the clocks? of (?<who>.+) forward by (?<amount>.+)$/,
+    read: (amount) => clockJump(amount, 1),
+  },
+  {
+    example: 'set the clock of the leader back by 1h',
+    pattern: /^set the clocks? of (?<who>.+) back by (?<amount>.+)$/,
+    read: (amount) => clockJump(amount, -1),
+  },
+  {
+    example: 'make the card of the leader read-only',
+    pattern: /^make the cards? of (?<who>.+) read[- ]?only$/,
+    read: () => (sids) => ({ kind: 'readOnlyCard', sids }),
+  },
+  {
+    example: 'make the card of the leader forgetful',
+    pattern: /^make the cards? of (?<who>.+) forgetful$/,
+    read: () => (sids) => ({ kind: 'forgetfulCard', sids }),
+  },
+  {
+    example: 'slow the card of the leader by 200ms',
+    pattern: /^slow (?:down )?the cards? of (?<who>.+) by (?<amount>.+)$/,
+    read: (amount) => {
+      const delayMs = atMost(parseTime(amount), CARD_DELAY_MS_MAX, '10s');
+      return (sids) => ({ kind: 'slowCard', sids, delayMs });
+    },
+  },
+];
+
+export const STEP_EXAMPLES: readonly string[] = [
+  'wait 2s',
+  ...FIXED_SENTENCES,
+  ...FAULT_SENTENCES.map(({ example }) => example),
+];
+
+/** `own` are the steps of the scenario's workload. */
+export function parseAction(
+  sentence: string,
+  boards: readonly BoardPlan[],
+  own: readonly string[],
+): Action {
+  const ownStep = own.find((step) => step.toLowerCase() === sentence);
+  if (ownStep !== undefined) return { type: 'workload', sentence: ownStep };
+  const [, time] = /^wait (?:for )?([\d.-].*)$/.exec(sentence) ?? [];
+  if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
+  if (boards.length === 0) {
+    throw new Mistake(
+      `${quote(sentence)} is no step of this model; ${suggestion(sentence, ['wait 2s', ...own])}`,
+    );
+  }
+  const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
+  return type === undefined ? parseFault(sentence, boards, own) : { type, sentence };
+}
+
+function parseFault(
+  sentence: string,
+  boards: readonly BoardPlan[],
+  own: readonly string[],
+): FaultStep {
+  const [, deed = sentence, lasts] = /^(?!wait )(.+) for (.+)$/.exec(sentence) ?? [];
+  for (const { pattern, read, isBrief } of FAULT_SENTENCES) {
+    const { who, other, amount = '' } = pattern.exec(deed)?.groups ?? {};
+    if (who === undefined) continue;
+    const time = lasts ?? (isBrief ? '0s' : undefined);
+    const step: FaultStep = {
+      type: 'fault',
+      sentence,
+      target: parseTarget(who, boards),
+      other: other === undefined ? [] : parseTarget(other, boards),
+      faultOf: read(amount),
+      ...(time === undefined ? {} : { time: parseTimeRange(time) }),
+    };
+    const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
+    if (twice === undefined) return step;
+    throw new Mistake(`board ${twice} is on both sides of the cut; name it on one side only`);
+  }
+  if (REPAIR.test(deed)) {
+    const remedy = 'to end a fault, give it a time such as "for 3s", or write "repair everything"';
+    throw new Mistake(`${quote(deed)} is no step; ${remedy}`);
+  }
+  // With the author's own board in the examples, the nearest one can be pasted.
+  const [who = 'the leader'] =
+    /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
+  const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
+  throw new Mistake(`${quote(deed)} is no step; ${suggestion(deed, [...examples, ...own])}`);
+}
+
+function clockJump(amount: string, sign: number): FaultStep['faultOf'] {
+  const byMs = sign * atMost(parseTime(amount), CLOCK_JUMP_MS_MAX, '3650 days');
+  return (sids) => ({ kind: 'clock', sids, byMs });
+}
+
+function atMost(value: number, max: number, maxText: string): number {
+  if (value > max) throw new Mistake(`that is more than the lab can do; write at most ${maxText}`);
+  return value;
+}

@@ -1,0 +1,138 @@
+/**
+ * The values of a YAML file, each with its line. Mistakes are collected, so that the author of a
+ * file hears of all of them at once.
+ */
+import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { plainPunctuation } from '../../config/written-text.ts';
+import { Mistake, quote } from './mistake.ts';
+
+const SENTENCE_MAX = 200;
+
+const COLON = 'check the indentation, and put a text that has ": " in it in quotes';
+/** By the parser's error code. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  TAB_AS_INDENT: 'indent with spaces',
+  BLOCK_AS_IMPLICIT_KEY: COLON,
+  BAD_INDENT: 'indent the items of a list alike, and close every bracket',
+  MULTIPLE_DOCS: 'keep one scenario in a file',
+};
+
+export interface Value {
+  readonly line: number;
+  readonly node: unknown;
+}
+
+export class YamlValues {
+  readonly mistakes: { readonly line: number; readonly text: string }[] = [];
+  readonly root: Value;
+  private readonly lines = new LineCounter();
+
+  constructor(text: string) {
+    // Text pasted from a web page has no-break spaces, long dashes, or a code fence around it.
+    const typed = text
+      .replace(/^[\p{Zs}\p{Pd}\p{Cf}]+|:\xa0/gmu, plainPunctuation)
+      .replace(/^```.*/gm, '');
+    // In the failsafe schema every value is text: a rack may be called `no` or `1e3`.
+    const { contents, errors } = parseDocument(typed, {
+      schema: 'failsafe',
+      lineCounter: this.lines,
+      prettyErrors: false,
+      uniqueKeys: false,
+    });
+    this.root = this.valueOf(contents, 1);
+    // Further syntax errors mostly follow from the first.
+    for (const { code, message, pos } of errors.slice(0, 1)) {
+      const remedy = REMEDIES[code] ?? 'write "key: value" or "- item", and close every quote';
+      const cause = message.replace(/;.*/s, '');
+      this.mistakes.push({
+        line: this.lines.linePos(pos[0]).line,
+        text: `this is not YAML (${cause}); ${remedy}`,
+      });
+    }
+  }
+
+  /** Undefined if there is no value, or if `read` throws a Mistake, which is then noted. */
+  read<T>(value: Value | undefined, read: (value: Value) => T): T | undefined {
+    if (value === undefined) return undefined;
+    try {
+      if (isAlias(value.node))
+        throw new Mistake('a text that begins with * needs quotes; aliases are not read');
+      return read(value);
+    } catch (error) {
+      if (!(error instanceof Mistake)) throw error;
+      this.refuse(value, error.message);
+      return undefined;
+    }
+  }
+
+  refuse({ line }: Value, text: string): void {
+    this.mistakes.push({ line, text });
+  }
+
+  /** Each value has the line of its key. `example` shows a right entry. */
+  entries(value: Value | undefined, example: string, keyOf = sentenceOf): Map<string, Value> {
+    const entries = new Map<string, Value>();
+    this.read(value, ({ node, line }) => {
+      if (!isMap(node)) throw new Mistake(`write lines like "${example}" here`);
+      for (const pair of node.items) {
+        this.read(this.valueOf(pair.key, line), (key) => {
+          const first = entries.get(keyOf(key));
+          if (first !== undefined)
+            throw new Mistake(
+              `${quote(keyOf(key))} is in line ${first.line} already; keep one of the two`,
+            );
+          entries.set(keyOf(key), { line: key.line, node: pair.value });
+        });
+      }
+    });
+    return entries;
+  }
+
+  /** Reads each item. A single value counts as a list of one. */
+  list<T>(value: Value | undefined, read: (item: Value) => T): T[] {
+    if (value === undefined) return [];
+    const items = (isSeq(value.node) ? value.node.items : [value.node]).map((node) =>
+      this.valueOf(node, value.line),
+    );
+    if (items.length === 0) this.refuse(value, 'the list is empty; add an item, or remove it');
+    return items.map((item) => this.read(item, read)).filter((item) => item !== undefined);
+  }
+
+  private valueOf(node: unknown, otherLine: number): Value {
+    const offset = isNode(node) ? node.range?.[0] : undefined;
+    return { node, line: offset === undefined ? otherLine : this.lines.linePos(offset).line };
+  }
+}
+
+export function hasEntries({ node }: Value): boolean {
+  return isMap(node);
+}
+
+/** On one line. */
+export function textOf({ node }: Value): string {
+  if (isMap(node) || isSeq(node)) throw new Mistake(`a single text belongs here; ${COLON}`);
+  const text = isScalar(node)
+    ? String(node.value ?? '')
+        .replace(/\s+/g, ' ')
+        .trim()
+    : '';
+  if (text === '') throw new Mistake('the value is missing; add it, or remove the line');
+  return text;
+}
+
+/** Capitals, typographic punctuation and a full stop make no difference. */
+export function sentenceOf(value: Value): string {
+  const text = plainPunctuation(textOf(value))
+    .toLowerCase()
+    .replace(/^"(.*)"$/, '$1')
+    .replace(/\.$/, '');
+  if (text.length <= SENTENCE_MAX) return text;
+  throw new Mistake(
+    `${quote(text)} is longer than ${SENTENCE_MAX} characters; begin each item with "- "`,
+  );
+}
+
+export function countOf(text: string, what: string, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
+  throw new Mistake(`${what} is ${quote(text)}; write a whole number from 1 to ${max}`);
+}

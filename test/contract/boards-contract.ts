@@ -1,0 +1,68 @@
+/** What the lab's boards do, of whichever kind. There are three, and board 3 may be switched. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { it } from 'node:test';
+import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
+import type { Fault } from '../../node/lab/boards/faults.ts';
+import { boardOf, during, leaderAmong, WAIT_MS, wordOf } from '../helpers/lab-boards.ts';
+import { RawSocket } from '../helpers/ports.ts';
+import { until } from '../helpers/processes.ts';
+
+const sids = [3];
+
+/** `whileOff` makes further checks while board 3 has no power. */
+export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>): void {
+  it('a board without power is silent, closes nothing, and returns with the last undo', async () => {
+    const boards = get();
+    await leaderAmong(boards);
+    const idle = new RawSocket(net.connect(boardOf(boards, 3).client));
+    await once(idle.socket, 'connect');
+    await leaderAmong(boards);
+    const beforeMs = performance.now();
+    const first = await boards.inject({ kind: 'power', sids });
+    assert.ok(beforeMs <= first.askedMs && first.askedMs <= first.atMs);
+    assert.ok(first.atMs <= performance.now());
+    await during(boards, { kind: 'power', sids }, async () => {
+      assert.equal(await first.undo(), await first.undo());
+      await leaderAmong(boards, [1, 2]);
+      assert.equal(await wordOf(boards, 3), '');
+      assert.equal(idle.isEnded || idle.isClosed, false);
+      await whileOff?.();
+    });
+    await leaderAmong(boards);
+    idle.write('srvr');
+    await until('the old connection to end', WAIT_MS, () => idle.isClosed);
+    assert.equal(idle.received.length, 0);
+  });
+
+  const faults: readonly (readonly [Fault, answer: RegExp])[] = [
+    [{ kind: 'cable', sids }, /^$/],
+    [{ kind: 'hang', sids }, /^$/],
+    [{ kind: 'partition', groups: [[1, 2], sids] }, /not currently serving/],
+    [{ kind: 'oneWay', from: [1, 2], to: sids }, /not currently serving/],
+  ];
+  for (const [fault, answer] of faults) {
+    it(`${fault.kind}: takes a board out until it is undone, or is refused with the reason`, async () => {
+      const boards = get();
+      const ability = boards.ability(fault);
+      if (ability.can === 'not') {
+        assert.equal(boards.kind, 'real');
+        return await assert.rejects(boards.inject(fault), new BoardsError(ability.why));
+      }
+      await leaderAmong(boards);
+      await during(boards, fault, async () => {
+        await until('board 3 to be out', WAIT_MS, async () => {
+          const view = await wordOf(boards, await leaderAmong(boards, [1, 2]), 'brds');
+          const isMissed = view !== '' && JSON.parse(view).boards[2].role !== 'following';
+          return isMissed && answer.test(await wordOf(boards, 3));
+        });
+      });
+      await leaderAmong(boards);
+    });
+  }
+
+  it('refuses a board that is not there', async () => {
+    await assert.rejects(get().inject({ kind: 'power', sids: [7] }), /there is no board 7/);
+  });
+}

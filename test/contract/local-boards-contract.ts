@@ -1,0 +1,171 @@
+/** What both kinds of board on this machine do, beyond the contract of all boards. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import type { BoardEvent, OverheardVote } from '../../node/lab/boards/boards.ts';
+import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
+import { openLocal } from '../../node/lab/boards/local/open-local.ts';
+import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import {
+  boardOf,
+  during,
+  leaderAmong,
+  othersThan,
+  read,
+  WAIT_MS,
+  withClient,
+} from '../helpers/lab-boards.ts';
+import { until } from '../helpers/processes.ts';
+import { boardsContract } from './boards-contract.ts';
+
+type Kind = 'processes' | 'virtual';
+
+const DAY_MS = 86_400_000;
+const METRICS = {
+  'metricsProvider.className': 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
+};
+const METRICS_PORT = 'metricsProvider.httpPort';
+
+export function localBoardsContract(kind: Kind): void {
+  describe(`three boards: ${kind}`, { concurrency: false }, () => ensembleContract(kind));
+  describe(`one board: ${kind}`, { concurrency: false }, () => boardContract(kind));
+}
+
+function ensembleContract(kind: Kind): void {
+  let boards: LocalBoards;
+  const votes: OverheardVote[] = [];
+  before(async () => {
+    const layout = { boards: [{}, {}, {}] };
+    boards = await openLocal({ kind, layout, onVote: (vote) => votes.push(vote) });
+  });
+  after(() => boards.close());
+
+  it('overhears the votes, of which a one-way cut stops one direction', async () => {
+    const startMs = performance.now();
+    await boards.start();
+    const leader = await leaderAmong(boards);
+    assert.ok(votes.some(({ notification }) => notification.leader === leader));
+    assert.ok(votes.every(({ atMs }) => startMs < atMs && atMs < performance.now()));
+    const [deaf = 0, other = 0] = othersThan(leader);
+    await during(boards, { kind: 'oneWay', from: [leader, other], to: [deaf] }, async () => {
+      const cutMs = performance.now();
+      const first = await until('a vote of the deaf board', WAIT_MS, () => {
+        return votes.find(({ from, atMs }) => from === deaf && atMs > cutMs);
+      });
+      await leaderAmong(boards, [leader, other]);
+      assert.deepEqual(
+        votes.filter(({ to, atMs }) => to === deaf && atMs > first.atMs),
+        [],
+      );
+    });
+  });
+
+  boardsContract(() => boards);
+
+  it('stops a hot board, starts its peer again as systemd would, and has it back when cool', async () => {
+    await during(boards, { kind: 'heat', sids: [3], celsius: 108 }, async () => {
+      await until('a start after the stop', WAIT_MS, () => {
+        return /108 °C[\s\S]*picket is up/.test(read(boards.log(3, 50)).join());
+      });
+    });
+    const sensor = path.join(boards.board(3).files.sensors, 'sys/class/thermal/thermal_zone0/temp');
+    assert.equal(fs.readFileSync(sensor, 'utf8'), '45000');
+    await leaderAmong(boards);
+  });
+}
+
+/** Alone, a board gets nothing back from others, so what it has lost shows. */
+function boardContract(kind: Kind): void {
+  let boards: LocalBoards;
+  const sids = [1];
+  const events: BoardEvent[] = [];
+  const create = (znode: string) => withClient(boardOf(boards, 1), (it) => it.create2(znode, ''));
+  const lastEnd = () => events.findLast((event) => event.type === 'ended');
+  before(async () => {
+    const layout = { boards: [{ config: METRICS }], portKeys: [METRICS_PORT] };
+    boards = await openLocal({ kind, layout, onEvent: (event) => events.push(event) });
+    await boards.start();
+  });
+  after(() => boards.close());
+
+  it('sets the date, and sets it back', async () => {
+    const daysAhead = async (znode: string): Promise<number> => {
+      return Math.abs(Math.round(((await create(znode)).stat.ctime - Date.now()) / DAY_MS));
+    };
+    await during(boards, { kind: 'clock', sids, byMs: 3 * DAY_MS }, async () => {
+      assert.equal(await daysAhead('/future'), 3);
+    });
+    assert.equal(await daysAhead('/today'), 0);
+  });
+
+  it('has a further port, which falls silent with the board', async () => {
+    const { host, port } = boardOf(boards, 1).ports.get(METRICS_PORT) ?? assert.fail();
+    const get = (ms: number) =>
+      fetch(`http://${host}:${port}/metrics`, { signal: AbortSignal.timeout(ms) });
+    assert.match(await (await get(WAIT_MS)).text(), /znode_count/);
+    await during(boards, { kind: 'cable', sids }, () => assert.rejects(get(300), /timeout/));
+  });
+
+  it('lets a frozen peer go on, and starts a killed one anew', async () => {
+    const seen = events.length;
+    const since = () => events.slice(seen).map((it) => (it.type === 'ended' ? it.how : it.type));
+    await during(boards, { kind: 'hang', sids }, () => undefined);
+    await create('/thawed');
+    assert.deepEqual(since(), []);
+    await during(boards, { kind: 'kill', sids }, () => undefined);
+    await create('/restarted');
+    assert.deepEqual(since(), ['SIGKILL', 'started']);
+  });
+
+  it('makes each write wait for a slow card', async () => {
+    // The start of the peer must not count as waiting for the card.
+    await create('/fast');
+    await during(boards, { kind: 'slowCard', sids, delayMs: 300 }, async () => {
+      const startMs = performance.now();
+      // Opening and closing the session are writes, too.
+      await create('/slow');
+      assert.ok(performance.now() - startMs > 850);
+    });
+  });
+
+  it('loses at a power cut what was not flushed, or says that it does not', async () => {
+    const file = path.join(read(boards.dataDir(1)), 'unflushed');
+    fs.writeFileSync(file, 'text');
+    await during(boards, { kind: 'power', sids }, () => undefined);
+    const isKept = fs.existsSync(file) && fs.readFileSync(file, 'utf8') === 'text';
+    assert.equal(boards.ability({ kind: 'power', sids }).can, isKept ? 'partly' : 'fully');
+    assert.equal(isKept, kind === 'processes');
+  });
+
+  it('loses what a forgetful card has acknowledged, and no more', async () => {
+    await create('/kept');
+    await during(boards, { kind: 'forgetfulCard', sids }, async () => {
+      await create('/forgotten');
+      await during(boards, { kind: 'power', sids }, () => undefined);
+    });
+    const names = await withClient(boardOf(boards, 1), (client) => client.getChildren('/'));
+    assert.deepEqual([names.includes('kept'), names.includes('forgotten')], [true, false]);
+  });
+
+  it('ends a peer by a read-only card, and repairs the card', async () => {
+    await withClient(boardOf(boards, 1), async (client) => {
+      await during(boards, { kind: 'readOnlyCard', sids }, async () => {
+        await assert.rejects(client.create('/refused', ''));
+        await until('the peer to end by itself', WAIT_MS, () => lastEnd()?.isAsked === false);
+        assert.equal(lastEnd()?.how, ExitCode.journalIo);
+      });
+    });
+    await create('/repaired');
+  });
+
+  it('stops a peer in good order, reads its journal, and leaves no file', async () => {
+    await boards.inject({ kind: 'stop', sids });
+    assert.deepEqual([lastEnd()?.how, lastEnd()?.isAsked], [ExitCode.ok, true]);
+    const { entries } = read((await boards.journals()).get(1));
+    assert.ok(entries.some(({ txn }) => Buffer.from(txn).includes('/repaired')));
+    await boards.close();
+    assert.equal(fs.existsSync(path.dirname(boards.board(1).files.dir)), false);
+    await assert.rejects(boards.start(), /the run is over/);
+  });
+}

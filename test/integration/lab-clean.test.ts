@@ -1,0 +1,74 @@
+/** The lab's guardian, and what `picket lab clean` removes and leaves alone. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { MARK } from '../../node/lab/boards/cleanup/marked-processes.ts';
+import { newRunName } from '../../node/lab/boards/cleanup/run-name.ts';
+import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
+import { endAll, Program } from '../helpers/processes.ts';
+import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
+
+const NOBODY = 65_534;
+
+describe('the guardian', () => killedRuns(localSubject('processes'), 'few'));
+
+describe('picket lab clean', () => {
+  let scratch: Scratch;
+  beforeEach(() => {
+    scratch = new Scratch();
+  });
+  afterEach(() => {
+    endAll();
+    scratch.remove();
+  });
+
+  /** Of a lab that had the pid of this process before. */
+  const deadName = (): string => newRunName().replace(/(?<=^picket-lab-\d+-)\d+/, (it) => `${it}0`);
+
+  function folder(name: string): string {
+    fs.mkdirSync(path.join(scratch.runsDir, name), { mode: 0o700 });
+    return path.join(scratch.runsDir, name);
+  }
+
+  async function clean(): Promise<string> {
+    const program = new Program(process.execPath, [PICKET_MAIN, 'lab', 'clean'], scratch);
+    await program.ended;
+    return program.output;
+  }
+
+  it('removes a dead run whose pid is in use again, and nothing else', async () => {
+    const [dead, live, link] = [deadName(), newRunName(), deadName()];
+    const [ofDead, ...others] = [dead, live, 'picket-lab-notes'].map((name) => {
+      return new Program('cat', [], { cwd: folder(name), env: { ...scratch.env, [MARK]: name } });
+    });
+    fs.symlinkSync(live, path.join(scratch.runsDir, link));
+    assert.match(await clean(), /is not touched: it is no folder/);
+    assert.deepEqual(new Set(scratch.processes().keys()), new Set(others.map(({ pid }) => pid)));
+    assert.equal((await ofDead?.ended)?.signal, 'SIGKILL');
+    assert.deepEqual(
+      fs.readdirSync(scratch.runsDir).sort(),
+      [live, link, 'picket-lab-notes'].sort(),
+    );
+  });
+
+  it('keeps the note on a relay that it cannot switch on', async () => {
+    const note = path.join(folder(deadName()), 'off-relay-2');
+    fs.writeFileSync(note, path.join(scratch.dir, 'missing.cfg'));
+    assert.match(await clean(), /board 2 may be off/);
+    assert.ok(fs.existsSync(note));
+  });
+
+  const skip = process.getuid?.() !== 0 && 'needs root';
+  it('as root, reads nothing that another user could have written', { skip }, async () => {
+    const [owned, open] = [folder(deadName()), folder(deadName())];
+    for (const dir of [owned, open]) fs.writeFileSync(path.join(dir, 'off-power-1'), 'believed');
+    fs.chownSync(owned, NOBODY, NOBODY);
+    fs.chmodSync(open, 0o777);
+    assert.doesNotMatch(await clean(), /believed/);
+    assert.equal(fs.readdirSync(scratch.runsDir).length, 2);
+    fs.chownSync(scratch.dir, NOBODY, NOBODY);
+    assert.match(await clean(), /another user could replace root's files/);
+  });
+});

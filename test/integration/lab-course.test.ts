@@ -1,0 +1,58 @@
+/** The course's demonstrations on real peers. `quorum-of-two` runs in the test of the report. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { RunRecord } from '../../node/lab/record.ts';
+import { runCourse } from '../helpers/lab-course.ts';
+
+/** Leaves out the kills after the leader's. */
+function shortened(text: string): string {
+  return text.replace(/ {2}- 3 times:\n(?: {6}.*\n)+/, '').replace('wait 1s to 2s', 'wait 0.5s');
+}
+
+function verdictsOf({ promises }: RunRecord): string {
+  return promises.map(({ verdict }) => verdict).join(', ');
+}
+
+describe('the demonstrations of the course', { concurrency: 2, timeout: 600_000 }, () => {
+  it('the vector keeps its sum with coordination, and only with it', async () => {
+    const run = await runCourse('vector', 'as expected', shortened);
+    assert.equal(verdictsOf(run), 'held, held, held, broken');
+  });
+
+  it('the replicas of a state machine stay equal while the leader is killed', async () => {
+    const run = await runCourse('state-machine', 'as expected', shortened);
+    assert.equal(verdictsOf(run), 'held, held, held');
+  });
+
+  it('an election begins with board 1 one write ahead', async () => {
+    const run = await runCourse('election', 'as expected');
+    assert.equal(verdictsOf(run), 'held, held, held');
+    const zxidOf = (board: number): number =>
+      Number(new RegExp(`Board ${board} votes for itself.*?(0x\\w+)`).exec(run.html)?.[1]);
+    assert.equal(zxidOf(1) - (zxidOf(2) || zxidOf(3)), 1);
+  });
+
+  it('two znodes that are stored without a cut break no promise', async () => {
+    const run = await runCourse('quorum-of-three', 'as expected', (text) =>
+      text.replace('boards: 5', 'boards: 2').replace(/ {2}- (cut|wait) .*\n/g, ''),
+    );
+    assert.equal(verdictsOf(run), 'held, not tried, held');
+  });
+
+  it('a wrong value is judged only after the digests are compared, and is no crash', async () => {
+    const run = await runCourse(
+      'digests',
+      'as expected',
+      (text) => `${text.replace(/ {2}- wait .*\n/g, '')}  - no peer crashes`,
+    );
+    assert.equal(verdictsOf(run), 'held, held, held, held');
+  });
+
+  it('digests side with a majority that is wrong', async () => {
+    const run = await runCourse('digests', 'broken', (text) =>
+      text.replace('stop a follower', 'stop boards 1 and 2'),
+    );
+    assert.equal(verdictsOf(run), 'broken, broken, held');
+    assert.match(run.html, /Board 3 stops by itself, with exit code 27/);
+  });
+});

@@ -1,0 +1,33 @@
+/** Only root can make a full disk. Here a peer's writes fail, and the lab reads no free space. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runScenario } from '../../node/lab/run/run-scenario.ts';
+import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
+import { OsDisk } from '../../node/log/os-disk.ts';
+
+test("a peer that stops on this machine's full disk aborts the lab's run at once", async (t) => {
+  const ignore = (): void => undefined;
+  const scenario = parseScenario(
+    'f',
+    'boards: 1\nsteps: make the card of board 1 read-only for 10m',
+  );
+  const { outcome, summary } = await runScenario({
+    scenario,
+    seed: 1,
+    version: '',
+    command: '',
+    boards: { kind: 'processes' },
+    patienceMs: 60_000,
+    signal: AbortSignal.timeout(30_000),
+    listener: {
+      began: ignore,
+      asks: ignore,
+      ended: ignore,
+      happened: ({ type }) => {
+        if (type === 'fault') t.mock.method(OsDisk.prototype, 'freeBytesSync', () => 0);
+      },
+    },
+  });
+  assert.equal(outcome, 'aborted');
+  assert.match(summary, /free some space/);
+});

@@ -1,0 +1,93 @@
+/** The lab's plain processes behind relays of sockets. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import dgram from 'node:dgram';
+import { once } from 'node:events';
+import net from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { describe, it, type TestContext } from 'node:test';
+import { encodeInitialMessage, readInitialMessage } from '../../node/jute/initial-message.ts';
+import { type BoardsOptions, type Layout, LayoutError } from '../../node/lab/boards/boards.ts';
+import { wiringOf } from '../../node/lab/boards/local/wiring.ts';
+import { openBoards } from '../../node/lab/boards/open-boards.ts';
+import { LOOPBACK, listen } from '../../node/lab/boards/processes/loopback.ts';
+import { RelayedHardware } from '../../node/lab/boards/processes/relayed-hardware.ts';
+import { localBoardsContract } from '../contract/local-boards-contract.ts';
+import { turns } from '../helpers/ports.ts';
+
+const CUT = wiringOf([{ kind: 'oneWay', from: [1], to: [2] }]);
+
+localBoardsContract('processes');
+
+describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
+  async function relays(t: TestContext): Promise<RelayedHardware> {
+    const hardware = new RelayedHardware();
+    t.after(() => hardware.close());
+    await hardware.build([1, 2], []);
+    return hardware;
+  }
+
+  async function ends(hardware: RelayedHardware, port: 'quorumPort' | 'electionPort') {
+    const { server } = await listen(hardware.peerAddress(2, 2)[port]);
+    const near = net.connect(hardware.peerAddress(1, 2)[port], LOOPBACK);
+    const far: net.Socket = (await once(server, 'connection'))[0];
+    server.close();
+    return { near, far };
+  }
+
+  it('hold megabytes and the end of a stream back, and then deliver them whole', async (t) => {
+    const hardware = await relays(t);
+    const { near, far } = await ends(hardware, 'quorumPort');
+    await hardware.connect(CUT);
+    const sent = randomBytes(8_000_000);
+    near.end(sent);
+    const received = buffer(far);
+    far.write('the other direction');
+    await once(near, 'data');
+    await turns();
+    assert.equal(far.bytesRead, 0);
+    await hardware.connect(wiringOf([]));
+    assert.ok(sent.equals(await received));
+  });
+
+  it('name a relay as the address to call back', async (t) => {
+    const hardware = await relays(t);
+    const { near, far } = await ends(hardware, 'electionPort');
+    near.end(encodeInitialMessage(1, `${LOOPBACK}:${hardware.peerAddress(1, 1).electionPort}`));
+    const port = hardware.peerAddress(2, 1).electionPort;
+    assert.deepEqual(readInitialMessage(await buffer(far))?.addresses, [{ host: LOOPBACK, port }]);
+  });
+
+  it('pass datagrams on, and drop those that meet a cut', async (t) => {
+    const hardware = await relays(t);
+    const udp = dgram.createSocket('udp4').bind(hardware.peerAddress(2, 2).electionPort, LOOPBACK);
+    t.after(() => udp.close());
+    const first = once(udp, 'message');
+    for (const [text, wiring] of [
+      ['lost', CUT],
+      ['heard', wiringOf([])],
+    ] as const) {
+      await hardware.connect(wiring);
+      udp.send(text, hardware.peerAddress(1, 2).electionPort, LOOPBACK);
+      await turns();
+    }
+    assert.equal(String((await first)[0]), 'heard');
+  });
+});
+
+it('refuses what cannot be set up, with the remedy', async () => {
+  const open = async (options: Partial<BoardsOptions>): Promise<void> => {
+    await (await openBoards({ kind: 'processes', layout: { boards: [{}] }, ...options })).close();
+  };
+  const withKey = (key: string) => open({ layout: { boards: [{ config: { [key]: 'x' } }] } });
+  await assert.rejects(open({ layout: { boards: [] } }), /1 to 9 boards, not 0/);
+  await assert.rejects(withKey('dataLogDir'), /leave dataLogDir out/);
+  await assert.rejects(withKey('a\nb'), /is no key of zoo.cfg/);
+  const layout: Layout = { boards: [{ program: 'other' }] };
+  await assert.rejects(open({ layout }), LayoutError);
+  await assert.rejects(
+    open({ layout, other: import.meta.dirname }),
+    /has no dist.*name a built Picket/,
+  );
+  await assert.rejects(open({ layout, other: import.meta.filename }), /cannot unpack --other/);
+});

@@ -1,0 +1,166 @@
+/** The lab on real boards, by hand. Processes stand for the boards; the test is the person. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { quoted } from '../../node/cli/invocation.ts';
+import { formatHostPort } from '../../node/client/connect-string.ts';
+import type { Ask, Boards, Injected, Layout, RealOptions } from '../../node/lab/boards/boards.ts';
+import { isInstalled } from '../../node/lab/boards/commands.ts';
+import { openBoards } from '../../node/lab/boards/open-boards.ts';
+import { boardsContract } from '../contract/boards-contract.ts';
+import { boardOf, leaderAmong, withClient, wordOf } from '../helpers/lab-boards.ts';
+import { Program } from '../helpers/processes.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
+
+describe('real boards, by hand', () => {
+  const layout = { boards: [{}, {}, {}] };
+  const scratch = new Scratch();
+  let desk: Boards;
+  let boards: Boards;
+  let pulled: Injected | undefined;
+
+  const obey = async (request: string): Promise<void> => {
+    const [, verb, sid] = /(Unplug|Pull the network cable of) board (\d)/.exec(request) ?? [];
+    await pulled?.undo();
+    if (sid === undefined) return;
+    pulled = await desk.inject({
+      kind: verb === 'Unplug' ? 'power' : 'cable',
+      sids: [Number(sid)],
+    });
+  };
+  let person: Ask = obey;
+  const addressesOf = (...sids: number[]): string =>
+    sids.map((sid) => formatHostPort(boardOf(desk, sid).client)).join();
+  const open = (from: RealOptions['from'], wanted: Layout = layout): Promise<Boards> => {
+    const ask: Ask = (request, signal) => person(request, signal);
+    return openBoards({
+      kind: 'real',
+      layout: wanted,
+      real: { from, switching: { ask }, ownZnode: '/own' },
+    });
+  };
+  const refused = (from: RealOptions['from'], why: RegExp): Promise<void> => {
+    return assert.rejects(
+      open(from).then((opened) => opened.close()),
+      why,
+    );
+  };
+
+  function inventory(ofFirst: object = {}): { inventory: string } {
+    const hosts = desk.all.map(({ sid, client }) => {
+      const place = { ansible_host: client.host, picket_settings: { clientPort: client.port } };
+      return [
+        `pi${sid}`,
+        { ...place, picket_id: sid, picket_supply: 'left', ...(sid === 1 && ofFirst) },
+      ];
+    });
+    const hostvars = { ...Object.fromEntries(hosts), old: { picket_role: 'gone' } };
+    const groups = {
+      picket: { hosts: ['pi3', 'old'], children: ['a'] },
+      a: { hosts: ['pi1', 'pi2'] },
+    };
+    const file = path.join(scratch.dir, 'boards.json');
+    // As PowerShell's > writes it.
+    fs.writeFileSync(
+      file,
+      `\ufeff${JSON.stringify({ _meta: { hostvars }, ...groups })}`,
+      'utf16le',
+    );
+    return { inventory: file };
+  }
+
+  before(async () => {
+    desk = await openBoards({ kind: 'processes', layout });
+    await desk.start();
+    await leaderAmong(desk);
+    boards = await open({ addresses: addressesOf(3, 1, 2) });
+  });
+  after(async () => {
+    await Promise.all([boards?.close(), desk.close()]);
+    scratch.remove();
+  });
+
+  it('takes names and supplies from an inventory', async () => {
+    const listed = await open(inventory());
+    await listed.close();
+    assert.deepEqual(
+      listed.all.map(({ sid, name, domains }) => [sid, name, domains]),
+      [1, 2, 3].map((sid) => [sid, `pi${sid}`, { power: 'left' }]),
+    );
+  });
+
+  it("does not spread a scenario's supplies over another number of boards", async () => {
+    const five = { boards: [...'abbcc'].map((power) => ({ domains: { power } })) };
+    const addresses = addressesOf(1, 2, 3);
+    await assert.rejects(
+      open({ addresses }, five).then((opened) => opened.close()),
+      /are for 5 boards, and you have 3/,
+    );
+    await (await open(inventory(), five)).close();
+    await (await open({ addresses }, { boards: five.boards.slice(0, 3) })).close();
+  });
+
+  it('refuses a list that is not that of the ensemble', async () => {
+    await refused({ addresses: addressesOf(1, 2) }, /servers 1, 2, 3, and you have named 1, 2:/);
+    await refused({ addresses: addressesOf(1, 1, 2) }, /both server 1/);
+    await refused(inventory({ picket_id: 4 }), /pi1 is server 1, not 4/);
+    await refused(inventory({ picket_id: '{{ n }}' }), /picket_id of pi1 is a template/);
+    await refused({ inventory: import.meta.filename }, /no inventory in JSON.*ansible-inventory/);
+  });
+
+  it("refuses a tree with other people's data", async () => {
+    await withClient(boardOf(desk, 1), async (client) => {
+      for (const znode of ['/ISoS', '/ISoS/ISystem0']) await client.create(znode, '');
+      for (const znode of ['/own', '/ISoS/Mine', '/patroni'])
+        await client.create(znode, '', { flags: 1 });
+      await refused(inventory(), /holds other people's data \(\/ISoS\/Mine, \/patroni\)/);
+    });
+  });
+
+  boardsContract(() => boards);
+
+  it('notices the wrong board, and dates a fault by the silence and not by Enter', async () => {
+    const requests: string[] = [];
+    let [wrongMs, enterMs] = [0, 0];
+    person = async (request) => {
+      const isFirst = requests.push(request) === 1;
+      await obey(isFirst ? request.replace('board 3', 'board 2') : request);
+      if (isFirst) wrongMs = performance.now();
+      // This person makes sure before pressing Enter, which takes half a second.
+      await wordOf(desk, 3);
+      enterMs = performance.now();
+    };
+    const { atMs, undo } = await boards.inject({ kind: 'cable', sids: [3] });
+    assert.match(requests[1] ?? '', /still hears board 3.*board 2.*that was the wrong one/);
+    assert.ok(wrongMs < atMs && atMs < enterMs);
+    await undo();
+  });
+
+  const skip = !isInstalled('script') && 'needs script, for a terminal';
+  it('asks at a terminal, and says after Ctrl-C what is to be put back', { skip }, async (t) => {
+    await leaderAmong(desk);
+    const steps = ['pull the cable of board 3 for 100ms', 'pull the cable of board 2 for 1m'];
+    const command = scratch.command(steps, [
+      '--boards',
+      'real',
+      '--addresses',
+      addressesOf(1, 2, 3),
+    ]);
+    const line = `exec ${[process.execPath, ...command].map(quoted).join(' ')}`;
+    const lab = new Program('script', ['-qec', line, '/dev/null'], { env: scratch.env });
+    t.after(() => lab.stop());
+    for (const request of [
+      /Pull the network cable of board 3/,
+      /Put the network cable of board 3/,
+    ]) {
+      await obey((await lab.waitFor(request))[0]);
+      lab.write('\n');
+    }
+    await lab.waitFor(/Pull the network cable of board 2/);
+    lab.write('\x03');
+    await lab.waitFor(/picket lab: Put the network cable of board 2 .* back in/);
+    assert.equal((await lab.ended).code, 130);
+    await scratch.becomesClean();
+  });
+});

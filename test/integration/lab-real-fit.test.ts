@@ -1,0 +1,91 @@
+/** Scenarios on real boards that are not those of the file. Processes stand for the boards. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { BoardPlan } from '../../node/lab/boards/boards.ts';
+import { openBoards } from '../../node/lab/boards/open-boards.ts';
+import type { RunRecord } from '../../node/lab/record.ts';
+import { addressOf, OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
+import { misfitOf } from '../../node/lab/run/real-fit.ts';
+import { runScenario } from '../../node/lab/run/run-scenario.ts';
+import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
+import { WAIT_MS, wordOf } from '../helpers/lab-boards.ts';
+import { until } from '../helpers/processes.ts';
+
+const FAILOVER = 'steps: unplug the leader for 1s\nmust hold: another board takes the lead';
+const QUORUM = 'workload: quorum\nsteps: wait 1s';
+const RUN = {
+  version: '',
+  seed: 1,
+  command: '',
+  patienceMs: WAIT_MS,
+  listener: { began() {}, asks() {}, happened() {}, ended() {} },
+};
+
+type Refuses = (text: string, why: RegExp) => Promise<RunRecord>;
+
+async function deskOf(t: TestContext, boards: readonly BoardPlan[]): Promise<Refuses> {
+  const desk = await openBoards({ kind: 'processes', layout: { boards } });
+  t.after(() => desk.close());
+  await desk.start();
+  for (const { sid } of desk.all)
+    await until('a role', WAIT_MS, async () => /^Mode: /m.test(await wordOf(desk, sid)));
+  const from = { addresses: desk.all.map(addressOf).join() };
+  const switching = { ask: (request: string) => assert.fail(request) };
+  return async (text, why) => {
+    const record = await runScenario({
+      ...RUN,
+      scenario: parseScenario('f', text),
+      boards: { kind: 'real', real: { from, switching, ownZnode: OWN_ZNODE } },
+      signal: t.signal,
+    });
+    assert.match(record.summary, why);
+    assert.equal(record.outcome, 'not tried');
+    assert.deepEqual(record.requests, []);
+    return record;
+  };
+}
+
+test('what a lone real board cannot show is not tried', async (t) => {
+  const refuses = await deskOf(t, [{}]);
+  await refuses(QUORUM, /needs at least 2 boards.*you have board 1/);
+  await refuses('steps: stop a follower', /There is no follower/);
+  await refuses('observers: board 3\nsteps: stop an observer', /There is no observer/);
+  await refuses('workload: election\nsteps: wait 1s', /overhears votes/);
+  await refuses('workload: digests\nsteps: wait 1s', /changes a peer's files/);
+});
+
+test('a real observer is recorded as one, and does not count as a voter', async (t) => {
+  const refuses = await deskOf(t, [{}, {}, { isObserver: true }]);
+  const { boards } = await refuses(FAILOVER, /for 3 voting boards. You have 2/);
+  assert.deepEqual(
+    boards.map(({ isObserver }) => isObserver),
+    [false, false, true],
+  );
+});
+
+test('real boards may be fewer or have other numbers, where the scenario allows it', () => {
+  const misfit = (text: string, ...sids: number[]): string | null =>
+    misfitOf(
+      parseScenario('f', text),
+      sids.map((sid) => ({ sid, isObserver: false })),
+    );
+  assert.equal(misfit(`boards: 5\n${FAILOVER}`, 11, 12, 13), null);
+  assert.equal(misfit(`boards: 2\n${FAILOVER}`, 1, 2), null);
+  assert.equal(misfit(FAILOVER.replace('hold', 'break'), 1, 2), null);
+  assert.equal(misfit('steps: unplug all boards', 1), null);
+  assert.match(misfit(QUORUM, 2, 3, 4) ?? '', /numbers 1 and 2/);
+});
+
+test('the registry runs on boards with the default whitelist of words', async ({ signal }) => {
+  const scenario = parseScenario('f', 'boards: 1\nworkload: registry\nsteps: wait 100ms');
+  const layout = { ...scenario.layout, config: { '4lw.commands.whitelist': 'srvr' } };
+  const record = await runScenario({
+    ...RUN,
+    scenario: { ...scenario, layout },
+    boards: { kind: 'processes' },
+    signal,
+  });
+  assert.equal(record.outcome, 'as expected', record.summary);
+  const silent = record.promises.find(({ promise }) => promise.startsWith('a silent service'));
+  assert.match(String(silent?.evidence), /add conf to 4lw.commands.whitelist/);
+});

@@ -1,0 +1,43 @@
+/** Boards of the lab that run another program: Apache's server, or the version of `--other`. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
+import { openBoards } from '../../node/lab/boards/open-boards.ts';
+import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
+import { during, leaderAmong, read, WAIT_MS, wordOf } from '../helpers/lab-boards.ts';
+import { run, until } from '../helpers/processes.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
+import { interopTest } from './harness.ts';
+
+const GREETING = 'the other version starts';
+
+/** A tarball whose program is this version, with a greeting in its log. */
+async function packOther(dir: string): Promise<string> {
+  const main = path.join(dir, 'package/dist/node/cli/main.js');
+  fs.mkdirSync(path.dirname(main), { recursive: true });
+  fs.writeFileSync(main, `console.log('${GREETING}'); import(${JSON.stringify(PICKET_MAIN)});`);
+  await run('tar', ['-czf', 'other.tgz', 'package'], { cwd: dir });
+  return path.join(dir, 'other.tgz');
+}
+
+interopTest("the lab upgrades a board beside Apache's server", ['zookeeper'], async (t) => {
+  const scratch = new Scratch();
+  t.after(() => scratch.remove());
+  const text = 'software: {board 1: other, board 3: apache}\nsteps: wait 1s';
+  const { layout } = parseScenario('f', text);
+  const other = await packOther(scratch.dir);
+  const boards = await openBoards({ kind: 'processes', layout, other });
+  t.after(() => boards.close());
+  await boards.start();
+  await leaderAmong(boards);
+  const srvr = (sid: number) =>
+    until('srvr', WAIT_MS, async () => (await wordOf(boards, sid)) || undefined);
+  assert.match(await srvr(2), /picket/i);
+  assert.doesNotMatch(await srvr(3), /picket/i);
+  await during(boards, { kind: 'stop', sids: [1], change: { program: 'this' } }, () =>
+    leaderAmong(boards, [2, 3]),
+  );
+  await leaderAmong(boards);
+  assert.equal(read(boards.log(1, 1000)).filter((line) => line.includes(GREETING)).length, 1);
+});

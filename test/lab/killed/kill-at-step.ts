@@ -1,0 +1,19 @@
+/** Preloaded into `picket lab`: kills it after the Nth process, folder or file that it makes. */
+import { ChildProcess } from 'node:child_process';
+import fs from 'node:fs';
+
+const { KILL_AT_STEP } = process.env;
+let stepsLeft = Number(KILL_AT_STEP);
+
+function count(owner: object, name: string): void {
+  const apply = (real: () => unknown, self: unknown, args: unknown[]): unknown => {
+    const result = Reflect.apply(real, self, args);
+    stepsLeft -= 1;
+    if (stepsLeft === 0) process.kill(process.pid, 'SIGKILL');
+    return result;
+  };
+  Reflect.set(owner, name, new Proxy(Reflect.get(owner, name), { apply }));
+}
+
+count(ChildProcess.prototype, 'spawn');
+for (const name of ['mkdirSync', 'writeFileSync', 'renameSync']) count(fs, name);

@@ -1,0 +1,157 @@
+/** The ways in which a run of `picket lab` can be cut off. After each, nothing may be left. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, it } from 'node:test';
+import { Prng } from '../../../node/core/prng.ts';
+import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
+import { WAIT_MS } from '../../helpers/lab-boards.ts';
+import { Program, run, until } from '../../helpers/processes.ts';
+import { attempt, command } from '../../helpers/system-commands.ts';
+import { Scratch } from './scratch.ts';
+
+const KILL_AT_STEP = path.join(import.meta.dirname, 'kill-at-step.js');
+const RANDOM_KILLS = 10;
+
+export interface Subject {
+  readonly flags: () => readonly string[];
+  /** A short scenario. */
+  readonly steps: readonly string[];
+  /** A fault that would not go away with the lab by itself, and how it is seen. */
+  readonly lasting: string;
+  readonly hasStruck: (scratch: Scratch) => boolean;
+  /** What the guardian or `picket lab clean` says when it ends that fault. */
+  readonly repairText?: RegExp;
+  /** Further checks when a run has been cleared away. */
+  readonly afterwards?: () => Promise<unknown>;
+}
+
+export function localSubject(kind: 'processes' | 'virtual'): Subject {
+  return {
+    flags: () => ['--boards', kind],
+    steps: [
+      'freeze board 1 for 300ms',
+      'unplug board 2 for 300ms',
+      'cut board 3 from the others for 300ms',
+    ],
+    lasting: 'freeze board 1',
+    hasStruck: (scratch) => {
+      return /^T/m.test(attempt('ps', '-o', 'stat=', '-p', [...scratch.processes().keys()].join()));
+    },
+  };
+}
+
+/** `few` takes seconds; `all` takes minutes, and root. */
+export function killedRuns(subject: Subject, extent: 'few' | 'all'): void {
+  const trial = new Trial(subject);
+  after(() => trial.scratch.remove());
+  it('kill -9 during a fault', () => trial.signalled('SIGKILL'));
+  if (extent === 'few') return;
+  it('Ctrl-C during a fault', () => trial.signalled('SIGINT'));
+  it('kill -9 of lab and guardian, then picket lab clean', () => trial.withoutGuardian());
+  it('a disk that fills up', () => trial.onFullDisk());
+  it('kill -9 after each step that makes something, and at random moments', async (t) => {
+    const { steps, wholeMs } = await trial.killedAtEachStep();
+    const seed = Date.now() % 100_000;
+    t.diagnostic(`${steps} steps; random moments by seed ${seed}`);
+    const prng = new Prng(seed);
+    for (let n = 0; n < RANDOM_KILLS; n += 1) await trial.killedAt(prng.below(wholeMs));
+  });
+}
+
+class Trial {
+  readonly scratch = new Scratch();
+  private readonly subject: Subject;
+
+  constructor(subject: Subject) {
+    this.subject = subject;
+  }
+
+  async signalled(signal: NodeJS.Signals): Promise<void> {
+    const lab = await this.inFault('5m');
+    await lab.stop(signal);
+    await this.check();
+    this.checkRepairText(lab.output);
+  }
+
+  async withoutGuardian(): Promise<void> {
+    const lab = await this.inFault('5m');
+    for (const [pid, line] of this.scratch.processes()) {
+      if (line.includes('guardian.js')) process.kill(pid, 'SIGKILL');
+    }
+    await lab.stop();
+    assert.notDeepEqual(this.scratch.leftovers(), []);
+    const output = await run(process.execPath, [PICKET_MAIN, 'lab', 'clean'], this.scratch);
+    await this.check();
+    this.checkRepairText(output);
+  }
+
+  async onFullDisk(): Promise<void> {
+    const { runsDir } = this.scratch;
+    const filler = path.join(runsDir, 'filler');
+    const fill = (): string => attempt('dd', 'if=/dev/zero', `of=${filler}`, 'bs=1M');
+    command('mount', '-t', 'tmpfs', '-o', 'size=160m', 'tmpfs', runsDir);
+    try {
+      const lab = await this.inFault('3s');
+      fill();
+      await lab.ended;
+      fill();
+      const next = this.start(this.subject.steps);
+      await next.ended;
+      fs.rmSync(filler);
+      await this.check();
+      assert.doesNotMatch(lab.output, /^(\s+at|broken) /m);
+      assert.match(next.output, /free\s+some\s+space/);
+    } finally {
+      command('umount', '--lazy', runsDir);
+    }
+  }
+
+  /** Until a run has fewer steps, and so comes to its end. */
+  async killedAtEachStep(): Promise<{ steps: number; wholeMs: number }> {
+    for (let steps = 0; ; steps += 1) {
+      const startMs = Date.now();
+      const lab = this.start(this.subject.steps, steps + 1);
+      const { signal, code } = await lab.ended;
+      const wholeMs = Date.now() - startMs;
+      await this.check();
+      if (signal === 'SIGKILL') continue;
+      assert.equal(code, 0, lab.output);
+      assert.notEqual(steps, 0);
+      return { steps, wholeMs };
+    }
+  }
+
+  async killedAt(ms: number): Promise<void> {
+    const lab = this.start(this.subject.steps);
+    setTimeout(() => lab.stop(), ms);
+    await lab.ended;
+    await this.check();
+  }
+
+  private async inFault(time: string): Promise<Program> {
+    const { lasting, steps, hasStruck } = this.subject;
+    const lab = this.start([`${lasting} for ${time}`, ...steps]);
+    await until(lasting, WAIT_MS, () => hasStruck(this.scratch)).catch(async () => {
+      await lab.stop();
+      assert.fail(lab.output);
+    });
+    return lab;
+  }
+
+  private start(steps: readonly string[], killAtStep = 0): Program {
+    const args = ['--import', KILL_AT_STEP, ...this.scratch.command(steps, this.subject.flags())];
+    const env = { ...this.scratch.env, KILL_AT_STEP: `${killAtStep}` };
+    return new Program(process.execPath, args, { env });
+  }
+
+  private checkRepairText(output: string): void {
+    const { repairText } = this.subject;
+    if (repairText !== undefined) assert.match(output, repairText);
+  }
+
+  private async check(): Promise<void> {
+    await this.scratch.becomesClean();
+    await this.subject.afterwards?.();
+  }
+}

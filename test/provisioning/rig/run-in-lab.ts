@@ -1,0 +1,31 @@
+/** Runs a program in a network of virtual boards, and takes everything away again afterwards. */
+import { once } from 'node:events';
+import { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
+import { inNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
+import { SOURCE_MAPS } from '../../helpers/processes.ts';
+import { removeCgroups, sweepCgroups } from './cgroups.ts';
+
+/**
+ * Runs `node PROGRAM… PID DIR ARGS…`, where PID names the lab's control group and DIR is its
+ * folder. Resolves to whether it has succeeded.
+ */
+export async function runInLab(
+  boards: number,
+  program: readonly string[],
+  args: readonly string[],
+): Promise<boolean> {
+  sweepCgroups();
+  const run = await GuardedRun.open();
+  const remove = (): void => removeCgroups(process.pid);
+  process.once('exit', remove);
+  try {
+    const all = [...SOURCE_MAPS, ...program, `${process.pid}`, run.dir, ...args];
+    const command = inNewNetwork(boards, [process.execPath, ...all]);
+    const [code] = await once(run.spawn(command, ['ignore', 'inherit', 'inherit']), 'exit');
+    return code === 0;
+  } finally {
+    process.off('exit', remove);
+    remove();
+    await run.close();
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * `npm run test:lab:bugs`: seeded bugs are put into real peers, and `picket lab` has to report a
+ * named promise as broken within a stated number of runs. Without the bug, the same scenario and
+ * seed must hold it. Names on the command line choose.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { Promised } from '../../../node/lab/promises/catalogue.ts';
+import { ToClients } from '../../../node/lab/promises/to-clients.ts';
+import type { JudgedPromise, RunRecord } from '../../../node/lab/record.ts';
+import { REPO_DIR } from '../../helpers/picket.ts';
+import { BUGS } from './bugs.ts';
+import { makeMutant } from './mutant.ts';
+
+type Hunt = readonly [
+  bug: string,
+  scenario: string,
+  promise: string,
+  runsMax: number,
+  boards?: 'virtual',
+];
+
+const HUNTS: readonly Hunt[] = [
+  ['applied-when-proposed', 'split-brain', Promised.minority, 2],
+  ['quorum-minus-one', 'split-brain', Promised.minority, 3],
+  ['silent-leader-followed-for-ever', 'frozen-leader', Promised.newLeader, 2],
+  ['leader-without-touch-goes-on', 'one-way-cut', Promised.recovery, 2],
+  ['requests-prepared-against-the-past', 'leader-unplugged', Promised.noCrash, 3],
+  ['failed-multi-leaves-traces', 'leader-killed', Promised.noCrash, 3],
+  ['write-found-and-asked-for-again', 'leader-killed', ToClients.doneOnce, 15],
+  ['change-while-away-not-told', 'bad-day', ToClients.watches, 8],
+  ['children-while-away-not-told', 'leader-killed', ToClients.watches, 20],
+  ['truncation-omitted', 'split-brain', Promised.sameData, 3],
+  ['applied-wrongly-on-one-peer', 'rolling-restart', Promised.noCrash, 3],
+  ['never-flushed', 'all-at-once', Promised.powerCut, 2, 'virtual'],
+];
+
+const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bugs-'));
+process.once('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
+// The patches are written against modules, and in `dist` a peer is one bundled file.
+const modules = path.join(scratch, 'dist');
+execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir', modules], {
+  cwd: REPO_DIR,
+  stdio: 'inherit',
+});
+
+const names = process.argv.slice(2);
+for (const hunt of HUNTS.filter(([name]) => names.length === 0 || names.includes(name))) {
+  process.stdout.write(`${hunt[0]} in ${hunt[1]}: ${outcomeOf(hunt).join('\n    ')}\n`);
+}
+
+function outcomeOf(hunt: Hunt): string[] {
+  const [name, , promise, runsMax, boards] = hunt;
+  if (boards === 'virtual' && process.getuid?.() !== 0) return ['left out: it needs root'];
+  const bug = BUGS.find((known) => known.name === name);
+  if (bug === undefined) throw new Error(`there is no seeded bug ${name}`);
+  const mutant = makeMutant(bug, modules);
+  const missed: string[] = [];
+  try {
+    for (let seed = 1; seed <= runsMax; seed += 1) {
+      const { judged, summary } = run(mutant.main, hunt, seed);
+      missed.push(`${summary} It is ${judged?.verdict}: ${judged?.evidence[0]}`);
+      if (judged?.verdict !== 'broken') continue;
+      const sound = run(path.join(REPO_DIR, 'dist/node/cli/main.js'), hunt, seed);
+      if (sound.judged?.verdict !== 'held')
+        return failed('NOT HELD without the bug', sound.summary);
+      return [`run ${seed} of ${runsMax} breaks "${promise}"`, ...judged.evidence];
+    }
+    return failed(`NOT FOUND by "${promise}"`, ...missed);
+  } finally {
+    mutant.remove();
+  }
+}
+
+function run(
+  main: string,
+  [, scenario, promise, , boards]: Hunt,
+  seed: number,
+): { judged: JudgedPromise | undefined; summary: string } {
+  const flags = ['--boards', boards ?? 'processes', '--seed', `${seed}`, '--patience', '20s'];
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    [main, 'lab', 'run', scenario, ...flags, '--json', '--reports', scratch],
+    { encoding: 'utf8', maxBuffer: 2 ** 28 },
+  );
+  if (stdout === '') throw new Error(stderr);
+  const { promises, summary }: RunRecord = JSON.parse(stdout);
+  return { judged: promises.find((it) => it.promise === promise), summary };
+}
+
+function failed(...lines: string[]): string[] {
+  process.exitCode = 1;
+  return lines;
+}

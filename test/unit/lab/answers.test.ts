@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { JudgedPromise, RunEvent, Verdict } from '../../../node/lab/record.ts';
+import { answersOf } from '../../../node/lab/report/answers.ts';
+import { htmlReport } from '../../../node/lab/report/html-report.ts';
+import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
+import { sampleRecord, write } from '../../helpers/lab-record.ts';
+
+const unknown = { outcome: 'unknown' } as const;
+
+test('a report says that nothing was lost only if a promise about loss has held', () => {
+  const promise = (verdict: Verdict, isAboutLoss = true): JudgedPromise => {
+    return { promise: 'p', expected: 'held', verdict, evidence: [], isAboutLoss };
+  };
+  const lost = (...promises: JudgedPromise[]): string | undefined =>
+    answersOf({ ...sampleRecord(), promises })[2]?.headline;
+  assert.equal(lost(promise('held')), 'No');
+  assert.equal(lost(promise('held'), { ...promise('broken'), expected: 'broken' }), 'Yes');
+  assert.equal(lost(promise('held'), promise('not tried')), 'This run cannot tell');
+  assert.equal(lost(promise('held', false)), 'This run did not check');
+  assert.equal(
+    lost(promise('held'), promise('broken', false)),
+    'No, but something else went wrong',
+  );
+});
+
+test('two leaders at once are named as such', () => {
+  const events = sampleRecord().events.filter(({ atMs }) => atMs !== 4000);
+  const [, led] = answersOf({ ...sampleRecord(), events });
+  assert.equal(led?.headline, 'Board 3, then board 2; two at once for 3.0 s');
+});
+
+test('an old leader that is polled just after the new one does not lead beside it', () => {
+  const events: RunEvent[] = [
+    { atMs: 1000, type: 'board', board: 3, state: 'leading' },
+    { atMs: 5000, type: 'board', board: 1, state: 'leading' },
+    { atMs: 5100, type: 'board', board: 3, state: 'following' },
+  ];
+  const [, led] = answersOf({ ...sampleRecord(), events });
+  assert.deepEqual(led?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
+});
+
+test('a gap lasts from the last answered write to the next, while somebody waits', () => {
+  assert.deepEqual(writeGaps([write(0, 10), write(5000, 10)]), []);
+  const reader = write(20, 3000, { client: 'reader', type: 'read' });
+  assert.deepEqual(writeGaps([write(0, 10), reader, write(5000, 10)]), []);
+  const failover = [write(0, 10), write(5, 300, unknown), write(900, 10)];
+  assert.deepEqual(writeGaps(failover), [{ atMs: 10, endMs: 910 }]);
+  const never = [write(0, 10), write(20, 4000, unknown)];
+  assert.deepEqual(writeGaps(never), [{ atMs: 20, endMs: 4020 }]);
+  const othersGoOn = [write(50, 10), write(130, 10), write(0, 200)];
+  assert.deepEqual(writeGaps(othersGoOn), []);
+});
+
+test('lost requests and the time without a connection are one wait of their client', () => {
+  const client = 'client 1';
+  const events: RunEvent[] = [
+    { atMs: 2000, type: 'client', client, state: 'disconnected' },
+    { atMs: 3000, type: 'client', client, state: 'connected', board: 2 },
+    { atMs: 8000, type: 'phase', phase: 'judging' },
+    { atMs: 8100, type: 'client', client, state: 'disconnected' },
+  ];
+  const lost = [write(1000, 1000, unknown), write(1500, 500, unknown)];
+  const requests = [...lost, write(5000, 200), write(5200, 200)];
+  assert.deepEqual(clientWaits({ ...sampleRecord(), events, requests }, client), [
+    { atMs: 1000, endMs: 3000 },
+    { atMs: 5000, endMs: 5200 },
+    { atMs: 5200, endMs: 5400 },
+  ]);
+});
+
+test('percentiles are of answered requests, the longest wait of all', () => {
+  const requests = Array.from({ length: 100 }, (_, index) => write(0, 100 - index));
+  const expected = { answered: 100, unanswered: 1, medianMs: 50, p99Ms: 99, longestMs: 900 };
+  assert.deepEqual(latenciesOf([...requests, write(0, 900, unknown)]), expected);
+});
+
+test('the report of a long run stays small, and that of an empty one has no holes', () => {
+  const requests = Array.from({ length: 20_000 }, (_, index) => write(index * 200, 150));
+  assert.ok(htmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
+  const empty = { events: [], requests: [], promises: [], exhibits: [], durationMs: 0 };
+  assert.doesNotMatch(htmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
+});

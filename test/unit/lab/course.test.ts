@@ -1,0 +1,112 @@
+/** The promises of the course that sound peers keep, each broken by a made-up history. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Prng } from '../../../node/core/prng.ts';
+import { PeerState } from '../../../node/core/zab/election/vote.ts';
+import type { OverheardVote } from '../../../node/lab/boards/boards.ts';
+import { judgeCounter } from '../../../node/lab/course/election.ts';
+import type { ClockEvent } from '../../../node/lab/course/event-log.ts';
+import { campaignOf } from '../../../node/lab/course/oral-messages.ts';
+import {
+  judgeLiving,
+  judgeRenewals,
+  judgeSilent,
+  type LookUp,
+} from '../../../node/lab/course/registry-promises.ts';
+import { judgeReplicas } from '../../../node/lab/course/state-machine.ts';
+import { judgeMoves } from '../../../node/lab/course/vector.ts';
+import type { Cell } from '../../../node/lab/course/vector-service.ts';
+import {
+  type Ballot,
+  diagramOf,
+  judgeChanges,
+  judgeWinner,
+} from '../../../node/lab/course/votes.ts';
+
+test('generals always agree if, and only if, they are more than three times the traitors', () => {
+  for (const traitors of [1, 2]) {
+    for (let generals = traitors + 2; generals <= 7; generals += 1) {
+      const { battles } = campaignOf(generals, traitors, new Prng(1));
+      const isAgreed = battles.every((battle) => battle.isAgreed);
+      assert.equal(isAgreed, generals > 3 * traitors, `${generals} with ${traitors}`);
+    }
+  }
+  const { battles } = campaignOf(4, 1, new Prng(1));
+  assert.equal(new Set(battles.map((it) => JSON.stringify(it))).size, 2 * (8 + 3 * 4));
+});
+
+test('a move of the vector is lost if its version is missing, or was made again', () => {
+  const at = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
+  assert.equal(judgeMoves([at(0), at(1)], at(2)).verdict, 'held');
+  assert.equal(judgeMoves([at(0), at(1)], at(1)).verdict, 'broken');
+  assert.equal(judgeMoves([at(0), at(0)], at(1)).verdict, 'broken');
+  assert.equal(judgeMoves([], at(0)).verdict, 'not tried');
+});
+
+test('replicas break their promises by another order, a missing step, a repeated step', () => {
+  const events = (ticks: number[]): ClockEvent[] =>
+    ticks.map((tick) => ({ clock: 1, tick, input: 'coin' }));
+  const broken = (...all: number[][]): string[] => {
+    const replicas = all.map((ticks) => ({ name: 'replica', steps: events(ticks) }));
+    const findings = judgeReplicas(replicas, { acknowledged: events([1, 2]), repetitions: 0 });
+    return Object.keys(findings).filter((promise) => findings[promise]?.verdict !== 'held');
+  };
+  assert.deepEqual(broken([1, 2, 3], [1, 2]), []);
+  assert.deepEqual(broken([1, 2], [2, 1]), ['all replicas take the same steps in the same order']);
+  assert.deepEqual(broken([1, 2], [1]), ['no clock event is lost']);
+  assert.deepEqual(broken([1, 2, 2], [1, 2, 2]), ['no clock event is applied twice']);
+});
+
+/** `2>3:1` is a vote for board 1, from board 2 to board 3. Board 1 has zxid 6, the others 5. */
+function ballotOf(votes: string, winner: number): Ballot {
+  const heard = votes.split(' ').map((vote, atMs): OverheardVote => {
+    const [from = 0, to = 0, leader = 0] = vote.split(/[>:]/).map(Number);
+    const rest = { peerEpoch: 0, electionEpoch: 1, version: 2, config: '' };
+    const notification = { ...rest, leader, zxid: leader === 1 ? 6 : 5, state: PeerState.looking };
+    return { atMs, from, to, notification };
+  });
+  return { boards: [1, 2, 3], heard, leader: winner };
+}
+
+test('an election is wrong if a voter goes back to an older history, or a minority wins', () => {
+  const verdicts = (votes: string, winner: number): string[] =>
+    [judgeWinner, judgeChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
+  assert.deepEqual(verdicts('2>1:2 1>2:1 2>1:1', 1), ['held', 'held']);
+  assert.deepEqual(verdicts('3>2:3 2>3:3 1>2:1', 3), ['held', 'held'], 'board 1 came too late');
+  assert.deepEqual(verdicts('1>3:1 3>1:3 1>3:3', 3), ['broken', 'broken']);
+  assert.deepEqual(verdicts('1>2:1 2>1:2', 1), ['broken', 'held']);
+});
+
+test('an election has lost a write if the counter is behind, or missing', () => {
+  const verdicts = [5, 4, 3, Number.NaN].map((found) => judgeCounter(4, found).verdict);
+  assert.deepEqual(verdicts, ['held', 'held', 'broken', 'broken']);
+});
+
+test('the diagram of an election explains each vote once', () => {
+  const { steps } = diagramOf(ballotOf('2>1:2 2>1:2 3>2:3 1>2:1 2>1:1', 1));
+  assert.deepEqual(
+    steps.filter(({ from, to }) => from !== to).map(({ label, remark }) => `${label} ${remark}`),
+    [
+      "(2, 5) Worse than board 1's (1, 6): a lower zxid.",
+      "(3, 5) Better than board 2's (2, 5): the same zxid, a higher id.",
+      "(1, 6) Better than board 2's (3, 5): a higher zxid.",
+      "(1, 6) The same as board 1's vote.",
+    ],
+  );
+});
+
+test('a registry breaks its promises by a missing entry, a stale one, and by writing', () => {
+  const service = { name: 'pi1', ttlMs: 6000, silentMs: 1000 };
+  const saw = (atMs: number, ...names: string[]): LookUp => {
+    return { board: 2, askedMs: atMs, answeredMs: atMs, names };
+  };
+  assert.equal(judgeLiving([service], [saw(900, 'pi1'), saw(8000)]).verdict, 'held');
+  assert.equal(judgeLiving([service], [saw(900)]).verdict, 'broken');
+  const late = [saw(8100, 'pi1'), saw(9000)];
+  assert.equal(judgeSilent(service, [saw(8000, 'pi1'), saw(9000)], 500, []).verdict, 'held');
+  assert.equal(judgeSilent(service, late, 500, [0]).verdict, 'broken');
+  assert.equal(judgeSilent(service, late, 500, [0, 3000]).verdict, 'held');
+  assert.equal(judgeSilent(service, [saw(2000, 'pi1')], 500, []).verdict, 'not tried');
+  assert.equal(judgeRenewals([{ renewals: 6, transactions: 0 }]).verdict, 'held');
+  assert.equal(judgeRenewals([{ renewals: 6, transactions: 6 }]).verdict, 'broken');
+});

@@ -1,0 +1,24 @@
+/** A cut between boards 3 and 2, which both still reach board 1. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Fault } from '../../../node/lab/boards/faults.ts';
+import { wiringOf } from '../../../node/lab/boards/local/wiring.ts';
+import { faultText, repairText } from '../../../node/lab/run/fault-text.ts';
+
+const cut: Fault = { kind: 'partition', groups: [[3], [2]] };
+
+test('a cut stops both directions between its sides, and nothing else', () => {
+  assert.deepEqual(
+    wiringOf([cut]).cuts.map((it) => it.join(' to ')),
+    ['3 to 2', '2 to 3'],
+  );
+});
+
+test('the label of a cut names the other side', () => {
+  assert.equal(faultText(cut, 3).label, 'cut from board 2');
+});
+
+test('the network is not called whole while another cut lasts', () => {
+  assert.match(repairText(cut, [{ kind: 'partition', groups: [[3], [1]] }]), /another still lasts/);
+  assert.equal(repairText(cut, [{ kind: 'kill', sids: [3] }]), 'The split of the network ends');
+});

@@ -1,0 +1,25 @@
+/** What the lab takes from the variables of an Ansible inventory. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+import { listedBoards } from '../../../node/lab/boards/real/listed-boards.ts';
+
+test('picket_isos_port counts as a setting, as it does for the playbooks', (t) => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-inventory-'));
+  t.after(() => fs.rmSync(dir, { recursive: true }));
+  const hostvars = {
+    a: { picket_id: 1, picket_isos_port: 2058, picket_settings: { tickTime: 500 } },
+    b: { picket_id: 2, picket_settings: { 'picket.isos.port': '2059' } },
+  };
+  const inventory = path.join(dir, 'boards.json');
+  fs.writeFileSync(
+    inventory,
+    JSON.stringify({ _meta: { hostvars }, picket: { hosts: ['a', 'b'] } }),
+  );
+  assert.deepEqual(
+    listedBoards({ inventory }).map(({ settings }) => settings),
+    [{ tickTime: 500, 'picket.isos.port': '2058' }, { 'picket.isos.port': '2059' }],
+  );
+});

@@ -1,0 +1,217 @@
+/** The lab's verdicts on made-up runs: when a promise is held, broken or not tried. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createRequest } from '../../../node/client/create-request.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Journal } from '../../../node/lab/boards/boards.ts';
+import { sidsOf } from '../../../node/lab/boards/faults.ts';
+import { checkJournalsAgree, committedIn } from '../../../node/lab/checkers/journals.ts';
+import { ZnodeModel } from '../../../node/lab/checkers/znode-model.ts';
+import { differencesOf } from '../../../node/lab/promises/after-the-run.ts';
+import { Promised } from '../../../node/lab/promises/catalogue.ts';
+import { conclude } from '../../../node/lab/promises/conclusion.ts';
+import {
+  isStillAwaited,
+  judgeFaults,
+  type Observed,
+} from '../../../node/lab/promises/during-faults.ts';
+import { judgeClients, LEDGER, ToClients } from '../../../node/lab/promises/to-clients.ts';
+import type { RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
+import type { Znodes } from '../../../node/lab/run/own-tree.ts';
+import type { MadeFault } from '../../../node/lab/run/scene.ts';
+import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
+import type { Remains } from '../../../node/lab/workload.ts';
+import { Told, zxidOf } from '../../helpers/told.ts';
+
+const PAUSE = 'writes pause for at most 1s';
+const CUT: MadeFault = {
+  fault: { kind: 'partition', groups: [[3], [1, 2]] },
+  sids: [3],
+  text: 'A cut',
+  leader: 3,
+  caveat: undefined,
+  askedMs: 1000,
+  fromMs: 1000,
+  toMs: 5000,
+};
+
+function write(atMs: number, board: number, outcome: TimedRequest['outcome'] = 'ok'): TimedRequest {
+  return { client: 'c', type: 'write', board, atMs, tookMs: 10, outcome };
+}
+
+function leads(atMs: number, board: number, epoch: number): RunEvent {
+  return { type: 'board', state: 'leading', atMs, board, epoch };
+}
+
+function observed(
+  promise: string,
+  seen: readonly (TimedRequest | RunEvent)[],
+  stalledMs = 0,
+): Observed {
+  return {
+    scenario: parseScenario('f', `steps: wait 1s\nmust hold: ${promise}`),
+    recorder: {
+      requests: seen.filter((it) => 'tookMs' in it),
+      events: seen.filter((it): it is RunEvent => !('tookMs' in it)),
+    },
+    clock: { stalledMs: () => stalledMs },
+    faults: [CUT],
+  };
+}
+
+function verdict(...run: Parameters<typeof observed>): Verdict | undefined {
+  return judgeFaults(observed(...run))[run[0]]?.verdict;
+}
+
+/** For each board, the data of its ledger's entries. No journal can be read, as on real boards. */
+function remainsOf(...ledgers: string[][]): Remains {
+  const stat = new ZnodeModel().statOf('/');
+  assert.ok(stat);
+  const treeOf = (ledger: string[]): Znodes =>
+    new Map(ledger.map((data, n) => [`${LEDGER}/n${n}`, { data: Buffer.from(data), stat }]));
+  return {
+    trees: new Map(ledgers.map((ledger, index) => [index + 1, treeOf(ledger)])),
+    committed: { whyNot: 'unread' },
+    isPicketOnly: true,
+  };
+}
+
+test('a run in which nothing happened holds no promise', () => {
+  const findings = {
+    ...judgeFaults({ ...observed(PAUSE, []), faults: [] }),
+    ...judgeClients(new Told().history, { ...remainsOf([]), committed: { value: [] } }),
+  };
+  assert.deepEqual(
+    Object.values(findings).map((it) => it.verdict),
+    Array(11).fill('not tried'),
+  );
+});
+
+test('only a write that is sent and acknowledged within a fault counts for it', () => {
+  const around = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
+  assert.equal(verdict(Promised.writesGoOn, around), 'broken');
+  assert.equal(verdict(Promised.writesGoOn, [write(2000, 1)]), 'held');
+  assert.equal(verdict(Promised.minority, around), 'held');
+  assert.equal(verdict(Promised.minority, [write(2000, 1)]), 'not tried');
+  assert.equal(verdict(Promised.minority, [write(2000, 3)]), 'broken');
+});
+
+test('leaders are judged by board, time and epoch', () => {
+  assert.equal(verdict(Promised.newLeader, [leads(2000, 2, 2)]), 'held');
+  assert.equal(
+    verdict(Promised.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
+    'broken',
+  );
+  assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 2)]), 'held');
+  assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
+});
+
+test('a new leader is due after a cut from the majority, and not for a wrong clock', () => {
+  const isDue = (...faults: MadeFault['fault'][]): boolean => {
+    const made = faults.map((fault) => {
+      return { ...CUT, fault, sids: sidsOf(fault).slice(0, 1) };
+    });
+    const run = { ...observed(Promised.newLeader, []), faults: made };
+    return judgeFaults(run)[Promised.newLeader]?.verdict === 'broken';
+  };
+  const cut = (...groups: number[][]): MadeFault['fault'] => ({ kind: 'partition', groups });
+  assert.equal(isDue(cut([1, 2], [3])), true);
+  assert.equal(isDue(cut([3, 2], [1])), false);
+  assert.equal(isDue(cut([3], [1]), cut([3], [2])), true);
+  assert.equal(isDue({ kind: 'kill', sids: [1] }, cut([3], [2])), true);
+  assert.equal(isDue({ kind: 'oneWay', from: [1, 2], to: [3] }), true);
+  assert.equal(isDue({ kind: 'clock', sids: [3], byMs: 1000 }), false);
+  assert.equal(isDue({ kind: 'forgetfulCard', sids: [3] }), false);
+});
+
+test('a slow machine prolongs a fault, and its stalls break no promise', () => {
+  for (const promise of [Promised.writesGoOn, Promised.newLeader]) {
+    assert.equal(isStillAwaited(observed(promise, []), CUT), true);
+    assert.equal(
+      isStillAwaited(observed(promise, [write(2000, 1), leads(2000, 2, 2)]), CUT),
+      false,
+    );
+  }
+  const seen = [
+    write(0, 1),
+    write(3000, 1),
+    { type: 'client', client: 'c', state: 'expired', atMs: 3000 },
+  ] as const;
+  for (const promise of [PAUSE, Promised.sessions])
+    assert.deepEqual(
+      [verdict(promise, seen), verdict(promise, seen, 2000)],
+      ['broken', 'not tried'],
+    );
+});
+
+test('without a journal, the trees show a lost, a replaced and a repeated write', () => {
+  const told = new Told();
+  told.answer(
+    told.ask(told.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
+    zxidOf(2),
+    { path: `${LEDGER}/n0` },
+  );
+  const verdicts = (...ledgers: string[][]): string => {
+    const findings = judgeClients(told.history, remainsOf(...ledgers));
+    return [ToClients.nothingLost, ToClients.doneOnce, ToClients.answers]
+      .map((it) => findings[it]?.verdict)
+      .join();
+  };
+  assert.equal(verdicts(['a'], ['a']), 'held,held,not tried');
+  assert.equal(verdicts(['a'], []), 'broken,held,not tried');
+  assert.equal(verdicts(['b'], ['b']), 'broken,held,not tried');
+  assert.equal(verdicts(['a', 'a']), 'held,broken,not tried');
+  assert.equal(verdicts(), 'not tried,not tried,not tried');
+  assert.match(
+    differencesOf(remainsOf(['a'], ['a', 'b']).trees).join(),
+    /^\S+n1 is missing on board 1, but "b"/,
+  );
+});
+
+test('journals may begin later and end earlier, but not differ in between', () => {
+  const journal = (base: number, ...zxids: number[]): Journal => ({
+    base,
+    entries: zxids.map((zxid) => ({ zxid, txn: Uint8Array.of(zxid) })),
+  });
+  const alike = [journal(1, 2, 3, 9), journal(0, 1, 2), journal(0, 1, 2, 3, 4)];
+  checkJournalsAgree(new Map(alike.entries()), 3);
+  assert.deepEqual(committedIn(alike, 3), journal(0, 1, 2, 3).entries);
+  assert.equal(committedIn(alike.slice(0, 2), 3), null);
+  assert.throws(
+    () => checkJournalsAgree(new Map([...alike, journal(0, 1, 3)].entries()), 3),
+    /has transaction 0x2 where .* has 0x3/,
+  );
+});
+
+test("Apache's two forms of a failed multi are one transaction", () => {
+  const deletion = { type: OpCode.delete, path: '/a' } as const;
+  const failure = { type: OpCode.error, err: -101 } as const;
+  const compare = (...multis: (typeof deletion | typeof failure)[][]): void => {
+    const journals = multis.map((txns) => {
+      const told = new Told();
+      told.commit(told.session('c', 1), 1, { type: OpCode.multi, txns });
+      return { base: 0, entries: told.agreement.committed };
+    });
+    checkJournalsAgree(new Map(journals.entries()), zxidOf(1));
+  };
+  compare([deletion, failure], [failure, failure]);
+  assert.throws(() => compare([deletion, failure], [deletion, deletion]), /with the same zxid/);
+});
+
+test('the outcome follows from what was expected, found and left out', () => {
+  const cases = [
+    ['held', 'held', undefined, 'held', 'as expected'],
+    ['held', 'held', 'a step was left out', 'not tried', 'not tried'],
+    ['held', 'broken', 'a step was left out', 'broken', 'broken'],
+    ['held', 'not tried', undefined, 'not tried', 'not tried'],
+    ['broken', 'broken', undefined, 'broken', 'as expected'],
+    ['broken', 'held', undefined, 'held', 'not tried'],
+  ] as const;
+  for (const [expected, found, obstacle, ...due] of cases) {
+    const { promises, outcome } = conclude(
+      { promises: [{ promise: 'p', expected }] },
+      { findings: { p: { verdict: found, evidence: [] } }, obstacle },
+    );
+    assert.deepEqual([promises[0]?.verdict, outcome], due);
+  }
+});

@@ -1,0 +1,212 @@
+/** Scenario files: what their sentences mean, the mistakes in them, and the plan from a seed. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { Prng } from '../../../node/core/prng.ts';
+import { Promised } from '../../../node/lab/promises/catalogue.ts';
+import { ToClients } from '../../../node/lab/promises/to-clients.ts';
+import { findScenario, namesIn } from '../../../node/lab/scenario/bundled.ts';
+import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
+import {
+  parseScenario,
+  SCENARIO_KEYS,
+  ScenarioError,
+} from '../../../node/lab/scenario/read-scenario.ts';
+import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
+import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
+import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
+import { blocksOf, codesIn, pages, rowsOf } from '../../manual/pages.ts';
+import { ROOT, readFile } from '../../tidy/source-files.ts';
+
+const BUNDLED = path.join(ROOT, 'deploy/lab');
+
+function faultStep(sentence: string): FaultStep {
+  const [step] = parseScenario('f', `racks:\n  A: [1, 2]\n  b: board 3\nsteps: ${sentence}`).steps;
+  assert.ok(step?.type === 'fault');
+  return step;
+}
+
+function mistakesIn(text: string): string[] {
+  try {
+    parseScenario('f', text);
+    return [];
+  } catch (error) {
+    if (error instanceof ScenarioError) return error.message.split('\n');
+    throw error;
+  }
+}
+
+test('a sentence gives its fault and its time', () => {
+  const faults = {
+    'Heat board 1 to 90 °C.': { kind: 'heat', sids: [1], celsius: 90 },
+    'set the clock of board 1 back by 1.5 minutes': { kind: 'clock', sids: [1], byMs: -90_000 },
+    'drop what board 1 sends to board 2': { kind: 'oneWay', from: [1], to: [2] },
+    'drop what board 1 receives from board 2': { kind: 'oneWay', from: [2], to: [1] },
+    'slow the card of board 1 by 20 ms for 1s': { kind: 'slowCard', sids: [1], delayMs: 20 },
+  };
+  for (const [sentence, fault] of Object.entries(faults))
+    assert.deepEqual(faultStep(sentence).faultOf([1], [2]), fault);
+  assert.deepEqual(faultStep('kill board 1 for 500ms to 2s').time, { minMs: 500, maxMs: 2000 });
+  assert.deepEqual(faultStep('restart board 1').time, { minMs: 0, maxMs: 0 });
+  assert.equal(faultStep('stop board 1').time, undefined);
+});
+
+test('boards are looked up by role and rack, and one with a fault is not drawn', () => {
+  const boards = [
+    { sid: 1, state: 'following', domains: { rack: 'a' }, isStruck: true },
+    { sid: 2, state: 'leading', domains: { rack: 'a' }, isStruck: false },
+    { sid: 3, state: 'following', domains: { rack: 'b' }, isStruck: false },
+  ] as const;
+  const targets = {
+    'the leader’s rack': [1, 2],
+    'rack B': [3],
+    'a follower and the leader': [2, 3],
+    'the followers': [1, 3],
+    'a follower and a follower': null,
+  };
+  for (const [who, sids] of Object.entries(targets)) {
+    assert.deepEqual(
+      resolveTarget(faultStep(`kill ${who}`).target, { boards, leader: 2, named: [] }, new Prng(1)),
+      sids,
+      who,
+    );
+  }
+});
+
+test('all mistakes of a file are named at once, each with line and remedy', () => {
+  const lines: readonly (readonly [string, RegExp?])[] = [
+    ['bords: 5', /did you mean "boards"/],
+    ['clients: many', /whole number from 1 to 16/],
+    ['clients: 2', /in line 2 already/],
+    ['observers: 2', /which boards observe, not how many/],
+    ['settings:'],
+    ['  ticktime: 100', /did you mean "tickTime"/],
+    ['  picket.mqtt.url: x', /may set times, limits/],
+    ['steps:'],
+    ['  - unplg board 2 for 1s', /did you mean "unplug board 2"/],
+    ['  - plug in board 2', /"for 3s".*"repair everything"/],
+    ['  - start board 2', /"repair everything"/],
+    ['  - kill board 4', /from 1 to 3/],
+    ['  - wait 3', /number and unit/],
+    ['  - wait 1,5s', /like 500ms, 1.5s/],
+    ['  - wait 3s to 1s', /write "1s to 3s"/],
+    ['  - unplug rack a', /under "racks"/],
+    ['  - cut board 1 from boards 1 and 2', /one side only/],
+    ['  - wait: 2s', /takes no colon/],
+    ['must hold: no write is lost', /did you mean "no .*write is/],
+  ];
+  const found = mistakesIn(lines.map(([line]) => line).join('\n'));
+  for (const [index, [, remedy]] of lines.entries()) {
+    if (remedy)
+      assert.match(found.shift() ?? '', new RegExp(`^f:${index + 1}: .*${remedy.source}`));
+  }
+  assert.deepEqual(found, []);
+  assert.match(mistakesIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
+  assert.match(mistakesIn('steps: kill that board').join(), /no earlier step names a board/);
+  assert.match(
+    mistakesIn('steps: {999 times: {999 times: wait 0s}}').join(),
+    /more than 1000 steps/,
+  );
+  assert.match(mistakesIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
+});
+
+test('boards and promises that do not fit the workload are mistakes', () => {
+  const remedies = {
+    'boards: 1\nworkload: quorum': /at least 2 boards/,
+    'boards: 1\nworkload: election': /3, 5, 7 or 9 boards/,
+    'boards: 4\nworkload: election': /3, 5, 7 or 9 boards/,
+    'observers: board 3\nworkload: election': /no observers/,
+    'boards: 2\nobservers: board 2': /at least two boards to vote/,
+    'workload: election\nmust hold: writes go on during the fault': /does not keep writing/,
+    'workload: registry\nmust hold: a minority acknowledges no write': /does not keep writing/,
+    'workload: digests\nmust hold: writes pause for at most 5s': /does not keep writing/,
+  };
+  for (const [text, remedy] of Object.entries(remedies))
+    assert.match(
+      mistakesIn(`${text}\nsteps: wait 1s`).join(),
+      new RegExp(`^f:2: .*${remedy.source}`),
+    );
+});
+
+test('a scenario pasted from a web page is read', () => {
+  const { layout, steps } = parseScenario(
+    'f',
+    '```yaml\nBoards:\xa05\nsteps:\n\xa0 – “wait 1s”\n```',
+  );
+  assert.deepEqual([layout.boards.length, steps[0]?.type], [5, 'wait']);
+});
+
+test('a damaged file is read or refused with a line, whatever the damage', () => {
+  const prng = new Prng(1);
+  const texts = namesIn(BUNDLED).map((name) =>
+    findScenario(BUNDLED, name).text.replace(/^.*?\n\n/s, ''),
+  );
+  for (let round = 0; round < 300; round += 1) {
+    const text = prng.pick(texts);
+    const at = prng.below(text.length);
+    const damaged =
+      text.slice(0, at) +
+      prng.pick([...':-[{*&!"\n 0', ': ', '\n- ']) +
+      text.slice(at + prng.below(9));
+    for (const line of mistakesIn(damaged)) assert.match(line, /^f:[1-9]\d*: /, damaged);
+  }
+});
+
+test('a seed repeats its plan, within the times of the file', () => {
+  const { steps } = findScenario(BUNDLED, 'bad-day');
+  const plan = planOf(steps, [1, 2, 3], 7);
+  assert.deepEqual(planOf(steps, [1, 2, 3], 7), plan);
+  assert.notDeepEqual(planOf(steps, [1, 2, 3], 8), plan);
+  assert.equal(plan.length, sizeOf(steps, 3).count);
+  for (const { action, ms = -1 } of plan) {
+    if (action.type === 'wait') assert.ok(ms >= action.time.minMs && ms <= action.time.maxMs);
+  }
+  const each = parseScenario('f', 'steps: {for each board: restart that board}').steps;
+  assert.deepEqual(
+    planOf(each, [4, 7], 1).map(({ board }) => board),
+    [4, 7],
+  );
+});
+
+test('the usual promises leave out what a demonstration breaks on purpose', () => {
+  for (const name of ['vector', 'generals']) {
+    const steps = name === 'vector' ? 'steps: wait 1s' : '';
+    const { promises } = parseScenario('f', `workload: ${name}\n${steps}`);
+    for (const { promise, expected } of findScenario(BUNDLED, name).promises) {
+      const isUsual = promises.some((it) => it.promise === promise);
+      assert.equal(isUsual, expected === 'held', promise);
+    }
+  }
+});
+
+test('a scenario that unplugs a board is also judged on power cuts', () => {
+  const has = (step: string): boolean =>
+    parseScenario('f', `steps: ${step}`).promises.some(
+      ({ promise }) => promise === Promised.powerCut,
+    );
+  assert.deepEqual([has('unplug board 1'), has('kill board 1')], [true, false]);
+});
+
+test('the manual has every key, step, promise and scenario, and its examples are right', () => {
+  const page = readFile('docs/lab-scenarios.md');
+  const listed = (column: string): string[] =>
+    rowsOf(page.text, column)
+      .flatMap(([cell]) => codesIn(cell))
+      .sort();
+  assert.deepEqual(listed('key'), [...SCENARIO_KEYS].sort());
+  assert.deepEqual(listed('step'), [...STEP_EXAMPLES].sort());
+  assert.deepEqual(
+    listed('promise'),
+    [...Object.values({ ...Promised, ...ToClients }), 'writes pause for at most 2s'].sort(),
+  );
+  const examples = blocksOf(page)
+    .filter(({ language }) => language === 'yaml')
+    .map(({ text }) => text);
+  examples.push(JSON.stringify({ steps: listed('step'), 'must hold': listed('promise') }));
+  assert.deepEqual(examples.flatMap(mistakesIn), []);
+  const manual = pages()
+    .map(({ text }) => text)
+    .join();
+  for (const name of namesIn(BUNDLED))
+    assert.ok(manual.includes(name) && findScenario(BUNDLED, name).lesson !== '', name);
+});
