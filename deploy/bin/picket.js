@@ -58,7 +58,9 @@ function howToInstallAgain() {
 
 const problem = hindrance();
 if (problem === undefined) {
-  await import(main.href);
+  // Node.js 12 could not read this file with an `await` here. The command sets its own exit code.
+  process.exitCode = 1;
+  void import(main.href);
 } else {
   process.stderr.write(`${problem}\n`);
   process.exitCode = 2;

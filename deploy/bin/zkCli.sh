@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # ZooKeeper's shell: passes its arguments to `picket cli`, which takes the same ones.
 set -u
+# Tutorials type `sh zkCli.sh`, and Debian's sh is not bash.
+[ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@"
 
 BINDIR=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/bin/zkEnv.sh

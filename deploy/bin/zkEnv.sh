@@ -16,7 +16,7 @@ find_picket() { # BINDIR
       echo "there is no $node in the PATH; install Node.js 20.19 or newer, or set PICKET_NODE" >&2
       exit 1
     fi
-    PICKET=("$node" "$(readlink -f "$main")")
+    PICKET=("$node" "$1/picket.js")
   elif command -v picket > /dev/null; then
     PICKET=(picket)
   elif [ -f "$1/../../package.json" ] && command -v "$node" > /dev/null; then

@@ -4,10 +4,12 @@
 #
 #   zkServer.sh [--config DIR] {start|start-foreground|stop|version|restart|status|print-cmd} [CFG]
 #
-# CFG is a path, or a name in DIR (default: ZOOCFGDIR, or /etc/picket); without it, zoo.cfg there.
+# CFG is a path, or a name in DIR (default: ZOOCFGDIR, /etc/picket or ../conf); without it, zoo.cfg.
 # Environment: ZOOCFGDIR, ZOO_LOG_DIR (default: /var/log/picket where it can be written, else
 # dataDir), ZOOPIDFILE (default: zookeeper_server.pid in dataDir), PICKET_NODE (default: node).
 set -u
+# Tutorials type `sh zkServer.sh`, and Debian's sh is not bash.
+[ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@"
 
 BINDIR=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/bin/zkEnv.sh
@@ -24,14 +26,31 @@ usage() {
   echo "Usage: $0 [--config <conf-dir>] {$actions}" >&2
 }
 
-# The value of a key in a file; the last line counts.
+# The value of a key, as the peer reads it.
 value_of() { # KEY FILE
-  sed -n "s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*//p" "$2" 2> /dev/null |
-    sed 's/[[:space:]]*$//' | tail -n 1
+  "${PICKET[@]}" setting "$2" "$1"
+}
+
+# The folder conf beside bin, as in ZooKeeper: beside a link to this script, or beside the script.
+# A zoo.cfg in /etc/picket comes first, because a peer may have been started from it.
+default_folder() { # NAME
+  local conf
+  for conf in "$(cd "$(dirname "$0")" > /dev/null && pwd)/../conf" "$BINDIR/../conf"; do
+    [ -d "$conf" ] || continue
+    if [ ! -e "/etc/picket/$1" ]; then
+      echo "$conf"
+      return
+    elif [ -e "$conf/$1" ] && ! [ "$conf/$1" -ef "/etc/picket/$1" ]; then
+      echo "/etc/picket/$1 comes before $conf/$1; for that one, use --config $conf" >&2
+      break
+    fi
+  done
+  echo /etc/picket
 }
 
 find_config() { # NAME: sets ZOOCFG
-  local dir=${ZOOCFGDIR:-/etc/picket} name=${1:-zoo.cfg}
+  local name=${1:-zoo.cfg} dir
+  dir=${ZOOCFGDIR:-$(default_folder "$name")}
   case $name in
     */*) ZOOCFG=$name ;;
     *) if [ -e "$dir/$name" ] || [ ! -e "$name" ]; then ZOOCFG=$dir/$name; else ZOOCFG=$name; fi ;;
@@ -39,17 +58,30 @@ find_config() { # NAME: sets ZOOCFG
   echo "Using config: $ZOOCFG" >&2
   if [ ! -r "$ZOOCFG" ]; then
     echo "$ZOOCFG cannot be read; name an existing zoo.cfg" >&2
+    [ -e "$ZOOCFG.txt" ] && echo "there is $ZOOCFG.txt: rename it" >&2
     exit 1
   fi
 }
 
+read_config() { # sets DATADIR, DATALOGDIR, PORT and ADDRESS
+  local values
+  values=$("${PICKET[@]}" setting "$ZOOCFG" dataDir dataLogDir clientPort clientPortAddress) ||
+    exit 1
+  {
+    IFS= read -r DATADIR
+    IFS= read -r DATALOGDIR
+    read -r PORT
+    read -r ADDRESS
+  } <<< "$values"
+}
+
 # Where process id and output are kept.
-find_files() { # sets DATADIR, LOCK, ZOOPIDFILE and OUT
+find_files() { # sets LOCK, ZOOPIDFILE and OUT
   local user=${USER:-$(id -un)} host=${HOSTNAME:-$(uname -n)} log_dir=${ZOO_LOG_DIR:-}
-  DATADIR=$(value_of dataDir "$ZOOCFG")
   if [ -z "${ZOOPIDFILE:-}" ]; then
     if [ -z "$DATADIR" ]; then
       echo "dataDir is not set in $ZOOCFG" >&2
+      "${PICKET[@]}" check "$ZOOCFG" >&2
       exit 1
     fi
     mkdir -p "$DATADIR" || exit 1
@@ -76,8 +108,7 @@ is_peer() { # PID
     [ "$file" -ef "$LOCK" ] && return 0
   done
   # A peer of version 0.1.0 has no such file, but its journal is open.
-  journal=$(value_of dataLogDir "$ZOOCFG")
-  journal=$(readlink -f "${journal:-$DATADIR}/journal") || return 1
+  journal=$(readlink -f "${DATALOGDIR:-$DATADIR}/journal") || return 1
   readlink "/proc/$1/fd/"* 2> /dev/null | grep -qF "$journal/"
 }
 
@@ -107,7 +138,7 @@ read_pid() {
 }
 
 start() {
-  local pid tenth
+  local pid tenth findings
   printf 'Starting zookeeper ... '
   pid=$(read_pid)
   if [ -n "$pid" ] && is_peer "$pid"; then
@@ -119,9 +150,9 @@ start() {
     exit 1
   fi
   # Every mistake in the file, where it is seen.
-  if ! "${PICKET[@]}" check "$ZOOCFG" > /dev/null 2>&1; then
+  if ! findings=$("${PICKET[@]}" check "$ZOOCFG" 2>&1); then
     echo FAILED TO START
-    "${PICKET[@]}" check "$ZOOCFG" >&2
+    echo "$findings" >&2
     exit 1
   fi
   mkdir -p "$(dirname "$OUT")" || exit 1
@@ -184,17 +215,18 @@ stop() {
 # The client port of this server's own line, `server.N=...;[address:]port`.
 port_of_own_line() {
   local myid file line
-  myid=$(cat "$DATADIR/myid" 2> /dev/null)
+  # Without the byte-order mark, the zeros of UTF-16 and blanks that an editor may have added.
+  myid=$(LC_ALL=C tr -cd '[:graph:]\n' 2> /dev/null < "$DATADIR/myid" | grep -m 1 '^[^#]')
   if ! [[ $myid =~ ^[0-9]+$ ]]; then
     echo "myid could not be determined, will not able to locate clientPort in the server configs."
     return
   fi
-  line=$(value_of "server\\.$myid" "$ZOOCFG")
+  line=$(value_of "server.$myid" "$ZOOCFG")
   if [[ $line != *';'* ]]; then
     file=$(value_of dynamicConfigFile "$ZOOCFG")
     if [ -n "$file" ]; then
       echo "Client port not found in static config file. Looking in dynamic config file."
-      line=$(value_of "server\\.$myid" "$file")
+      line=$(value_of "server.$myid" "$file")
     fi
   fi
   if [[ $line != *';'* ]]; then
@@ -218,9 +250,7 @@ srvr() { # ADDRESS PORT: the answer, or nothing
 }
 
 status() {
-  local mode
-  PORT=$(value_of clientPort "$ZOOCFG")
-  ADDRESS=$(value_of clientPortAddress "$ZOOCFG")
+  local answer mode
   ADDRESS=${ADDRESS:-localhost}
   if ! [[ $PORT =~ ^[0-9]+$ ]]; then
     PORT=
@@ -231,16 +261,22 @@ status() {
     exit 1
   fi
   echo "Client port found: $PORT. Client address: $ADDRESS. Client SSL: false."
-  mode=$( (srvr "$ADDRESS" "$PORT") 2> /dev/null | grep '^Mode:')
+  answer=$( (srvr "$ADDRESS" "$PORT") 2> /dev/null | LC_ALL=C tr -cd '[:print:]\n')
+  mode=$(grep '^Mode:' <<< "$answer")
   if [ -z "$mode" ]; then
     echo "Error contacting service. It is probably not running."
-    if owner; then echo "$OWNER uses $DATADIR; it may still be starting" >&2; fi
+    if [ -n "$answer" ]; then
+      echo "$answer" >&2
+    elif owner; then
+      echo "$OWNER uses $DATADIR; it may still be starting: see $OUT" >&2
+    fi
     exit 1
   fi
   echo "$mode"
 }
 
-if [ "${1:-}" = --config ] && [ $# -gt 1 ]; then
+# Slides and word processors turn -- into a long dash.
+if [[ ${1:-} =~ ^(--|(–|—|−)+)config$ ]] && [ $# -gt 1 ]; then
   ZOOCFGDIR=$2
   shift 2
 fi
@@ -254,10 +290,12 @@ case $action in
 esac
 find_picket "$BINDIR"
 if [ "$action" = version ]; then
-  echo "Picket, version $ZOOKEEPER_VERSION-picket-$("${PICKET[@]}" --version)"
+  version=$("${PICKET[@]}" --version) || exit 1
+  echo "Picket, version $ZOOKEEPER_VERSION-picket-$version"
   exit 0
 fi
 find_config "${2:-}"
+read_config
 find_files
 case $action in start | stop | restart) take_turn ;; esac
 case $action in

@@ -14,7 +14,10 @@ export function addDocumentation(staging: Staging, edition: Edition): void {
   const picket = commandLine('picket', () => undefined);
   staging.writeCompressed('usr/share/man/man1/picket.1', manPage(picket, edition));
   staging.write('usr/share/bash-completion/completions/picket', bashCompletion(picket));
-  const pages = fs.readdirSync(inCheckout('docs')).map((name) => `docs/${name}`);
+  const pages = fs
+    .readdirSync(inCheckout('docs'), { recursive: true })
+    .map((name) => `docs/${name}`)
+    .filter((name) => fs.statSync(inCheckout(name)).isFile());
   for (const name of ['README.md', ...pages]) staging.copy(`${DOC}/${name}`, inCheckout(name));
   staging.copy(`${DOC}/examples/zoo.cfg.sample`, inCheckout('deploy/zoo.cfg.sample'));
   staging.writeCompressed(`${DOC}/NEWS`, checkoutText('CHANGELOG.md'));

@@ -39,7 +39,9 @@ export async function addProgram(
   const bundle = [
     ...filesIn('dist/node/cli', /-command\.js$/),
     ...filesIn('dist/node/shared', /\.c?js$/),
+    ...filesIn('dist/node/lab/boards/programs', /\.js$/),
     'dist/node/log/lock/heartbeat-worker.js',
+    ...filesIn('deploy/lab', /\.yaml$/),
     serialPort,
   ];
   // Only the launcher knows the right Node.js, so the line that names one is left out.

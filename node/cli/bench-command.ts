@@ -5,6 +5,7 @@
  */
 
 import { formatHostPort, type HostPort, parseConnectString } from '../client/connect-string.ts';
+import { printableLines } from '../core/printable.ts';
 import { systemTimers } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { answeringServers } from './bench/answering-servers.ts';
@@ -138,7 +139,7 @@ function messageOf(error: unknown): string {
 }
 
 function say(text: string): void {
-  process.stderr.write(`picket bench: ${text}\n`);
+  process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
 
 /** Shows a line that the next one overwrites. */

@@ -3,12 +3,12 @@
  * at a terminal it is a shell with a prompt; from a pipe it runs a command a line until the end.
  * Results go to stdout and everything else to stderr, in zkCli's words.
  */
-import readline from 'node:readline';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { readClientConfiguration } from './cli/client-configuration.ts';
 import type { CliOutput } from './cli/command.ts';
 import { runInteractive, TerminalOutput } from './cli/interactive.ts';
 import { CLI_USAGE, parseCliOptions } from './cli/options.ts';
+import { pipedLines } from './cli/piped-lines.ts';
 import { Shell } from './cli/shell.ts';
 
 /** The arguments after `cli`. Resolves to the exit code of the last command. */
@@ -59,9 +59,10 @@ function report(output: CliOutput, error: unknown): void {
 }
 
 async function runPiped(shell: Shell): Promise<void> {
-  const lines = readline.createInterface({ input: process.stdin, crlfDelay: Infinity });
-  for await (const line of lines) {
+  for await (const line of pipedLines(process.stdin)) {
     await shell.runLine(line);
     if (shell.isOver) break;
   }
+  // After `quit`, a pipe that is still open must not keep the process alive.
+  process.stdin.pause().unref?.();
 }

@@ -4,20 +4,21 @@
  */
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
+import { printableLines } from '../core/printable.ts';
 import type { BenchOptions } from './bench-command.ts';
 import type { BoardOptions } from './board-command.ts';
 import { endWithOutput } from './closed-output.ts';
+import { addLabCommands } from './lab-options.ts';
 import type { MembersOptions } from './members-command.ts';
+import { addMqttCommands } from './mqtt-options.ts';
 import { packageVersion } from './package-version.ts';
 import { duration } from './power/duration.ts';
 import type { Action, PowerOptions } from './power-command.ts';
 import type { SpareOptions } from './spare-command.ts';
 import type { StatusOptions } from './status-command.ts';
 import { addStorageCommands } from './storage-commands.ts';
-import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX } from './up/plan.ts';
+import { addUpCommand } from './up-options.ts';
 import { wholeNumber } from './whole-number.ts';
-
-const PORT_MAX = 65_535;
 
 /** `name` is the command as it is typed. `end` gets the exit code of the subcommand that has run. */
 export function commandLine(name: string, end: (exitCode: number) => void): Command {
@@ -26,6 +27,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .version(packageVersion())
     .enablePositionalOptions()
     .exitOverride()
+    .configureOutput({ outputError: (text, write) => write(printableLines(text)) })
     .hook('preAction', (_program, command) => {
       // A peer must go on when the reader of its log ends.
       if (!['server', 'host', 'up'].includes(command.name())) endWithOutput();
@@ -60,6 +62,16 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     });
 
   program
+    .command('setting')
+    .description('print values of a configuration, one a line, for scripts')
+    .argument('<file>', 'the configuration, a zoo.cfg')
+    .argument('<key...>', 'a key that is not set gives an empty line')
+    .action(async (file: string, keys: string[]) => {
+      const { runSetting } = await import('./setting-command.ts');
+      end(runSetting(file, keys));
+    });
+
+  program
     .command('members')
     .description('say with which servers a peer has to agree, and why')
     .argument('<file>', 'the configuration, a zoo.cfg')
@@ -80,25 +92,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
       end(await runBoard(file, options));
     });
 
-  program
-    .command('up')
-    .description('run a local ensemble with an MQTT broker')
-    .option(
-      '--peers <n>',
-      `number of peers (default: as many as the directory holds, else ${PEERS_DEFAULT})`,
-      wholeNumber(1, PEERS_MAX),
-    )
-    .option('--dir <directory>', 'where the peers keep their data', DIR_DEFAULT)
-    .option(
-      '--base-port <port>',
-      "the first peer's client port",
-      wholeNumber(1, PORT_MAX),
-      BASE_PORT_DEFAULT,
-    )
-    .action(async (options: { peers?: number; dir: string; basePort: number }) => {
-      const { runUp } = await import('./up-command.ts');
-      end(await runUp(options));
-    });
+  addUpCommand(program, end);
 
   program
     .command('status')
@@ -129,7 +123,9 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     },
   );
 
+  addMqttCommands(program, end);
   addStorageCommands(program, end);
+  addLabCommands(program, end);
 
   program
     .command('cli')

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { Host } from '../../firmware-host/host/host.ts';
 import { PlaceTakenError } from '../../firmware-host/host/host-place.ts';
+import { readClusterKey } from '../config/cluster-key.ts';
 import { loadConfigFile } from '../config/load-config.ts';
 import type { Log } from '../core/log-sink.ts';
 import { ServiceManager } from '../net/service-manager.ts';
@@ -11,7 +12,6 @@ import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { createLogger } from '../runtime/logger.ts';
 import { reportFailedStart } from '../server/failed-start.ts';
-import { readClusterKey } from '../server/optional-parts.ts';
 import { hostParts } from './host-parts.ts';
 import { asTyped } from './invocation.ts';
 
@@ -50,7 +50,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     const { config } = loadConfigFile(file);
     const host = new Host({
       config,
-      clusterKey: await readClusterKey(config),
+      clusterKey: readClusterKey(config),
       clock: systemClock,
       log,
       command: watch ? null : serverCommand(file),

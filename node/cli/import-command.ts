@@ -1,12 +1,17 @@
 /**
- * `picket import SOURCE --to PLACE`: turns the data of an Apache ZooKeeper server into those of a
- * Picket peer. The server's own files are only read.
+ * `picket import SOURCE --to PLACE`: turns the data of an Apache ZooKeeper server, or a backup from
+ * the AdminServer, into those of a Picket peer. The source is only read.
  */
-import fs from 'node:fs';
+
 import path from 'node:path';
 import process from 'node:process';
+import { isBackupFile, restoreBackup } from '../apache/backup-file.ts';
 import { ApacheDataMissingError, ServerRunsError } from '../apache/errors.ts';
-import { type RestoredTree, restoreApacheTree } from '../apache/restore.ts';
+import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../apache/restore.ts';
+import { readMyId } from '../config/my-id.ts';
+import { SID_RANGE } from '../config/sid.ts';
+import { readTextIfThere } from '../config/written-text.ts';
+import { printable } from '../core/printable.ts';
 import { SID_MAX } from '../core/tree/session-id-generator.ts';
 import { formatZxid } from '../core/zxid.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
@@ -32,42 +37,48 @@ export interface ImportOptions {
   readonly ignoreDigests?: boolean;
 }
 
-/** `place` is a zoo.cfg or a dataDir. Resolves to the exit code. */
+/** `place` is a zoo.cfg, a dataDir or a backup. Resolves to the exit code. */
 export function runImport(place: string, options: ImportOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
-    if (options.to === undefined && !isFile(place)) {
+    const isBackup = isFile(place) && isBackupFile(place);
+    if (options.to === undefined && (isBackup || !isFile(place))) {
       process.stderr.write('--to is missing: only with a zoo.cfg as source may it be left out\n');
       return ExitCode.invalidInvocation;
     }
-    const source = apacheSourceOf(place, options.logDir);
-    const restored = await restore(source, options, progress);
-    const directories = targetOf(source, options);
+    const reading: Reading = {
+      mustMatchDigests: options.ignoreDigests !== true,
+      onProgress: (file, part) => progress.show(`reading ${path.basename(file)}`, part),
+    };
+    const restored = isBackup
+      ? await restoreBackup(place, reading)
+      : await restore(apacheSourceOf(place, options.logDir), options, reading);
+    const directories = targetOf(place, options);
     const sid = sidOf(directories.dataDir, options.sid, restored.sid);
-    if (sid === null) return ExitCode.invalidInvocation;
     progress.clear();
+    if (typeof sid === 'string') {
+      process.stderr.write(`${printable(sid)}\n`);
+      return ExitCode.invalidInvocation;
+    }
     for (const warning of restored.warnings) process.stderr.write(`warning: ${warning}\n`);
     await writePicketData(directories, sid, restored.tree, restored);
-    process.stdout.write(`${report(restored, directories, sid)}\n`);
+    process.stdout.write(`${report(restored, directories, sid, isBackup)}\n`);
     return ExitCode.ok;
   });
 }
 
+type Reading = Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>;
+
 async function restore(
   source: ApacheSource,
   options: ImportOptions,
-  progress: Progress,
+  reading: Reading,
 ): Promise<RestoredTree> {
   const isLogComplete = options.logIsComplete === true;
   const server = serverOn(source.dataDir);
   if (server !== null) throw new ServerRunsError(source.dataDir, server);
   try {
-    const restored = await restoreApacheTree({
-      ...source,
-      isLogComplete,
-      mustMatchDigests: options.ignoreDigests !== true,
-      onProgress: (file, part) => progress.show(`reading ${path.basename(file)}`, part),
-    });
+    const restored = await restoreApacheTree({ ...source, ...reading, isLogComplete });
     if (source.dataLogDir === undefined && !isLogComplete) {
       expectNoLogElsewhere(source.dataDir, restored.tree.lastZxid);
     }
@@ -81,29 +92,37 @@ async function restore(
  * Without --to, the peer will start with the server's zoo.cfg, so its data go into the directories
  * of that file.
  */
-function targetOf(source: ApacheSource, { to, toLogDir }: ImportOptions): PicketDirectories {
+function targetOf(place: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
   if (to !== undefined) return picketDirectoriesOf(to, toLogDir);
+  const source = apacheSourceOf(place, logDir);
   return picketDirectoriesOf(source.dataDir, toLogDir ?? source.dataLogDir);
 }
 
-/**
- * The sid in `myid` of the target counts; null, after an error message, when `--sid` differs from
- * it.
- */
-function sidOf(dataDir: string, asked: number | undefined, source: number | null): number | null {
+/** The sid in `myid` of the target counts. A string says what is wrong. */
+function sidOf(dataDir: string, asked: number | undefined, source: number | null): number | string {
   const file = path.join(dataDir, 'myid');
-  const noted = fs.existsSync(file) ? Number(fs.readFileSync(file, 'utf8')) : undefined;
-  const sid = noted ?? asked ?? source ?? 1;
-  const isSid = Number.isInteger(sid) && sid >= 1 && sid <= SID_MAX;
-  if (isSid && (asked === undefined || asked === sid)) return sid;
-  process.stderr.write(`${file} says ${sid}: correct it, or leave --sid out\n`);
-  return null;
+  const sid = readMyId(file, readTextIfThere) ?? asked ?? source ?? 1;
+  if (typeof sid === 'string') return sid;
+  if (sid > SID_MAX) return `the server has the id ${sid}: give the peer a --sid ${SID_RANGE}`;
+  if (asked === undefined || asked === sid) return sid;
+  return `${file} says ${sid}: correct it, or leave --sid out`;
 }
+
+const AFTER_DIRECTORY = [
+  'A standalone peer can start now. For an ensemble, import the same directory on every board,',
+  'each with its own --sid, before the first peer starts. Take the directory of the server with',
+  'the highest epoch, and among those the highest zxid: it alone has all that was acknowledged.',
+];
+const AFTER_BACKUP = [
+  'A standalone peer can start now. For an ensemble, import the same file on every board, each',
+  'with its own --sid, before the first peer starts.',
+];
 
 function report(
   restored: RestoredTree,
   { dataDir, dataLogDir }: PicketDirectories,
   sid: number,
+  isBackup: boolean,
 ): string {
   const { tree, currentEpoch, transactions, snapshot } = restored;
   const places = [...new Set([dataDir, dataLogDir])].join(' and ');
@@ -112,22 +131,23 @@ function report(
       ? `a complete log of ${transactions} transactions, without a snapshot`
       : `${snapshot} and ${transactions} transactions after it`;
   return [
-    `read      ${read}`,
+    `read      ${isBackup ? snapshot : read}`,
     `tree      ${tree.nodeCount} znodes, ${tree.ephemeralsCount} of them ephemeral, ` +
       `${tree.sessions.size} sessions`,
     `state     epoch ${currentEpoch}, zxid ${formatZxid(tree.lastZxid)}`,
-    `digest    ${tree.digest.text}, ${comparison(restored)}`,
+    `digest    ${tree.digest.text}, ${comparison(restored, isBackup)}`,
     `wrote     ${places}, for server ${sid}; read back and compared`,
     '',
-    'A standalone peer can start now. For an ensemble, import the same directory on every board,',
-    'each with its own --sid, before the first peer starts. Take the directory of the server with',
-    'the highest epoch, and among those the highest zxid: it alone has all that was acknowledged.',
+    ...(isBackup ? AFTER_BACKUP : AFTER_DIRECTORY),
   ].join('\n');
 }
 
-function comparison({ tree, hasDifference, comparedUntil }: RestoredTree): string {
+function comparison(restored: RestoredTree, isBackup: boolean): string {
+  const { tree, hasDifference, comparedUntil } = restored;
+  const theirs = isBackup ? "the backup's" : "ZooKeeper's";
+  if (comparedUntil === 0 && isBackup) return 'not compared: the backup has no digest';
   if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (it does so since 3.6)';
-  if (hasDifference) return "not equal to ZooKeeper's, ignored as asked";
-  if (comparedUntil === tree.lastZxid) return "equal to ZooKeeper's";
-  return `equal to ZooKeeper's until ${formatZxid(comparedUntil)}, its last digest`;
+  if (hasDifference) return `not equal to ${theirs}, ignored as asked`;
+  if (comparedUntil === tree.lastZxid) return `equal to ${theirs}`;
+  return `equal to ${theirs} until ${formatZxid(comparedUntil)}, its last digest`;
 }

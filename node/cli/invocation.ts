@@ -9,7 +9,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const SUBCOMMANDS = 'server|host|check|status|spare|power|board|up|cli|bench|import|export|log';
+const SUBCOMMANDS =
+  'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt';
 
 export interface Surroundings {
   readonly directory: string;
@@ -47,6 +48,7 @@ export function shown(file: string, directory = process.cwd()): string {
 
 /** `text` quoted as one word for a shell. */
 export function quoted(text: string): string {
+  if (process.platform === 'win32') return /^[\w./:\\-]+$/.test(text) ? text : `"${text}"`;
   return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 

@@ -8,9 +8,12 @@ import path from 'node:path';
 import process from 'node:process';
 import { flashDeviceOf } from '../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../firmware-host/signals/flash-wear.ts';
+import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../apache/files.ts';
 import { loadConfigFile } from '../config/load-config.ts';
+import { printable, printableLines } from '../core/printable.ts';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
+import { quoted } from './invocation.ts';
 import { dumpFile, dumpJournal, isDumpable } from './log/dump.ts';
 import { type Fields, lineOf } from './log/fields.ts';
 import { settledReport } from './log/settled-report.ts';
@@ -36,7 +39,7 @@ const TOO_BUSY =
 export function runDump(target: string, options: LogOptions): Promise<number> {
   const emit = (place: string, fields: Fields): void => {
     const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${lineOf(fields)}`;
-    process.stdout.write(`${line}\n`);
+    process.stdout.write(`${printable(line)}\n`);
   };
   return runTool(new Progress(), async () => {
     if (isFile(target)) {
@@ -54,7 +57,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
   return runTool(new Progress(), async () => {
     const print = (report: object, lines: Iterable<string>): void => {
       const text = options.json ? JSON.stringify(report, null, 2) : [...lines].join('\n');
-      process.stdout.write(`${text}\n`);
+      process.stdout.write(`${printableLines(text)}\n`);
     };
     if (isFile(target)) {
       const report = await verifyFile(target);
@@ -134,8 +137,30 @@ function directoriesOf(
   const directories = { dataDir, dataLogDir: logDir ?? dataDir };
   const journal = journalDirectoryOf(directories);
   if (fs.existsSync(journal)) return directories;
+  refuseApacheDirectory(dataDir);
+  const above = path.dirname(path.resolve(dataDir));
+  if (
+    logDir === undefined &&
+    fs.existsSync(journalDirectoryOf({ dataDir: above, dataLogDir: above }))
+  ) {
+    throw new NotPicketDataError(`${dataDir} is no dataDir`, `Name the folder above it: ${above}`);
+  }
   throw new NotPicketDataError(
     `${journal} does not exist`,
     "Name the peer's dataDir, and with --log-dir its dataLogDir where that is another one",
   );
+}
+
+function refuseApacheDirectory(directory: string): void {
+  const home = homeOf(directory);
+  for (const folder of [path.join(home, VERSION_DIRECTORY), home]) {
+    const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    const name = names.find((it) => isApacheLog(it) || isApacheSnapshot(it));
+    if (name === undefined) continue;
+    throw new NotPicketDataError(
+      `${directory} holds the files of Apache ZooKeeper, not a journal of Picket`,
+      `Name one of them, as in: picket log verify ${quoted(path.join(folder, name))}. This reads ` +
+        `all of them and changes none: picket import ${quoted(home)} --to NEW-DIRECTORY`,
+    );
+  }
 }

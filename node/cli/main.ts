@@ -9,12 +9,13 @@ import { CommanderError } from 'commander';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { commandLine } from './command-line.ts';
 import { ownCommand } from './invocation.ts';
+import { plainArguments } from './pasted-options.ts';
 
 try {
   const program = commandLine(ownCommand(), (exitCode) => {
     process.exitCode = exitCode;
   });
-  await program.parseAsync(process.argv.slice(2), { from: 'user' });
+  await program.parseAsync(plainArguments(program, process.argv.slice(2)), { from: 'user' });
 } catch (error) {
   // Commander has printed the error. `--help` and `--version` end here, too, with 0.
   if (!(error instanceof CommanderError)) throw error;

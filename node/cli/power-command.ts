@@ -13,6 +13,7 @@ import { NUMBER_MINUTES } from '../../firmware-host/host/power/refusals.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { boardNamed } from '../core/boards/board-name.ts';
+import { printableLines } from '../core/printable.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { asTyped } from './invocation.ts';
 import { askOwnHost } from './power/ask-own-host.ts';
@@ -38,8 +39,8 @@ export interface Printer {
 }
 
 const STANDARD: Printer = {
-  print: (text) => void process.stdout.write(text),
-  printError: (text) => void process.stderr.write(text),
+  print: (text) => void process.stdout.write(printableLines(text)),
+  printError: (text) => void process.stderr.write(printableLines(text)),
 };
 
 export const CONFIG_DEFAULT = '/etc/picket/zoo.cfg';
@@ -82,7 +83,7 @@ export async function runPower(
   } catch (error) {
     return fail(error instanceof Error ? error.message : String(error), ExitCode.notSwitched);
   }
-  const lines = linesOf(outcome, order, config);
+  const lines = linesOf(outcome, order, config, board === undefined);
   const text = options.json ? JSON.stringify(outcome, null, 2) : asTyped(lines.join('\n'));
   print(`${text}\n`);
   return EXIT_CODES[outcome.end];
@@ -115,10 +116,11 @@ function linesOf(
   { end, text, number, boards }: Outcome,
   order: Order,
   { servers, file }: PeerConfig,
+  isAboutAll: boolean,
 ): string[] {
   const { deed, sid } = order;
   if (deed === 'status' && end === 'done') {
-    const shown = servers.filter((server) => sid === 0 || server.sid === sid);
+    const shown = servers.filter((server) => isAboutAll || server.sid === sid);
     return powerLines(shown, boards);
   }
   if (number === null) return [text];

@@ -1,6 +1,8 @@
 /** `picket server FILE`: one peer in the foreground. */
+
 import process from 'node:process';
-import { unknownWordsWarning } from '../admin/four-letter.ts';
+import { unknownWordsWarning } from '../admin/words/four-letter.ts';
+import { ConfigError } from '../config/config-error.ts';
 import { loadConfigFile } from '../config/load-config.ts';
 import type { Log } from '../core/log-sink.ts';
 import { ServiceManager } from '../net/service-manager.ts';
@@ -27,13 +29,15 @@ export async function runServer(file: string): Promise<number> {
   }
   const manager = ServiceManager.open(log);
   try {
-    const { config, warnings } = loadConfigFile(file);
+    const { config, warnings, note } = loadConfigFile(file);
     const words = unknownWordsWarning(config.fourLetterWhitelist);
     for (const warning of words === undefined ? warnings : [...warnings, words]) log.warn(warning);
+    if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     for (const line of asTyped(message).split('\n')) log.error(line);
+    if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
     const exitCode = exitCodeOf(error);
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));
     await reportFailedStart(manager, exitCode, error);

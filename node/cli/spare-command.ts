@@ -3,6 +3,7 @@
  * for scripts that restart or upgrade boards one after the other.
  */
 import { formatHostPort, type HostPort, parseConnectString } from '../client/connect-string.ts';
+import { printableLines } from '../core/printable.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { askSpare } from './spare/spare-answer.ts';
 import { adviceText, spareText } from './spare/spare-text.ts';
@@ -17,7 +18,7 @@ export interface SpareOptions {
 /** Resolves to the exit code. */
 export async function runSpare(board: string, { server, json }: SpareOptions): Promise<number> {
   const fail = (message: string, code: ExitCode): number => {
-    process.stderr.write(`picket spare: ${message}\n`);
+    process.stderr.write(`picket spare: ${printableLines(message)}\n`);
     return code;
   };
   let hosts: readonly HostPort[];
@@ -42,7 +43,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
       const text = json
         ? JSON.stringify(answer, null, 2)
         : `${spareText(answer)} ${adviceText(answer)}`.trimEnd();
-      process.stdout.write(`${text}\n`);
+      process.stdout.write(`${printableLines(text)}\n`);
       return answer.isSpare ? ExitCode.ok : ExitCode.boardNeeded;
     }
   }

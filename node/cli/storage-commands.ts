@@ -12,11 +12,11 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
   program
     .command('import')
     .description('turn the data of an Apache ZooKeeper server into those of a peer')
-    .argument('<source>', "the server's zoo.cfg, or its dataDir")
+    .argument('<source>', "the server's zoo.cfg, its dataDir, or a backup from /commands/snapshot")
     .option('--to <place>', "the peer's dataDir or zoo.cfg; by default what the source names")
     .option('--to-log-dir <directory>', "the peer's dataLogDir, where it is another one")
     .option('--log-dir <directory>', "the server's dataLogDir, where it is another one")
-    .option('--sid <n>', 'which server of its ensemble the peer will be', wholeNumber(1, SID_MAX))
+    .option('--sid <n>', 'which server of its ensemble the peer will be', wholeNumber(0, SID_MAX))
     .option('--log-is-complete', 'the log is complete as found, even if no log file is there')
     .option('--ignore-digests', 'accept a tree that differs from the digests in the log')
     .action(async (source: string, options: ImportOptions) => {

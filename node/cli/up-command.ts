@@ -17,10 +17,11 @@ import {
   writeFiles,
   writeRecord,
 } from './up/directory.ts';
-import { banner, howItEnded } from './up/messages.ts';
+import { banner, howItEnded, killCommand } from './up/messages.ts';
+import { askTopicOwner, checkMqttOptions, warnOfForeignTopic } from './up/outside-broker.ts';
 import { PeerProcess } from './up/peer-process.ts';
 import { makePlan, PEERS_DEFAULT, type PeerPlan, type UpOptions, type UpPlan } from './up/plan.ts';
-import { checkPorts } from './up/ports.ts';
+import { choosePorts } from './up/ports.ts';
 import { UpError } from './up/up-error.ts';
 import { askAll, Watch } from './up/watch.ts';
 
@@ -54,17 +55,24 @@ export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<
   const stopping = new Stopping(seams);
   try {
     const peers = options.peers ?? (peersIn(options.dir) || PEERS_DEFAULT);
-    const plan = makePlan({ ...options, peers });
-    const found = await checkDirectory(plan);
-    await checkPorts(plan);
+    const usual = makePlan({ ...options, peers });
+    checkMqttOptions(usual.options);
+    const found = await checkDirectory(usual);
+    const plan = await choosePorts(usual, print);
+    const { mqttPort } = plan;
+    const owner = mqttPort === undefined ? await askTopicOwner(plan, print) : undefined;
     warnOfEvenNumber(plan, print);
     if (found > 0 && found < peers) print(`The ensemble grows from ${found} to ${peers} peers.`);
-    writeFiles(plan);
-    const broker = await EmbeddedBroker.start(plan.mqttPort);
+    const login = writeFiles(plan);
+    const greet: Greet = async (processes, leader) => {
+      await warnOfForeignTopic(plan, owner, print);
+      print(banner(plan, processes, leader, login));
+    };
+    const broker = mqttPort === undefined ? undefined : await EmbeddedBroker.start(mqttPort);
     try {
-      await runPeers(plan, seams.command ?? serverCommand, stopping, print);
+      await runPeers(plan, seams.command ?? serverCommand, greet, stopping, print);
     } finally {
-      await broker.stop();
+      await broker?.stop();
     }
     return ExitCode.ok;
   } catch (error) {
@@ -76,9 +84,13 @@ export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<
   }
 }
 
+/** Tells the user that all peers serve. */
+type Greet = (processes: readonly PeerProcess[], leader: number) => Promise<void>;
+
 async function runPeers(
   plan: UpPlan,
   command: (peer: PeerPlan) => readonly string[],
+  greet: Greet,
   stopping: Stopping,
   print: (text: string) => void,
 ): Promise<void> {
@@ -93,14 +105,14 @@ async function runPeers(
     writeRecord(plan, new Map(processes.map((child) => [child.peer, child.pid])));
     const leader = await untilServing(plan, processes, stopping.stop);
     if (leader !== undefined) {
-      print(banner(plan, processes, leader));
+      await greet(processes, leader);
       const say = (line: string) => print(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
       const watch = new Watch(plan, processes, leader, say);
       await watch.run(stopping.stop);
       for (const sid of watch.restartedByHand()) {
         const { dataDir = '' } = plan.peers.find((peer) => peer.sid === sid) ?? {};
         const pid = lockOwner(dataDir);
-        const howToStop = typeof pid === 'number' ? `: kill ${pid}` : '';
+        const howToStop = typeof pid === 'number' ? `: ${killCommand([pid])}` : '';
         print(`peer ${sid} was started by hand and is left running${howToStop}`);
       }
     }
@@ -154,7 +166,7 @@ async function stopAll(
   const running = processes.filter((child) => child.isRunning);
   if (running.length === 0) return;
   print(`Stopping ${running.map(({ peer }) => `peer ${peer.sid}`).join(', ')} ...`);
-  for (const child of running) child.signal('SIGTERM');
+  for (const child of running) child.askToStop();
   const allEnded = Promise.all(running.map((child) => child.ended));
   const patience = new AbortController();
   const timeUp = pause(STOP_TIMEOUT_MS, undefined, { signal: patience.signal }).catch(() => {});
@@ -185,14 +197,14 @@ class Stopping {
   private kill: () => void = () => {};
   private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
-  constructor({ stop, kill }: UpSeams) {
+  constructor({ stop, kill, print }: UpSeams) {
     this.killed = new Promise((resolve) => {
       this.kill = resolve;
     });
     for (const signal of this.signals) process.on(signal, this.onSignal);
     stop?.addEventListener('abort', this.onSignal, { once: true });
     kill?.addEventListener('abort', () => this.kill(), { once: true });
-    process.stdout.on('error', this.onClosedOutput);
+    if (print === undefined) process.stdout.on('error', this.onClosedOutput);
   }
 
   get stop(): AbortSignal {

@@ -8,9 +8,12 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { BoardsAnswer } from '../../node/admin/four-letter-boards.ts';
+import type { BoardsAnswer } from '../../node/admin/words/boards.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import type { BoardView } from '../../node/core/boards/board-report.ts';
+import { type BoardFiles, boardFiles } from '../../node/lab/boards/local/board-files.ts';
+import { makeCard } from '../../node/lab/boards/virtual/card.ts';
+import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
 import { type BoardTree, POE_HAT, PRESSURE, UPS } from '../helpers/board-tree.ts';
 import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
 import { FAKETIME, setDate, withDate } from '../helpers/faked-date.ts';
@@ -19,8 +22,7 @@ import { retained, TestBroker } from '../helpers/mqtt.ts';
 import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
-import { BoardDisk, removeDisks } from '../lab/board-disk.ts';
-import { attempt, command, labMissing } from '../lab/commands.ts';
+import { attempt, command, removeDisks } from '../helpers/system-commands.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];
@@ -44,7 +46,7 @@ interface Ill {
 
 let dir: string;
 const boards = new Map<number, OwnBoard>();
-const disks = new Map<number, BoardDisk>();
+const disks = new Map<number, BoardFiles>();
 let broker: TestBroker;
 let ensemble: PicketEnsemble;
 
@@ -109,12 +111,12 @@ const DEGRADING: readonly Ill[] = [
     signal: 'flushes',
     makeBad: (sid, isNoted) =>
       whileWriting(sid, async () => {
-        const { mountPoint } = of(disks, sid);
-        command('fsfreeze', '--freeze', mountPoint);
+        const { card } = of(disks, sid);
+        command('fsfreeze', '--freeze', card);
         try {
           await until('the journal to be found slow', WAIT_MS, isNoted);
         } finally {
-          command('fsfreeze', '--unfreeze', mountPoint);
+          command('fsfreeze', '--unfreeze', card);
         }
       }),
     makeGood: () => undefined,
@@ -202,7 +204,7 @@ async function awaitReturn(sid: number, signal: string): Promise<void> {
 }
 
 function missing(): string | false {
-  return ownBoardsMissing() ?? labMissing() ?? false;
+  return ownBoardsMissing() ?? virtualMissing() ?? false;
 }
 
 describe('a signal of a real peer', { skip: missing() }, () => {
@@ -211,7 +213,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
 
   /** Also where the run is broken off: a file system that is frozen would outlive it. */
   const removeAll = (): void => {
-    for (const { mountPoint } of disks.values()) attempt('fsfreeze', '--unfreeze', mountPoint);
+    for (const { card } of disks.values()) attempt('fsfreeze', '--unfreeze', card);
     for (const board of boards.values()) board.remove();
     removeDisks(dir);
   };
@@ -222,8 +224,10 @@ describe('a signal of a real peer', { skip: missing() }, () => {
     broker = await TestBroker.start();
     setDate(dir, '+0');
     for (const sid of SIDS) {
-      const disk = new BoardDisk(path.join(dir, String(sid)));
-      disk.make(sid);
+      const disk = boardFiles(dir, sid);
+      command(...makeCard(disk));
+      fs.mkdirSync(disk.dataDir);
+      fs.writeFileSync(path.join(disk.dataDir, 'myid'), `${sid}\n`);
       disks.set(sid, disk);
       const board = new OwnBoard('cm4');
       board.tree.putAll({ ...UPS, ...POE_HAT, ...(NO_PRESSURE === false ? PRESSURE : {}) });

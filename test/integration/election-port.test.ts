@@ -183,21 +183,40 @@ test('a newer connection of the larger sid takes the place of the older', async 
   assert.deepEqual(peer.events, ['up 3', 'up 3']);
 });
 
-test('own sid and unknown sids are refused with a reason', async () => {
+test('own sid and impossible sids are refused with a reason', async () => {
   const [peer] = await lonePeer();
   const own = await RawSocket.connect(peer.port.port);
   own.write(initial(2));
   await own.closed();
   assert.equal(peer.log.count(/warn: .*own sid 2; check both myid/), 1);
   const unknown = await RawSocket.connect(peer.port.port);
-  unknown.write(initial(9));
+  unknown.write(initial(999));
   await unknown.closed();
-  assert.equal(peer.log.count(/warn: .*127\.0\.0\.1:\d+: there is no server\.9 here/), 1);
+  assert.equal(peer.log.count(/warn: .*127\.0\.0\.1:\d+: its sid is not from 0 to 255/), 1);
   const again = await RawSocket.connect(peer.port.port);
-  again.write(initial(9));
+  again.write(initial(999));
   await again.closed();
-  assert.equal(peer.log.count(/no server\.9/), 1, 'a burst is one line');
+  assert.equal(peer.log.count(/its sid is not/), 1, 'a burst is one line');
   assert.deepEqual(peer.events, []);
+});
+
+test('servers without a line have 64 places, which they lose when they send no vote', async () => {
+  const timers = new ManualTimers();
+  const [peer] = await lonePeer(timers);
+  const come = async (sid: number): Promise<RawSocket> => {
+    const raw = await RawSocket.connect(peer.port.port);
+    raw.write(initial(sid));
+    return raw;
+  };
+  for (let sid = 100; sid < 164; sid += 1) await come(sid);
+  await eventually('all are in', () => peer.events.length === 64);
+  await (await come(200)).closed();
+  await come(3);
+  await eventually('a member is let in', () => peer.port.isUp(3));
+  timers.advance(2000);
+  await eventually('a place is free', () => !peer.port.isUp(100));
+  await come(200);
+  await eventually('the next is let in', () => peer.port.isUp(200) && peer.port.isUp(3));
 });
 
 test('an observer without a sid is heard and answered under a negative one', async () => {

@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { falsify } from '../../node/lab/course/false-snapshot.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
 import { awaitEqualZxids, awaitLeader } from '../helpers/ensemble.ts';
-import { falsify } from '../helpers/false-snapshot.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
 

@@ -20,7 +20,7 @@ test('the leader of three is killed under busy clients of the others', async (co
     try {
       await killLeaderUnder(ensemble, survivors, round);
     } catch (error) {
-      throw new Error(`round ${round}, ${leader} was killed:\n${logsOf(ensemble)}`, {
+      throw new Error(`round ${round}, ${leader} was killed: ${error}\n${logsOf(ensemble)}`, {
         cause: error,
       });
     }

@@ -260,6 +260,10 @@ test('a peer without a quorum is read by inner clients where it may be', { timeo
     assert.equal(String((await inner.clientFor(ANNA).getData('/a')).data), 'x');
     await assert.rejects(inner.clientFor(ANNA).setData('/a', ''), { name: 'NotReadOnly' });
     assert.equal(inner.clientFor(ANNA).state, 'CONNECTEDREADONLY');
+    assert.equal(String((await inner.clientFor(BROWSER).getData('/a')).data), 'x', 'the writer');
+    inner.separateClient(BROWSER);
+    await eventually('a refusal', () => last.log.count(/refused .*did not say/) > 0);
+    assert.equal(last.log.count(/^info: refused/), 0);
   }),
 );
 

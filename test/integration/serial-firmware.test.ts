@@ -54,15 +54,9 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
   it('switch at the same time', async () => {
     const [one, two] = links;
     await Promise.all([one?.off(4, 60_000), two?.off(5, 60_000)]);
-    assert.deepEqual(
-      [4, 5, 6].map((each) => board.relayOf(each)),
-      ['off', 'off', 'on'],
-    );
+    assert.deepEqual(await board.relaysNow(4, 5, 6), ['off', 'off', 'on']);
     await Promise.all([one?.on(5), two?.on(4)]);
-    assert.deepEqual(
-      [4, 5, 6].map((each) => board.relayOf(each)),
-      ['on', 'on', 'on'],
-    );
+    assert.deepEqual(await board.relaysNow(4, 5, 6), ['on', 'on', 'on']);
   });
 
   it('find all boards on when the supervisor has started anew', async () => {
@@ -71,9 +65,9 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
     const boot = one?.state?.boot;
     board.pressReset();
     await until('another run', WAIT_MS, () => links.every(({ state }) => state?.boot !== boot));
-    assert.equal(board.relayOf(4), 'on');
+    assert.deepEqual(await board.relaysNow(4), ['on']);
     assert.deepEqual(fallen, [[4], [4]]);
     await one?.off(4, 60_000);
-    assert.equal(board.relayOf(4), 'off');
+    assert.deepEqual(await board.relaysNow(4), ['off']);
   });
 });

@@ -70,7 +70,8 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   it('says the same again until it has an answer, and gives up then', async () => {
     supervisor.deafTo = 3;
-    await link.off(1, 1000);
+    // A command for a short time off is valid no longer than that, and the repetitions need time.
+    await link.off(1, 60_000);
     const [first, ...others] = supervisor.commands;
     assert.ok(others.length >= 3);
     for (const other of others) assert.deepEqual(other, first);
@@ -79,6 +80,8 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     supervisor.deafTo = 100;
     await assert.rejects(link.on(1), /does not answer; look whether board 1 was switched/);
     const [last] = supervisor.commands.at(-1) ?? [];
+    supervisor.deafTo = 0;
+    await roundTrip();
     assert.equal(supervisor.commands.filter(([seq]) => seq === last).length, 6);
   });
 

@@ -149,12 +149,18 @@ test('a quorum port or an election port that is taken', async () => {
   });
 });
 
-test('an address that is not of this board', async () => {
+test('an address that is not of this board, where electionPortBindRetry sets a limit', async () => {
   // 192.0.2.0/24 is kept for documentation: nobody has it.
   const [, , , ...others] = await members();
   const own = 'server.1=192.0.2.1:2888:3888';
-  home.configure(clientPort, ['initLimit=10', 'syncLimit=5', own, ...others]);
-  assertEnd(await home.end(), ExitCode.electionPort, /not one of this board/);
+  home.configure(clientPort, [
+    'initLimit=10',
+    'syncLimit=5',
+    'electionPortBindRetry=1',
+    own,
+    ...others,
+  ]);
+  assertEnd(await home.end(), ExitCode.electionPort, /not an address of this machine/);
 });
 
 test('a broker that is not there keeps no peer from ending', async () => {
@@ -221,7 +227,10 @@ test('what a user may not enter, write to or read is named, wherever it lies', a
   await denied(lock, 0, 'full access to');
   await denied(journal, 0o500, 'full access to');
   home.configure(clientPort, [], path.join(top, 'not/there/yet'));
-  await denied(top, 0o500, 'write to');
+  fs.chmodSync(top, 0o500);
+  const end = await endAsNobody();
+  fs.chmodSync(top, 0o700);
+  assertEnd(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
 });
 
 test('files of the journal that another user made are named before the peer serves', async () => {

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { encodeFrame } from '../../firmware-host/serial/frames.ts';
 import { REPO_DIR } from '../helpers/picket.ts';
 import { PretendedSupervisor } from '../helpers/pretended-supervisor.ts';
-import { Program } from '../helpers/processes.ts';
+import { Program, until } from '../helpers/processes.ts';
 import { NO_SOCAT, SerialCable } from '../helpers/serial-cable.ts';
 import { SupervisorBoard } from '../helpers/supervisor-board.ts';
 import { missing } from '../helpers/supervisor-programs.ts';
@@ -22,7 +22,7 @@ it('shows what is measured, and switches a board', { skip: missing('board') }, a
     supervisor.breakWire(5);
     const shown = tried(port, 'off', '2');
     await shown.waitFor(/board 2: 0\.00 V, switched off/);
-    assert.equal(supervisor.relayOf(2), 'off');
+    assert.deepEqual(await supervisor.relaysNow(2), ['off']);
     await shown.waitFor(/board 2: 5\.\d\d V, has power/);
     assert.match(shown.output, /board 5: not connected/);
     supervisor.volts(3, 0);
@@ -38,14 +38,14 @@ it('shows what is measured, and switches a board', { skip: missing('board') }, a
 it('says at each step of the table test what the manual has', {
   skip: missing('board'),
 }, async () => {
-  const supervisor = await SupervisorBoard.start();
+  const supervisor = await SupervisorBoard.start({ isBare: true });
   try {
-    for (const board of [1, 2, 3, 4, 5, 6]) supervisor.barePin(board);
     const shown = tried(supervisor.ports[0] ?? '');
-    await shown.waitFor(/the supervisor hears us/);
     for (const board of [1, 2, 3, 4, 5, 6]) {
       await shown.waitFor(new RegExp(`board ${board}: not connected`));
     }
+    // A regular status may come before the answer to the greeting, or after it.
+    await until('the answer', 30_000, () => shown.output.includes('the supervisor hears us'));
     const known = shown.output.length;
     // The free end of the first resistor at 5 V, in the air, and at the ground strip.
     supervisor.mendWire(1);
@@ -111,7 +111,8 @@ describe('with a supervisor that has faults', { skip: NO_SOCAT, timeout: 60_000 
     supervisor.deafTo = 3;
     const shown = tried(cable.path, 'off', '3');
     await shown.waitFor(/board 3: 0\.00 V, switched off/);
-    assert.equal(supervisor.commands.length, 4);
+    // A further repetition may cross the answer on its way.
+    assert.ok(supervisor.commands.length >= 4);
     assert.deepEqual(supervisor.switched, [[3, 1]]);
     await shown.stop();
 

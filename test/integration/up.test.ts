@@ -6,7 +6,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { makePlan, type UpPlan } from '../../node/cli/up/plan.ts';
-import { runUp } from '../../node/cli/up-command.ts';
+import { runUp, type UpArguments } from '../../node/cli/up-command.ts';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { serverReport } from '../helpers/four-letter.ts';
 import { Listener } from '../helpers/mqtt.ts';
 import { REPO_DIR } from '../helpers/picket.ts';
@@ -42,7 +43,7 @@ async function cli(plan: UpPlan, ...words: string[]): Promise<string> {
 
 /** Runs it in this process where it must refuse to start; what it printed. */
 async function refused(
-  options: { peers: number; dir: string; basePort: number },
+  options: UpArguments,
   command?: readonly string[],
 ): Promise<{ code: number; text: string }> {
   const printed: string[] = [];
@@ -64,7 +65,7 @@ describe('picket up', () => {
     assert.ok(first.output.includes(`Clients connect to  ${plan.connectString}`));
     assert.ok(first.output.includes(`mosquitto_sub -v -h 127.0.0.1 -p ${plan.mqttPort} -t '#'`));
 
-    const ears = await Listener.start(plan.mqttUrl);
+    const ears = await Listener.start(plan.mqtt.url);
     context.after(() => ears.stop());
     await cli(plan, 'create', '/osgi', 'hello');
     await ears.until('the event', () => ears.events().some((e) => e.path === '/osgi'));
@@ -114,10 +115,22 @@ describe('picket up', () => {
     context.after(() => running.stop());
     await running.waitFor(/peer 1 {2}leads/, WAIT_MS);
     await running.waitFor(/Ctrl-C/);
-    const ears = await Listener.start(plan.mqttUrl);
+    const ears = await Listener.start(plan.mqtt.url);
     context.after(() => ears.stop());
     await cli(plan, 'create', '/a', 'x');
     await ears.until('the event', () => ears.events().some((e) => e.path === '/a'));
+
+    const [, password = ''] = /as {5}super, password (\w{20})$/m.exec(running.output) ?? [];
+    const client = new ZooKeeperClient({ connectString: plan.connectString });
+    context.after(() => client.close());
+    await client.connect();
+    await client.addAuth('digest', `super:${password}`);
+    assert.ok((await client.whoAmI()).some(({ scheme }) => scheme === 'super'));
+    await client.close();
+    assert.equal(fs.statSync(path.join(plan.dir, 'password')).mode & 0o777, 0o600);
+    for (const name of ['zoo.cfg', 'peer.log']) {
+      assert.ok(!fs.readFileSync(path.join(plan.dir, '1', name), 'utf8').includes(password));
+    }
     assert.deepEqual(await running.stop('SIGINT'), { code: 0, signal: null });
   });
 
@@ -147,7 +160,9 @@ describe('picket up', () => {
     const args = `--peers ${peers.length} --dir ${dir} --base-port ${basePort}`;
     const run = (command: string) => {
       const program = `'${process.execPath}' '${MAIN}' ${command} 2>&1`;
-      const line = `exec 3>&1; { ${program}; echo "end $?" >&3; } | head -n 1`;
+      // The exit code is held back, for the program may end before head has printed.
+      const piped = `{ ${program}; echo $? >&3; } | head -n 1 >&4`;
+      const line = `exec 4>&1; echo "end $({ ${piped}; } 3>&1)"`;
       return new Program('sh', ['-c', line]).succeeded(WAIT_MS);
     };
     assert.equal(await run(`up ${args}`), 'Starting 3 peers ...\nend 0\n');
@@ -167,6 +182,22 @@ describe('picket up', () => {
     assert.match(text, new RegExp(`port ${port} \\(election port of peer 2\\) is in use`));
     assert.match(text, /--base-port/);
     assert.ok(!fs.existsSync(plan.dir));
+  });
+
+  test('options for a broker that cannot work are named, without their secrets', async () => {
+    const { dir, basePort, mqtt } = await freePlan(1);
+    const login = { mqtt: mqtt.url, mqttUsername: 'u' };
+    for (const [options, message] of [
+      [{ mqtt: 'mqtt://u:sesame@127.0.0.1' }, /--mqtt must be a broker like/],
+      [{ mqttTopic: 'a//b' }, /--mqtt-topic must be/],
+      [{ mqttUsername: 'u' }, /needs --mqtt /],
+      [{ ...login, mqttPasswordFile: path.join(root, 'none') }, /none/],
+    ] as const) {
+      const { code, text } = await refused({ dir, basePort, ...options });
+      assert.equal(code, 2);
+      assert.match(text, message);
+      assert.ok(!text.includes('sesame') && !fs.existsSync(dir));
+    }
   });
 
   test('fewer peers over old data are refused, with what to do', async () => {

@@ -72,7 +72,7 @@ function writeConfig(...more: string[]): void {
   fs.writeFileSync(config, `${lines.join('\n')}\n`);
 }
 
-describe('zkServer.sh', { skip, timeout: 120_000 }, () => {
+describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
   before(async () => {
     [port = 0] = await claimPorts(1);
     dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-zkserver-'));
@@ -84,10 +84,48 @@ describe('zkServer.sh', { skip, timeout: 120_000 }, () => {
     writeConfig();
   });
   after(() => {
-    if (fs.existsSync(pidFile()) && isAlive(notedPid())) {
+    if (fs.existsSync(pidFile()) && notedPid() !== process.pid && isAlive(notedPid())) {
       process.kill(notedPid(), 'SIGKILL');
     }
     fs.rmSync(dir, { recursive: true, force: true });
+  });
+
+  it('finds ../conf/zoo.cfg beside bin, also as Notepad saves it', async (t) => {
+    if (fs.existsSync('/etc/picket/zoo.cfg')) return t.skip('/etc/picket/zoo.cfg comes first');
+    const script = path.join(dir, 'bin/zkServer.sh');
+    for (const folder of ['bin', 'conf']) fs.mkdirSync(path.join(dir, folder));
+    fs.symlinkSync(ZK_SERVER, script);
+    const text = `\ufeff${fs.readFileSync(config, 'utf8').replaceAll('\n', '\r\n')}`;
+    fs.writeFileSync(path.join(dir, 'conf/zoo.cfg'), text, 'utf16le');
+    assert.deepEqual(await runScript(script, ['start']), {
+      code: 0,
+      out: 'Starting zookeeper ... STARTED\n',
+      err: `Using config: ${dir}/bin/../conf/zoo.cfg\n`,
+    });
+    await until('it to serve', 10_000, async () => (await fourLetter(port, 'isro')) === 'rw');
+    const status = await zkServer('–config', path.join(dir, 'conf'), 'status');
+    assert.match(status.out, /^Mode: standalone$/m);
+  });
+
+  it('shows what check finds in a file without dataDir', async () => {
+    fs.writeFileSync(config, `datadir=${dir}/data\nclientPort=${port}\n`);
+    const { code, err } = await zkServer('start', config);
+    assert.equal(code, 1);
+    assert.match(err, /datadir/);
+  });
+
+  it('runs when it is given to sh', async () => {
+    assert.match((await runScript('sh', [ZK_SERVER, 'version'])).out, /^Picket, version /);
+  });
+
+  it('says so when Node.js is too old', async () => {
+    const old = path.join(dir, 'old.cjs');
+    fs.writeFileSync(old, "Object.defineProperty(process.versions, 'node', { value: '18.20.4' });");
+    const { code, err } = await runScript(ZK_SERVER, ['start', config], {
+      NODE_OPTIONS: `--require ${old}`,
+    });
+    assert.equal(code, 1);
+    assert.match(err, /^Picket needs Node.js 20.19 or newer; this is 18.20.4, .*\n$/m);
   });
 
   it("starts, shows, restarts and stops a peer in ZooKeeper's words", async () => {
@@ -223,7 +261,7 @@ describe('zkServer.sh', { skip, timeout: 120_000 }, () => {
   it('takes a name in the configuration folder', async () => {
     const { err, out } = await zkServer('--config', dir, 'print-cmd');
     assert.match(err, new RegExp(`^Using config: ${config}$`, 'm'));
-    assert.match(out, new RegExp(`^"node" ".*main\\.js" server "${config}" > ".*\\.out" 2>&1`));
+    assert.match(out, new RegExp(`^"node" ".*picket\\.js" server "${config}" > ".*\\.out" 2>&1`));
     const named = await runScript(ZK_SERVER, ['print-cmd', 'zoo.cfg'], { ZOOCFGDIR: dir });
     assert.match(named.err, new RegExp(`^Using config: ${config}$`, 'm'));
   });

@@ -5,6 +5,7 @@
  */
 import net from 'node:net';
 import type { HostPort } from '../../client/connect-string.ts';
+import { fillMessage } from '../../core/system-error.ts';
 
 const READ_BYTES = 64 * 1024;
 const WRITE_BYTES = 16 * 1024;
@@ -44,7 +45,7 @@ export class LoadSocket {
       this.fail(new Error(`no answer within ${PATIENCE_MS} ms`)),
     );
     this.socket.once('connect', () => events.connected());
-    this.socket.on('error', (error) => this.fail(error));
+    this.socket.on('error', fillMessage).on('error', (error) => this.fail(error));
     this.socket.once('close', () => this.fail(new Error('the server closed the connection')));
   }
 

@@ -2,7 +2,7 @@
 import os from 'node:os';
 import { whatFollows } from '../../../firmware-host/signals/policy-words.ts';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
-import { printable } from '../../config/config-error.ts';
+import { printable } from '../../core/printable.ts';
 import type { BoardLook } from './board-look.ts';
 import { tableLines } from './table-lines.ts';
 

@@ -2,8 +2,8 @@
  * The file of -client-configuration: properties of ZooKeeper's Java client. This client uses none
  * of them, so it warns of each, and refuses those that ask for protection that it does not have.
  */
-import fs from 'node:fs';
-import { decodeProperties, parseProperties } from '../../config/properties.ts';
+import { parseProperties } from '../../config/properties.ts';
+import { readWrittenFile } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
 
 /** Warnings, one for each key. Throws CliError when the file cannot be read or asks for TLS. */
@@ -20,7 +20,7 @@ export function readClientConfiguration(file: string): string[] {
 
 function textOf(file: string): string {
   try {
-    return decodeProperties(fs.readFileSync(file));
+    return readWrittenFile(file).text;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CliError(`-client-configuration cannot be read: ${reason}`);

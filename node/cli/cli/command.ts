@@ -24,6 +24,8 @@ export interface Command {
   readonly names?: readonly string[];
   /** Letters of which at most one may be given; `missing` is the error when one is required. */
   readonly oneOf?: { readonly letters: string; readonly missing?: string };
+  /** The operand that is data for a znode, counted from 0. */
+  readonly dataAt?: number;
   readonly operandsMin: number;
   readonly operandsMax?: number;
   /** Throws CliError, or what the client rejects with. */
@@ -36,7 +38,7 @@ export async function runCommand(
   context: CommandContext,
   words: readonly string[],
 ): Promise<void> {
-  const flags = parseFlags(command.letters, words, command.names);
+  const flags = parseFlags(command.letters, words, command.names, command.dataAt);
   checkOneOf(command, words, flags);
   const { length } = flags.operands;
   const { operandsMin, operandsMax = Number.POSITIVE_INFINITY } = command;

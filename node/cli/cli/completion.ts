@@ -2,6 +2,7 @@
  * The completions of the Tab key: commands for the first word, their options behind a dash, znodes
  * for a word with a slash, also inside quotes, and the few fixed words of some commands.
  */
+import { printable } from '../../core/printable.ts';
 import { Shell } from './shell.ts';
 import { scanWords } from './words.ts';
 
@@ -50,14 +51,14 @@ function lastWord(line: string): LastWord {
   return last;
 }
 
-/** Without an open quote, a name that needs one cannot be written, so it is not offered. */
+/** Leaves out names that need a quote where none is open, and those that command a terminal. */
 async function completePath(source: CompletionSource, word: LastWord): Promise<string[]> {
   const { quote, text, raw } = word;
   const slash = text.lastIndexOf('/');
   const parent = slash === 0 ? '/' : text.slice(0, slash);
   const children = await source.childrenOf(parent);
   const fitting = children.filter(
-    (name) => !(quote === '' ? /\s/.test(name) : name.includes(quote)),
+    (name) => printable(name) === name && !(quote === '' ? /\s/.test(name) : name.includes(quote)),
   );
   return startingWith(
     fitting.map((name) => `${quote}${text.slice(0, slash + 1)}${name}`),

@@ -1,7 +1,8 @@
 /** The commands about the ensemble and the client's identity: config, reconfig, whoami. */
-import fs from 'node:fs';
+
 import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
+import { readWrittenFile, WrittenFileError } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type CommandContext, usageError } from './command.ts';
 import type { Flags } from './flags.ts';
@@ -99,10 +100,10 @@ function parseVersion(text: string | undefined): number {
 function membersOf(file: string): string {
   let text: string;
   try {
-    text = fs.readFileSync(file, 'utf8');
+    text = readWrittenFile(file).text;
   } catch (error) {
-    const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
-    const why = reason === 'ENOENT' ? 'No such file or directory' : reason;
+    if (!(error instanceof WrittenFileError)) throw error;
+    const why = error.code === 'ENOENT' ? 'No such file or directory' : error.reason;
     throw new CliError(`Error processing ${file}${file} (${why})`);
   }
   const lines = parseProperties(text)

@@ -3,6 +3,8 @@
  * both, `-v 3` or `-v3` for one with a value; a few are whole words with a value (`-add x`). `--`
  * ends them, so that data may begin with a dash.
  */
+import { plainPunctuation } from '../../config/written-text.ts';
+import { plainValue } from '../pasted-options.ts';
 import { CliError } from './cli-error.ts';
 
 export interface Flags {
@@ -15,20 +17,25 @@ export interface Flags {
 
 /**
  * `letters` are the flags that the command knows; a letter followed by `:` takes a value. `names`
- * are flags of several letters, each with a value. Throws CliError.
+ * are flags of several letters, each with a value. A typographic dash begins a flag too, except in
+ * the operand number `dataAt`, which is the user's text. Throws CliError.
  */
 export function parseFlags(
   letters: string,
   words: readonly string[],
   names: readonly string[] = [],
+  dataAt?: number,
 ): Flags {
   const values = new Map<string, string>();
   const operands: string[] = [];
   let areOver = false;
   for (let at = 0; at < words.length; at += 1) {
-    const word = words[at] ?? '';
+    const typed = words[at] ?? '';
+    const plain = plainPunctuation(typed);
+    const isData = operands.length === dataAt;
+    const word = !isData && isFlag(plain, letters, names) ? plain : typed;
     if (areOver || word === '-' || !word.startsWith('-')) {
-      operands.push(word);
+      operands.push(typed);
     } else if (word === '--') {
       areOver = true;
     } else if (names.includes(word.slice(1))) {
@@ -44,6 +51,10 @@ export function parseFlags(
     int: (letter) => parseInt32(letter, values.get(letter)),
     operands,
   };
+}
+
+function isFlag(word: string, letters: string, names: readonly string[]): boolean {
+  return /^-\w/.test(word) && (letters.includes(word.charAt(1)) || names.includes(word.slice(1)));
 }
 
 /** Takes the flags of one word; true when `next` was taken as a value. */
@@ -73,8 +84,9 @@ function requiredValue(name: string, value: string | undefined): string {
   return value;
 }
 
-function parseInt32(letter: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
+function parseInt32(letter: string, typed: string | undefined): number | undefined {
+  if (typed === undefined) return undefined;
+  const text = plainValue(typed);
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || value !== (value | 0)) {
     throw new CliError(`-${letter} takes a whole number of 32 bits, not '${text}'`);

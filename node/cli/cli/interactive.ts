@@ -3,6 +3,7 @@
  * Watch events that arrive while a line is being typed are printed above it.
  */
 import readline from 'node:readline';
+import { printableLines } from '../../core/printable.ts';
 import type { CliOutput } from './command.ts';
 import { completeLine } from './completion.ts';
 import { HISTORY_LINES_MAX, historyFile, loadHistory, saveHistory } from './history-file.ts';
@@ -33,7 +34,9 @@ export class TerminalOutput implements CliOutput {
     this.isEditing = isEditing;
   }
 
-  private write(stream: NodeJS.WriteStream, line: string): void {
+  private write(stream: NodeJS.WriteStream, text: string): void {
+    // Any client may have written this text. A program behind a pipe needs it unchanged.
+    const line = stream.isTTY ? printableLines(text) : text;
     if (!this.isEditing) {
       stream.write(`${line}\n`);
       return;

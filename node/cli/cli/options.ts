@@ -1,6 +1,8 @@
 /** The options of `picket cli`: zkCli's, with one dash, before an optional command. */
 
+import { plainPunctuation } from '../../config/written-text.ts';
 import { ownCommand } from '../invocation.ts';
+import { plainValue } from '../pasted-options.ts';
 
 export interface CliOptions {
   /** The connect string. */
@@ -34,16 +36,17 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
   let clientConfiguration: string | undefined;
   let at = 0;
   for (; at < argv.length; at += 1) {
-    const option = argv[at] ?? '';
+    const option = plainPunctuation(argv[at] ?? '');
     if (!option.startsWith('-')) break;
     if (option === '-h' || option === '-help' || option === '--help') return { kind: 'help' };
     if (option === '-r') readOnly = true;
     else if (VALUED.has(option)) {
       at += 1;
-      const value = argv[at];
-      if (value === undefined) return failure(`no argument found for option ${option}`);
+      const typed = argv[at];
+      if (typed === undefined) return failure(`no argument found for option ${option}`);
+      const value = plainValue(typed);
       if (option === '-server') server = value;
-      else if (option === '-client-configuration') clientConfiguration = value;
+      else if (option === '-client-configuration') clientConfiguration = typed;
       else {
         timeoutMs = Number(value);
         if (!/^\d+$/.test(value) || timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX) {

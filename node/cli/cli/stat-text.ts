@@ -1,6 +1,6 @@
 /** A Stat as zkCli prints it, one field a line. */
 
-import { formatJavaDate } from '../../admin/java-date.ts';
+import { formatJavaDate } from '../../admin/words/java-date.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import { formatZxid } from '../../core/zxid.ts';
 

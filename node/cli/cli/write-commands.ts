@@ -19,9 +19,13 @@ const CREATE: Command = {
   name: 'create',
   usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl]',
   letters: 'sect:',
+  dataAt: 1,
   operandsMin: 1,
   async run(context, flags) {
     const [path = '', data = null, aclText] = flags.operands;
+    if (aclText !== undefined && !/^\w+:./.test(aclText)) {
+      context.err(`The word after the data is read as an ACL. ${quotingHint('create', flags)}`);
+    }
     const options: CreateOptions = {
       ...createMode(flags),
       ...(aclText === undefined ? {} : { acl: aclFor(context, aclText, true) }),
@@ -39,9 +43,14 @@ const SET: Command = {
   name: 'set',
   usage: '[-s] [-v version] [-b] path data',
   letters: 'sv:b',
+  dataAt: 1,
   operandsMin: 2,
   async run(context, flags) {
     const [path = '', data = ''] = flags.operands;
+    // zkCli before 3.5 took a version there.
+    if (/\D/.test(flags.operands.slice(2).join(' '))) {
+      context.err(`Only the first word is stored. ${quotingHint('set', flags)}`);
+    }
     const bytes = flags.has('b') ? decodeBase64(data) : data;
     const stat = await context.client.setData(path, bytes, flags.int('v') ?? -1);
     if (flags.has('s')) showStat(context, stat);
@@ -133,6 +142,12 @@ async function setAclBelow(
       context.out(error.message);
     }
   }
+}
+
+function quotingHint(name: string, { operands: [path, ...words] }: Flags): string {
+  const data = words.join(' ').replace(/^[“„‘](.*)[”“’]$/, '$1');
+  const quote = data.includes('"') ? "'" : '"';
+  return `Put data with blanks in plain quotes: ${name} ${path} ${quote}${data}${quote}`;
 }
 
 function decodeBase64(text: string): Buffer {

@@ -2,6 +2,7 @@
  * The contents of a record as named fields: one line of text for a person, one object for a script.
  */
 import { isUtf8 } from 'node:buffer';
+import { escaped } from '../../core/printable.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { SingleTxn, TxnHeader } from '../../core/tree/txn.ts';
@@ -19,6 +20,8 @@ export interface Fields {
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 /** The most characters of a value in a line of text. */
 const TEXT_MAX = 80;
+/** A spreadsheet that cuts a line at blanks, commas or semicolons would run this as a formula. */
+const FORMULA_START = /(?<=[ ,;])[=+@-](?=[^,;]*[(|])/g;
 
 export function recordFields(record: JournalRecord): Fields {
   switch (record.type) {
@@ -71,7 +74,8 @@ function shown(value: Field): string {
   if (Array.isArray(value)) return `[${value.map(lineOf).join('; ')}]`;
   if (typeof value !== 'string') return String(value);
   const text = value.length > TEXT_MAX ? `${value.slice(0, TEXT_MAX)}…` : value;
-  return /^[\w:/.,@+=-]+$/.test(text) ? text : JSON.stringify(text);
+  if (/^[\w:/.,@+=-]+$/.test(text)) return text;
+  return JSON.stringify(text).replace(FORMULA_START, escaped);
 }
 
 function headerFields({ session, cxid, zxid, timeMs }: TxnHeader): Fields {

@@ -2,10 +2,9 @@
  * The configuration of this board's peer, for a command that takes the peer's user or root. Another
  * user is told so here, whichever file he may not read first: his configuration has no mistake.
  */
-import fs from 'node:fs';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { decodeProperties } from '../../config/properties.ts';
+import { decodeWritten, readWrittenBytes } from '../../config/written-text.ts';
 import { errorCode } from '../../core/system-error.ts';
 
 /** Names the file and the remedy. */
@@ -24,9 +23,10 @@ export function loadOwnConfig(file: string): PeerConfig {
 
 function readText(file: string): string | undefined {
   try {
-    return decodeProperties(fs.readFileSync(file));
+    return decodeWritten(readWrittenBytes(file)).text;
   } catch (error) {
     if (errorCode(error) === 'EACCES') throw new NotAllowedError(file);
-    return undefined;
+    if (errorCode(error) === 'ENOENT') return undefined;
+    throw error;
   }
 }

@@ -4,7 +4,7 @@
  * cannot, Apache's or that of an earlier Picket, each server is asked for itself, and who is silent
  * does not count.
  */
-import type { BoardsAnswer } from '../../admin/four-letter-boards.ts';
+import type { BoardsAnswer } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import type { BoardRole } from '../../core/boards/board-report.ts';

@@ -1,5 +1,5 @@
 /** Asks one server how the boards are: `brds`, or `srvr` where that word is not known. */
-import type { BoardsAnswer } from '../../admin/four-letter-boards.ts';
+import type { BoardsAnswer } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { askWord } from '../../client/four-letter-word.ts';
 import { decodeBoards, harmless } from './boards-answer.ts';

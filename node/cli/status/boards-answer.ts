@@ -2,29 +2,31 @@
  * Reads the answer to `brds`. It comes from the network, perhaps from a later version or from
  * somebody else's program: what is unknown becomes null, and no text can control a terminal.
  */
-import type { BoardsAnswer, VotersView } from '../../admin/four-letter-boards.ts';
+import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { LethalDomain } from '../../core/boards/domains.ts';
-import { SID_MAX } from '../../core/tree/session-id-generator.ts';
+import { MEMBER_SID_MAX } from '../../core/tree/session-id-generator.ts';
 import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
 
 const TEXT_MAX = 300;
+/** A reason may name many servers. */
+const REASON_MAX = 1000;
 const PORT_MAX = 65_535;
 
 /** Null when it is no such answer. */
 export function decodeBoards(text: string): BoardsAnswer | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
-  const { askedSid, leaderSid, boards, mayFail } = view;
+  const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids } = view;
   const { lethal, shared } = objectOf(domains);
-  const sid = countOf(askedSid, 1, SID_MAX);
+  const sid = countOf(askedSid, 0, MEMBER_SID_MAX);
   const atMs = countOf(timeMs);
   const views = listOf(boards, boardOf);
   if (sid === null || atMs === null || !views.some((board) => board.sid === sid)) return null;
   return {
     version: textOf(version),
     askedSid: sid,
-    leaderSid: countOf(leaderSid, 1, SID_MAX),
+    leaderSid: countOf(leaderSid, 0, MEMBER_SID_MAX),
     boards: views,
     mayFail: countOf(mayFail),
     timeMs: atMs,
@@ -36,6 +38,10 @@ export function decodeBoards(text: string): BoardsAnswer | null {
       shared: listOf(shared, (domain) => textOf(domain) || null),
     },
     voters: votersOf(voters),
+    ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
+    ...(otherKeySids === undefined
+      ? {}
+      : { otherKeySids: listOf(otherKeySids, (other) => countOf(other, 0, MEMBER_SID_MAX)) }),
   };
 }
 
@@ -49,7 +55,7 @@ type Fields = Readonly<Record<string, unknown>>;
 function boardOf(value: unknown): BoardView | null {
   const { sid, host, clientPort, isObserver, role, health, ...rest } = objectOf(value);
   const { reason, sinceMs, celsius, card, facts, behind, isSpare } = rest;
-  const number = countOf(sid, 1, SID_MAX);
+  const number = countOf(sid, 0, MEMBER_SID_MAX);
   if (number === null || textOf(host) === '') return null;
   return {
     sid: number,
@@ -75,7 +81,7 @@ function votersOf(value: unknown): VotersView {
     own: voterListFrom(own) ?? '',
     others: listOf(others, (item) => {
       const { sid, voters } = objectOf(item);
-      const number = countOf(sid, 1, SID_MAX);
+      const number = countOf(sid, 0, MEMBER_SID_MAX);
       const list = voterListFrom(voters);
       return number === null || list === null ? null : { sid: number, voters: list };
     }),
@@ -94,7 +100,7 @@ function factsOf(value: unknown): BoardFacts {
 
 function lethalOf(value: unknown): LethalDomain | null {
   const { domain, sids, remedy } = objectOf(value);
-  const servers = listOf(sids, (sid) => countOf(sid, 1, SID_MAX));
+  const servers = listOf(sids, (sid) => countOf(sid, 0, MEMBER_SID_MAX));
   if (typeof domain !== 'string' || servers.length === 0) return null;
   return { domain: textOf(domain), sids: servers, remedy: textOf(remedy) };
 }
@@ -113,7 +119,7 @@ function objectOf(value: unknown): Fields {
 
 /** At most one entry for each sid there can be. */
 function listOf<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
-  const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, SID_MAX) : [];
+  const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, MEMBER_SID_MAX + 1) : [];
   return items.map(decode).filter((item) => item !== null);
 }
 
@@ -122,6 +128,6 @@ function countOf(value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): number
   return isCount && value >= min && value <= max ? value : null;
 }
 
-function textOf(value: unknown): string {
-  return typeof value === 'string' ? harmless(value.slice(0, TEXT_MAX)) : '';
+function textOf(value: unknown, lengthMax = TEXT_MAX): string {
+  return typeof value === 'string' ? harmless(value.slice(0, lengthMax)) : '';
 }

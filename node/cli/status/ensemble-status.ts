@@ -3,7 +3,7 @@
  * themselves of which it knows too little: Apache's servers, earlier versions of Picket, and
  * everybody while there is no leader.
  */
-import type { BoardsAnswer, VotersView } from '../../admin/four-letter-boards.ts';
+import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
@@ -16,7 +16,7 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
   readonly forMs: number | null;
 }
 
-export interface EnsembleStatus {
+export interface EnsembleStatus extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids'> {
   /** impaired: it works, but some board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
   /** The server that was asked, or one that has a leader where it has none. */
@@ -54,19 +54,39 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
   const answers = await askSingly(first, port);
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
-  const boards = view.boards.map((board) => statusOf(board, view, answers.get(board.sid)));
+  const { askedSid, waitsFor, otherKeySids } = first;
+  // The others' zoo.cfg may not name the server that was asked.
+  const isListed = view.boards.some(({ sid }) => sid === askedSid);
+  const unlisted = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
+  const boards = [...view.boards, ...unlisted].map((board) =>
+    statusOf(board, view, answers.get(board.sid)),
+  );
   const leading = boards.find(({ role }) => role === 'leading')?.sid;
   const leaderSid = view.leaderSid ?? leading ?? null;
   return {
     state: leaderSid === null ? 'noQuorum' : boards.every(isWell) ? 'well' : 'impaired',
     toldBySid: view.askedSid,
     leaderSid,
-    mayFail: leaderSid === null ? null : (view.mayFail ?? countSpares(boards, view.hasGroups)),
+    mayFail:
+      leaderSid === null
+        ? null
+        : (view.mayFail ?? countSpares(boards.slice(0, view.boards.length), view.hasGroups)),
     boards,
     hasGroups: view.hasGroups,
     domains: view.domains,
-    voters: first.voters,
+    voters: votersOf(first.voters, views),
+    ...(waitsFor === undefined ? {} : { waitsFor }),
+    ...(otherKeySids === undefined ? {} : { otherKeySids }),
   };
+}
+
+/** A server's own word on its list replaces what the server that was asked has heard of it. */
+function votersOf(asked: VotersView, views: readonly BoardsAnswer[]): VotersView {
+  if (asked.own === '') return asked;
+  const lists = new Map(asked.others.map(({ sid, voters }) => [sid, voters]));
+  for (const { askedSid, voters } of views) if (voters.own !== '') lists.set(askedSid, voters.own);
+  const others = [...lists].filter(([, list]) => list !== asked.own).sort(([a], [b]) => a - b);
+  return { ...asked, others: others.map(([sid, voters]) => ({ sid, voters })) };
 }
 
 /** What servers say of themselves, by sid: `first`, and those of which it cannot say more. */

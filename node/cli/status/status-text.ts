@@ -1,8 +1,10 @@
 /** What `picket status` prints for people: a sentence, a table of the boards, and what to know. */
 import type { BoardRole } from '../../core/boards/board-report.ts';
+import { durationText, sparesText } from '../../core/boards/board-words.ts';
 import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
+import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
-import type { BoardStatus, EnsembleStatus } from './ensemble-status.ts';
+import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
 const GAP = '  ';
@@ -26,20 +28,14 @@ export function statusLines(status: EnsembleStatus, askedSid: number, hasFacts =
   ];
 }
 
-/** `40 s`, `12 min`, `3 h`, `2 days`. */
-export function durationText(ms: number): string {
-  const seconds = Math.floor(ms / 1000);
-  if (seconds < 60) return `${seconds} s`;
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
-  const hours = Math.floor(seconds / 3600);
-  return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
-}
-
 function summaryOf(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
-  const { own, remembered } = status.voters;
+  const { own, others, remembered } = status.voters;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
     return 'This server has no leader, and its zoo.cfg has other voters than it last served with.';
+  }
+  if (leaderSid === null && others.length > 0) {
+    return 'This server has no leader, and not all servers have the same voters in their zoo.cfg.';
   }
   if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
   const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
@@ -49,19 +45,14 @@ function summaryOf(status: EnsembleStatus): string {
     : `The ensemble works, but not all boards are well: ${leads}`;
 }
 
-function sparesText(mayFail: number): string {
-  if (mayFail === 0) return 'no further board may fail';
-  return mayFail === 1 ? 'any one more board may fail' : `any ${mayFail} more boards may fail`;
-}
-
 /** What has to happen before there is a leader. */
-function outlookOf({ boards, hasGroups }: EnsembleStatus): string {
+function outlookOf({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   const present = voters.filter(({ role }) => !ABSENT.has(role)).length;
   const verb = present === 1 ? 'is' : 'are';
   const there = `${present} of ${voters.length} voting servers ${verb} there`;
   const missing = Math.floor(voters.length / 2) + 1 - present;
-  if (hasGroups) return `${there}.`;
+  if (hasGroups || waitsFor?.includes(AWAITS_ALL)) return `${there}.`;
   if (missing > 0) return `${there}; ${missing} more must come back.`;
   return `${there} and look for a leader; a new ensemble waits for all.`;
 }
@@ -108,20 +99,28 @@ function storyOf({ reason, forMs, health }: BoardStatus): string[] {
 
 function factLines({ facts, role }: BoardStatus): string[] {
   const lines = Object.values(facts).flatMap((fact) => wrapped(fact, INDENT));
-  if (lines.length > 0 || role === 'offline') return lines;
-  return wrapped('no host runs there that could say what this board is', INDENT);
+  const hasHost = Object.keys(facts).some((name) => name !== 'supply');
+  if (hasHost || role === 'offline') return lines;
+  return [...lines, ...wrapped('no host runs there that could say what this board is', INDENT)];
 }
 
 function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
-  const { toldBySid, boards, domains } = status;
+  const { toldBySid, boards, domains, waitsFor, otherKeySids } = status;
   if (toldBySid !== askedSid) {
     yield `Server ${askedSid}, which was asked, has no leader; server ${toldBySid} has told this.`;
   }
+  if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
   const mute = boards.filter(({ role, health }) => health === null && role !== 'offline');
-  if (mute.length > 0) {
-    const servers = serversText(mute.map(({ sid }) => sid));
-    const who = 'Apache ZooKeeper and earlier versions of Picket do not say';
-    yield `Nothing is known of the health of ${servers}: ${who}.`;
+  for (const isWorking of [true, false]) {
+    const sids = mute.filter(({ role }) => WORKING.has(role) === isWorking).map(({ sid }) => sid);
+    const why = isWorking
+      ? 'Apache ZooKeeper and earlier versions of Picket do not say'
+      : `no leader has reported it to server ${toldBySid}; ask there with --server`;
+    if (sids.length > 0) yield `Nothing is known of the health of ${serversText(sids)}: ${why}.`;
+  }
+  if (otherKeySids !== undefined) {
+    const between = `between server ${askedSid} and ${serversText(otherKeySids)}`;
+    yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
   }
   yield* notesOnVoters(status, askedSid);
   for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;

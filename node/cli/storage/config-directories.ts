@@ -5,7 +5,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ConfigError } from '../../config/config-error.ts';
-import { decodeProperties, parseProperties } from '../../config/properties.ts';
+import { parseProperties } from '../../config/properties.ts';
+import { decodeWritten } from '../../config/written-text.ts';
 import { explainDirectoryError } from '../../log/errors.ts';
 import type { PicketDirectories } from './picket-data.ts';
 
@@ -30,7 +31,7 @@ export function isFile(name: string): boolean {
 export function directoriesIn(file: string): NamedDirectories {
   const values = new Map<string, string>();
   if (fs.statSync(file).size <= CONFIG_BYTES_MAX) {
-    const text = decodeProperties(fs.readFileSync(file)).replace(/^\ufeff/, '');
+    const { text } = decodeWritten(fs.readFileSync(file));
     for (const { key, value } of parseProperties(text).entries) values.set(key, value);
   }
   const dataDir = values.get('dataDir') ?? '';

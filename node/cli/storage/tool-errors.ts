@@ -6,6 +6,7 @@ import {
   ServerRunsError,
 } from '../../apache/errors.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { printableLines } from '../../core/printable.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { explainDiskError, StorageError } from '../../log/errors.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -26,7 +27,7 @@ export async function runTool(progress: Progress, body: () => Promise<ExitCode>)
     const isKnown = explained instanceof StorageError || explained instanceof ConfigError;
     if (!isKnown && errorCode(error) === '') throw error;
     progress.clear();
-    process.stderr.write(`${asTyped(explained.message)}\n`);
+    process.stderr.write(`${printableLines(asTyped(explained.message))}\n`);
     return toolExitCode(explained);
   } finally {
     progress.clear();

@@ -5,12 +5,14 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { SecretFileError } from '../../config/secret-file.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { shown } from '../invocation.ts';
-import { count, upCommand } from './messages.ts';
-import { basePortOf, majorityOf, type PeerPlan, type UpPlan, zooCfg } from './plan.ts';
-import { besideCommand } from './ports.ts';
+import { type Login, loginOf } from './login.ts';
+import { count, killCommand, upCommand } from './messages.ts';
+import { majorityOf, type PeerPlan, type UpPlan, zooCfg } from './plan.ts';
+import { besideCommand, keepPorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
 /** A log longer than this is set aside when the next run starts. */
@@ -45,7 +47,7 @@ export async function checkDirectory(plan: UpPlan): Promise<number> {
   const found = peersIn(plan.dir);
   if (found === 0 || found === wanted) return found;
   if (found < wanted && found >= majorityOf(wanted)) return found;
-  const basePort = basePortOf(plan);
+  const { basePort } = plan.options;
   throw UpError.usage(
     `${shown(plan.dir)} holds the data of ${count(found, 'peer')}, which ${wanted} cannot take ` +
       'over without a risk to what was acknowledged\n' +
@@ -78,15 +80,20 @@ async function refuseRunning(plan: UpPlan): Promise<void> {
   throw UpError.usage(
     `${named} of an earlier start still ${verb} on ${plan.dir}\n` +
       `For other peers beside ${them}: ${await besideCommand(plan, unusedNeighbour(plan))}\n` +
-      `To stop ${them}: kill ${[...running.keys()].join(' ')}`,
+      `To stop ${them}: ${killCommand([...running.keys()])}`,
   );
 }
 
 /** Creates what is missing and writes the configurations afresh. Throws UpError. */
-export function writeFiles(plan: UpPlan): void {
+export function writeFiles(plan: UpPlan): Login {
   try {
-    for (const peer of plan.peers) writePeer(plan, peer);
+    fs.mkdirSync(plan.dir, { recursive: true });
+    const login = loginOf(plan.dir);
+    keepPorts(plan);
+    for (const peer of plan.peers) writePeer(plan, peer, login);
+    return login;
   } catch (error) {
+    if (error instanceof SecretFileError) throw UpError.usage(error.message);
     const reason = error instanceof Error ? error.message : String(error);
     throw new UpError(
       `${plan.dir} cannot be written: ${reason}; choose another --dir`,
@@ -122,9 +129,9 @@ export function logTail(peer: PeerPlan, lines: number): string {
   }
 }
 
-function writePeer(plan: UpPlan, peer: PeerPlan): void {
+function writePeer(plan: UpPlan, peer: PeerPlan, login: Login): void {
   fs.mkdirSync(peer.dataDir, { recursive: true });
-  fs.writeFileSync(peer.configFile, zooCfg(plan, peer));
+  fs.writeFileSync(peer.configFile, zooCfg(plan, peer, login.digest));
   const myid = path.join(peer.dataDir, 'myid');
   if (!fs.existsSync(myid)) fs.writeFileSync(myid, `${peer.sid}\n`);
   const log = fs.statSync(peer.logFile, { throwIfNoEntry: false });
@@ -171,7 +178,8 @@ function isRecordedProcess(value: unknown): value is RecordedProcess {
 }
 
 function isRunning(pid: number, mark: string): boolean {
-  if (pid === process.pid) return false;
+  // Windows reuses pids quickly, and ends the peers together with `picket up`.
+  if (pid === process.pid || process.platform === 'win32') return false;
   try {
     process.kill(pid, 0);
   } catch (error) {

@@ -2,21 +2,22 @@
 import path from 'node:path';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
 import { asTyped, ownCommand, quoted, shown } from '../invocation.ts';
+import type { Login } from './login.ts';
 import type { PeerProcess, ProcessEnd } from './peer-process.ts';
-import {
-  BASE_PORT_DEFAULT,
-  DIR_DEFAULT,
-  majorityOf,
-  type PeerPlan,
-  type UpOptions,
-  type UpPlan,
-} from './plan.ts';
+import { DIR_DEFAULT, majorityOf, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
 
-export function banner(plan: UpPlan, processes: readonly PeerProcess[], leader: number): string {
+export function banner(
+  plan: UpPlan,
+  processes: readonly PeerProcess[],
+  leader: number,
+  login: Login,
+): string {
   const peers = processes.map(({ peer, pid }) => {
     const role = peer.sid === leader ? 'leads' : '     ';
     return `  peer ${peer.sid}  ${role}  127.0.0.1:${peer.clientPort}  pid ${pid}`;
   });
+  const pages = plan.peers.map(({ pagePort }) => `http://127.0.0.1:${pagePort}/`);
+  const registries = plan.peers.map(({ registryPort }) => `http://127.0.0.1:${registryPort}/ISoS`);
   const [first] = plan.peers;
   return [
     '',
@@ -25,7 +26,10 @@ export function banner(plan: UpPlan, processes: readonly PeerProcess[], leader: 
     '',
     `Clients connect to  ${plan.connectString}`,
     `Try it              ${ownCommand()} cli -server 127.0.0.1:${first?.clientPort}`,
-    `Watch all changes   mosquitto_sub -v -h 127.0.0.1 -p ${plan.mqttPort} -t '#'`,
+    `Open the page       ${pages.join('  ')}`,
+    `Log in there as     ${login.user}, password ${login.password}`,
+    `Service registry    ${registries.join('  ')}`,
+    `Watch all changes   ${watchHint(plan)}`,
     `Data and logs       ${shown(plan.dir)}`,
     ...failHint(plan, processes, leader),
     'Stop all            Ctrl-C',
@@ -67,10 +71,25 @@ export function upCommand({ peers, dir, basePort }: Partial<UpOptions>): string 
   if (dir !== undefined && path.resolve(dir) !== path.resolve(DIR_DEFAULT)) {
     words.push('--dir', quoted(shown(dir)));
   }
-  if (basePort !== undefined && basePort !== BASE_PORT_DEFAULT) {
+  if (basePort !== undefined) {
     words.push('--base-port', String(basePort));
   }
   return words.join(' ');
+}
+
+export function killCommand(pids: readonly number[], ...flags: string[]): string {
+  if (process.platform !== 'win32') return ['kill', ...flags, ...pids].join(' ');
+  return `taskkill /F ${pids.map((pid) => `/PID ${pid}`).join(' ')}`;
+}
+
+function watchHint({ mqtt, mqttPort }: UpPlan): string {
+  const { protocol, hostname, port } = new URL(mqtt.url);
+  // A broker that was there before has the messages of others, too.
+  const filter = quoted(mqttPort === undefined ? `${mqtt.topic}/#` : '#');
+  if (protocol !== 'mqtt:') return `subscribe to ${filter} at ${mqtt.url}`;
+  const host = quoted(hostname.replace(/[[\]]/g, ''));
+  const login = mqtt.username === undefined ? '' : ` -u ${quoted(mqtt.username)} -P PASSWORD`;
+  return `mosquitto_sub -v -h ${host} -p ${port || 1883} -t ${filter}${login}`;
 }
 
 function goOn(plan: UpPlan, rest: readonly number[]): string {
@@ -88,7 +107,7 @@ function failHint(
 ): readonly string[] {
   if (plan.peers.length < 3) return [];
   const led = processes.find(({ peer }) => peer.sid === leader);
-  return led === undefined ? [] : [`Kill the leader     kill -9 ${led.pid}`];
+  return led === undefined ? [] : [`Kill the leader     ${killCommand([led.pid], '-9')}`];
 }
 
 export function count(n: number, noun: string): string {

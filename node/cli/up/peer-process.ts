@@ -1,10 +1,14 @@
 /**
  * One peer of `picket up`: a `picket server` process, in a process group of its own so that Ctrl-C
- * reaches only `picket up`, which then stops the peers in order.
+ * reaches only `picket up`, which then stops the peers in order. Windows has neither groups nor
+ * signals to send: there the peers share the console, and hear its Ctrl-C themselves.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import type { PeerPlan } from './plan.ts';
+
+/** How long a peer on Windows may take to act on the console's Ctrl-C before it is ended. */
+const CONSOLE_STOP_MS = 3000;
 
 export interface ProcessEnd {
   readonly code: number | null;
@@ -23,7 +27,10 @@ export class PeerProcess {
     this.peer = peer;
     const [program = '', ...args] = command;
     const log = fs.openSync(peer.logFile, 'a');
-    this.child = spawn(program, args, { stdio: ['ignore', log, log], detached: true });
+    this.child = spawn(program, args, {
+      stdio: ['ignore', log, log],
+      detached: process.platform !== 'win32',
+    });
     fs.closeSync(log);
     this.ended = new Promise((resolve) => {
       const end = (code: number | null, signal: NodeJS.Signals | null): void => {
@@ -41,6 +48,11 @@ export class PeerProcess {
 
   get isRunning(): boolean {
     return !this.hasEnded;
+  }
+
+  askToStop(): void {
+    if (process.platform !== 'win32') this.signal('SIGTERM');
+    else setTimeout(() => this.signal('SIGKILL'), CONSOLE_STOP_MS).unref();
   }
 
   signal(signal: NodeJS.Signals): void {

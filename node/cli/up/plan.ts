@@ -3,13 +3,12 @@
  * out. Never is a process ended that `picket up` did not start, and never are the data of an
  * ensemble taken over at a risk to acknowledged writes.
  *
- * This file plans the ports, directories and configurations, all derived from the number of peers,
- * the directory and the first client port.
- *
- * With the base port 2181 the ports are the usual ones: clients from 2181, quorum from 2888,
- * election from 3888, MQTT 1883. Another base port moves all of them by the same distance.
+ * This file plans the ports, directories and configurations. With the base port 2181 the ports are
+ * the usual ones; another base port moves all of them by the same distance.
  */
 import path from 'node:path';
+import { DEFAULT_BASE } from '../../config/mqtt-base.ts';
+import type { MqttConfig } from '../../config/peer-config.ts';
 import { UpError } from './up-error.ts';
 
 export const PEERS_DEFAULT = 3;
@@ -20,21 +19,36 @@ export const PEERS_MAX = 7;
 const QUORUM_OFFSET = 707;
 const ELECTION_OFFSET = 1707;
 const MQTT_OFFSET = -298;
+const PAGE_OFFSET = 8080 - BASE_PORT_DEFAULT;
+const REGISTRY_OFFSET = 2058 - BASE_PORT_DEFAULT;
+export const PORT_MIN = 1024;
+export const PORT_MAX = 65_535;
 /** With a lower base port, the MQTT port would be a privileged one. */
-export const BASE_PORT_MIN = 1024 - MQTT_OFFSET;
-export const BASE_PORT_MAX = 65_535 - ELECTION_OFFSET - PEERS_MAX;
+export const BASE_PORT_MIN = PORT_MIN - MQTT_OFFSET;
+export const BASE_PORT_MAX = PORT_MAX - ELECTION_OFFSET - PEERS_MAX;
 
 export interface UpOptions {
   readonly peers: number;
   readonly dir: string;
-  readonly basePort: number;
+  /** Undefined: the usual ports, as far as they are free. */
+  readonly basePort?: number | undefined;
+  /** The URL of a broker to use in place of the embedded one. */
+  readonly mqtt?: string;
+  readonly mqttTopic?: string;
+  readonly mqttUsername?: string;
+  readonly mqttPasswordFile?: string;
 }
+
+/** Ports by their `name`, in place of the usual ones. */
+export type ChosenPorts = Readonly<Record<string, number>>;
 
 export interface PeerPlan {
   readonly sid: number;
   readonly clientPort: number;
   readonly quorumPort: number;
   readonly electionPort: number;
+  readonly pagePort: number;
+  readonly registryPort: number;
   readonly dataDir: string;
   readonly configFile: string;
   readonly logFile: string;
@@ -44,19 +58,31 @@ export interface UpPlan {
   /** Absolute, as are all paths of the peers. */
   readonly dir: string;
   readonly peers: readonly PeerPlan[];
-  readonly mqttPort: number;
-  readonly mqttUrl: string;
+  readonly options: UpOptions;
+  /** All that are listened on. */
+  readonly ports: readonly PlannedPort[];
+  /** Of the embedded broker; undefined where there is none. */
+  readonly mqttPort: number | undefined;
+  readonly mqtt: MqttConfig;
   /** `127.0.0.1:2181,...` for clients. */
   readonly connectString: string;
 }
 
 export interface PlannedPort {
-  readonly port: number;
+  readonly name: string;
   readonly purpose: string;
+  readonly port: number;
+  readonly usualPort: number;
+  /** It was asked for, and must not be moved. */
+  readonly isFixed: boolean;
 }
 
+/** Adds a port to the plan, and returns its number. */
+type AddPort = (name: string, purpose: string, offset: number, mayAlwaysMove?: boolean) => number;
+
 /** Throws UpError for options that cannot work. */
-export function makePlan({ peers, dir, basePort }: UpOptions): UpPlan {
+export function makePlan(options: UpOptions, chosen: ChosenPorts = {}): UpPlan {
+  const { peers, dir, basePort = BASE_PORT_DEFAULT, mqttPasswordFile: passwordFile } = options;
   if (!Number.isInteger(peers) || peers < 1 || peers > PEERS_MAX) {
     throw UpError.usage(
       `--peers ${peers}: an ensemble here has 1 to ${PEERS_MAX} peers; try 3 or 5`,
@@ -69,30 +95,35 @@ export function makePlan({ peers, dir, basePort }: UpOptions): UpPlan {
     );
   }
   const root = path.resolve(dir);
-  const plans = Array.from({ length: peers }, (_, i) => planPeer(root, i + 1, basePort));
-  const mqttPort = basePort + MQTT_OFFSET;
+  const ports: PlannedPort[] = [];
+  const add: AddPort = (name, purpose, offset, mayAlwaysMove = false) => {
+    const usualPort = withinPorts(basePort + offset);
+    const port = chosen[name] ?? usualPort;
+    const isFixed = options.basePort !== undefined && !mayAlwaysMove;
+    ports.push({ name, purpose, port, usualPort, isFixed });
+    return port;
+  };
+  const mqttPort = options.mqtt === undefined ? add('mqtt', 'MQTT broker', MQTT_OFFSET) : undefined;
+  const plans = Array.from({ length: peers }, (_, i) => planPeer(root, i + 1, peers === 1, add));
   return {
     dir: root,
     peers: plans,
+    options,
+    ports,
     mqttPort,
-    mqttUrl: `mqtt://127.0.0.1:${mqttPort}`,
+    mqtt: {
+      url: options.mqtt ?? `mqtt://127.0.0.1:${mqttPort}`,
+      topic: options.mqttTopic ?? DEFAULT_BASE,
+      username: options.mqttUsername,
+      passwordFile: passwordFile === undefined ? undefined : path.resolve(passwordFile),
+    },
     connectString: plans.map((peer) => `127.0.0.1:${peer.clientPort}`).join(','),
   };
 }
 
-export function portsOf(plan: UpPlan): PlannedPort[] {
-  const ports: PlannedPort[] = [{ port: plan.mqttPort, purpose: 'MQTT broker' }];
-  for (const peer of plan.peers) {
-    ports.push({ port: peer.clientPort, purpose: `client port of peer ${peer.sid}` });
-    if (plan.peers.length === 1) continue;
-    ports.push({ port: peer.quorumPort, purpose: `quorum port of peer ${peer.sid}` });
-    ports.push({ port: peer.electionPort, purpose: `election port of peer ${peer.sid}` });
-  }
-  return ports;
-}
-
-export function basePortOf(plan: UpPlan): number {
-  return plan.peers[0]?.clientPort ?? BASE_PORT_DEFAULT;
+/** Beyond the highest port, counting goes on at the lowest. */
+export function withinPorts(port: number): number {
+  return port > PORT_MAX ? port - PORT_MAX + PORT_MIN : port;
 }
 
 /** How many of `peers` make a majority. */
@@ -100,7 +131,7 @@ export function majorityOf(peers: number): number {
   return Math.floor(peers / 2) + 1;
 }
 
-export function zooCfg(plan: UpPlan, peer: PeerPlan): string {
+export function zooCfg(plan: UpPlan, peer: PeerPlan, superDigest: string): string {
   const lines = [
     '# Written by `picket up` each time it starts; a change made here does not last.',
     'tickTime=2000',
@@ -109,11 +140,15 @@ export function zooCfg(plan: UpPlan, peer: PeerPlan): string {
     `dataDir=${propertyValue(peer.dataDir)}`,
     `clientPort=${peer.clientPort}`,
     'clientPortAddress=127.0.0.1',
-    'admin.enableServer=false',
+    `admin.serverPort=${peer.pagePort}`,
+    `picket.isos.port=${peer.registryPort}`,
+    `DigestAuthenticationProvider.superDigest=${superDigest}`,
     '4lw.commands.whitelist=*',
-    `picket.mqtt.url=${plan.mqttUrl}`,
     'picket.trial=true',
   ];
+  for (const [key, value] of Object.entries(plan.mqtt)) {
+    if (value !== undefined) lines.push(`picket.mqtt.${key}=${propertyValue(value)}`);
+  }
   // One peer alone is a standalone server, as in ZooKeeper.
   if (plan.peers.length > 1) {
     for (const { sid, quorumPort, electionPort, clientPort } of plan.peers) {
@@ -124,13 +159,20 @@ export function zooCfg(plan: UpPlan, peer: PeerPlan): string {
   return `${lines.join('\n')}\n`;
 }
 
-function planPeer(root: string, sid: number, basePort: number): PeerPlan {
+function planPeer(root: string, sid: number, isAlone: boolean, add: AddPort): PeerPlan {
+  const port = (kind: string, offset: number): number =>
+    add(`${kind}.${sid}`, `${kind} port of peer ${sid}`, offset + sid - 1);
+  const httpPort = (kind: string, offset: number): number =>
+    add(`${kind}.${sid}`, `${kind} of peer ${sid}`, offset, true);
   const dir = path.join(root, String(sid));
   return {
     sid,
-    clientPort: basePort + sid - 1,
-    quorumPort: basePort + QUORUM_OFFSET + sid - 1,
-    electionPort: basePort + ELECTION_OFFSET + sid - 1,
+    clientPort: port('client', 0),
+    quorumPort: isAlone ? 0 : port('quorum', QUORUM_OFFSET),
+    electionPort: isAlone ? 0 : port('election', ELECTION_OFFSET),
+    pagePort: httpPort('page', PAGE_OFFSET + sid - 1),
+    // Downwards, because the examples of the registry use the ports above it.
+    registryPort: httpPort('registry', REGISTRY_OFFSET - sid + 1),
     dataDir: path.join(dir, 'data'),
     configFile: path.join(dir, 'zoo.cfg'),
     logFile: path.join(dir, 'peer.log'),

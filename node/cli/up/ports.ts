@@ -1,24 +1,76 @@
-/** Finds out which of the planned ports are taken before anything is started. */
+/**
+ * Chooses the ports before anything is started. A port that is taken is replaced by a free one, and
+ * DIR/ports.json keeps the choice for the next start. With --base-port the ports of ensemble and
+ * broker are never moved, and that file is not used.
+ */
+import fs from 'node:fs';
 import net from 'node:net';
+import path from 'node:path';
 import { upCommand } from './messages.ts';
-import { makePlan, type PlannedPort, portsOf, type UpPlan } from './plan.ts';
+import {
+  BASE_PORT_DEFAULT,
+  type ChosenPorts,
+  makePlan,
+  type PlannedPort,
+  PORT_MAX,
+  PORT_MIN,
+  type UpPlan,
+  withinPorts,
+} from './plan.ts';
+import { askProduct } from './srvr.ts';
 import { UpError } from './up-error.ts';
 
-/** Other base ports to suggest when the usual ports are taken. */
+/** Other base ports to suggest when those that were asked for are taken. */
 const BASE_PORTS = [12_181, 22_181, 32_181, 42_181, 52_181];
+/** A port moves in steps that keep its last digit, and pass over the ports of the other peers. */
+const STEP = 10;
+const STEPS_MAX = 200;
+/** The services in the examples of the registry listen here. */
+const EXAMPLE_PORTS = Array.from({ length: 12 }, (_, i) => 2059 + i);
+const IN_USE = 'is in use';
+const TIMEOUT_MS = 1000;
 
-/** Throws UpError that names every port that cannot be opened, and the remedy. */
+/** The plan with free ports; `print` is told of each that is not the usual one. Throws UpError. */
+export async function choosePorts(usual: UpPlan, print: (text: string) => void): Promise<UpPlan> {
+  await checkPorts(usual);
+  const kept = usual.options.basePort === undefined ? readKept(usual) : {};
+  const { ports } = makePlan(usual.options, kept);
+  const reserved = new Set([...EXAMPLE_PORTS, ...ports.map(({ port }) => port)]);
+  const chosen: Record<string, number> = {};
+  for (const { name, port, usualPort, purpose, isFixed } of ports) {
+    const isDouble = Object.values(chosen).includes(port);
+    const why = isFixed ? undefined : isDouble ? IN_USE : await whyTaken(port);
+    const free = why === undefined ? port : await freePortAfter(port, reserved);
+    chosen[name] = free;
+    reserved.add(free);
+    if (why !== undefined) print(`Note: port ${port} ${why}, so the ${purpose} is on ${free}.`);
+    else if (port !== usualPort) print(`Note: the ${purpose} is on ${port}, as last time.`);
+    if (free === usualPort) continue;
+    if (usualPort === BASE_PORT_DEFAULT) print(await usualClientPortNote());
+    if (name === 'mqtt' && why !== undefined) {
+      print(`      To publish to a broker on ${port} instead, add --mqtt mqtt://127.0.0.1:${port}`);
+    }
+  }
+  return makePlan(usual.options, chosen);
+}
+
+/** The directory must exist. */
+export function keepPorts(plan: UpPlan): void {
+  if (plan.options.basePort !== undefined) return;
+  const chosen = Object.fromEntries(plan.ports.map(({ name, port }) => [name, port]));
+  const text = JSON.stringify({ ...readKept(plan), ...chosen }, null, 2);
+  fs.writeFileSync(keptFile(plan), `${text}\n`);
+}
+
+/** Throws UpError that names every port that was asked for and cannot be opened, and the remedy. */
 export async function checkPorts(plan: UpPlan): Promise<void> {
   const taken = await takenPorts(plan);
   const [first] = taken;
   if (first === undefined) return;
-  const lines = taken.map(({ planned, code }) => {
-    const why = code === 'EADDRINUSE' ? 'is in use' : `cannot be opened (${code})`;
-    return `port ${planned.port} (${planned.purpose}) ${why}`;
-  });
+  const lines = taken.map(({ port, purpose, why }) => `port ${port} (${purpose}) ${why}`);
   throw UpError.usage(
     `${lines.join('\n')}\n` +
-      `See who listens there: ss -ltnp 'sport = :${first.planned.port}'\n` +
+      `See who listens there: ${listenerCommand(first.port)}\n` +
       `Stop it, or use other ports: ${await besideCommand(plan, plan.dir)}`,
   );
 }
@@ -30,30 +82,87 @@ export async function besideCommand({ peers }: UpPlan, dir: string): Promise<str
     const taken = await takenPorts(makePlan({ ...options, basePort }));
     if (taken.length === 0) return upCommand({ ...options, basePort });
   }
-  return `${upCommand(options)} --base-port PORT`;
+  return upCommand(options);
 }
 
-interface TakenPort {
-  readonly planned: PlannedPort;
-  /** The error of the operating system. */
-  readonly code: string;
+/** Clients that are given no address go to 2181, so the user has to know what they find there. */
+async function usualClientPortNote(): Promise<string> {
+  const port = BASE_PORT_DEFAULT;
+  const what =
+    (await whyTaken(port)) === undefined
+      ? 'nothing'
+      : ((await askProduct(port, TIMEOUT_MS)) ?? `another program (${listenerCommand(port)})`);
+  return `      A client that is given no port goes to ${port}, and finds ${what} there.`;
 }
 
-async function takenPorts(plan: UpPlan): Promise<readonly TakenPort[]> {
-  const taken: TakenPort[] = [];
-  for (const planned of portsOf(plan)) {
-    const code = await tryPort(planned.port);
-    if (code !== undefined) taken.push({ planned, code });
+function listenerCommand(port: number): string {
+  if (process.platform === 'win32') return `netstat -ano | findstr :${port}`;
+  return process.platform === 'linux' ? `ss -ltnp 'sport = :${port}'` : `lsof -i :${port}`;
+}
+
+function keptFile({ dir }: UpPlan): string {
+  return path.join(dir, 'ports.json');
+}
+
+/** What cannot be read is chosen anew. */
+function readKept(plan: UpPlan): ChosenPorts {
+  try {
+    const entries = Object.entries<number>(JSON.parse(fs.readFileSync(keptFile(plan), 'utf8')));
+    return Object.fromEntries(
+      entries.filter(([, port]) => Number.isInteger(port) && port >= PORT_MIN && port <= PORT_MAX),
+    );
+  } catch {
+    return {};
+  }
+}
+
+async function freePortAfter(taken: number, reserved: ReadonlySet<number>): Promise<number> {
+  for (let step = 1; step <= STEPS_MAX; step += 1) {
+    const port = withinPorts(taken + step * STEP);
+    if (!reserved.has(port) && (await whyTaken(port)) === undefined) return port;
+  }
+  throw UpError.usage(
+    `neither port ${taken} nor ${STEPS_MAX} others can be opened on 127.0.0.1; see that the ` +
+      'loopback interface is up, or choose a --base-port',
+  );
+}
+
+async function takenPorts(plan: UpPlan): Promise<readonly (PlannedPort & { why: string })[]> {
+  const taken = [];
+  for (const planned of plan.ports.filter(({ isFixed }) => isFixed)) {
+    const why = await whyNotOpened(planned.port, '127.0.0.1');
+    if (why !== undefined) taken.push({ ...planned, why });
   }
   return taken;
 }
 
-function tryPort(port: number): Promise<string | undefined> {
+/** A port also counts as taken where it can be opened, but `localhost` leads to another program. */
+async function whyTaken(port: number): Promise<string | undefined> {
+  const why = await whyNotOpened(port, '127.0.0.1');
+  if (why !== undefined) return why;
+  if ((await whyNotOpened(port, '::1')) === IN_USE) return IN_USE;
+  // Windows and macOS open 127.0.0.1 even where a program listens on all addresses.
+  return process.platform !== 'linux' && (await isAnswered(port)) ? IN_USE : undefined;
+}
+
+function whyNotOpened(port: number, host: string): Promise<string | undefined> {
   return new Promise((resolve) => {
-    const server = net.createServer();
-    server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => {
-      server.close(() => resolve(undefined));
+    const server = net.createServer((socket) => socket.destroy());
+    server.once('error', ({ code, message }: NodeJS.ErrnoException) => {
+      resolve(code === 'EADDRINUSE' ? IN_USE : `cannot be opened (${code ?? message})`);
     });
+    server.listen({ port, host, exclusive: true }, () => server.close(() => resolve(undefined)));
+  });
+}
+
+function isAnswered(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = net.connect({ port, host: '127.0.0.1', timeout: TIMEOUT_MS });
+    for (const event of ['connect', 'error', 'timeout']) {
+      socket.once(event, () => {
+        socket.destroy();
+        resolve(event === 'connect');
+      });
+    }
   });
 }

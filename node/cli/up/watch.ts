@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { diedMessage } from './messages.ts';
 import type { PeerProcess } from './peer-process.ts';
 import type { UpPlan } from './plan.ts';
-import { askMode } from './srvr.ts';
+import { askState } from './srvr.ts';
 
 const ASK_EVERY_MS = 500;
 const ASK_TIMEOUT_MS = 2000;
@@ -17,6 +17,8 @@ const LEADERLESS_ROUNDS = 4;
 export interface Answers {
   /** The mode of each peer by sid; undefined for a peer that does not serve. */
   readonly modes: ReadonlyMap<number, string | undefined>;
+  /** Sids of the peers that answer, with or without a quorum. */
+  readonly answering: readonly number[];
   readonly leader: number | undefined;
 }
 
@@ -24,11 +26,15 @@ export interface Answers {
 export async function askAll(plan: UpPlan): Promise<Answers> {
   const entries = await Promise.all(
     plan.peers.map(async ({ sid, clientPort }) => {
-      return [sid, await askMode(clientPort, ASK_TIMEOUT_MS)] as const;
+      return { sid, ...(await askState(clientPort, ASK_TIMEOUT_MS)) };
     }),
   );
-  const led = entries.find(([, mode]) => mode === 'leader' || mode === 'standalone');
-  return { modes: new Map(entries), leader: led?.[0] };
+  const led = entries.find(({ mode }) => mode === 'leader' || mode === 'standalone');
+  return {
+    modes: new Map(entries.map(({ sid, mode }) => [sid, mode])),
+    answering: entries.filter((it) => it.isAnswering).map(({ sid }) => sid),
+    leader: led?.sid,
+  };
 }
 
 export class Watch {
@@ -76,7 +82,7 @@ export class Watch {
     return died.map(({ peer }) => peer.sid).filter((sid) => !this.gone.has(sid));
   }
 
-  private compare({ modes, leader }: Answers): void {
+  private compare({ modes, answering, leader }: Answers): void {
     for (const sid of [...this.gone]) {
       if (modes.get(sid) === undefined) continue;
       this.gone.delete(sid);
@@ -85,19 +91,19 @@ export class Watch {
     // A peer that was started by hand is no child of this process: only its silence shows that it
     // died.
     for (const sid of this.restartedByHand()) {
-      if (modes.get(sid) !== undefined) continue;
+      if (answering.includes(sid)) continue;
       this.gone.add(sid);
       this.say(`peer ${sid}, started by hand, does not answer any more`);
     }
-    this.compareLeader(leader, [...modes.values()].filter((mode) => mode !== undefined).length);
+    this.compareLeader(leader, answering.length);
   }
 
-  private compareLeader(leader: number | undefined, serving: number): void {
+  private compareLeader(leader: number | undefined, answering: number): void {
     if (leader === undefined) {
       this.leaderlessRounds += 1;
       if (this.leaderlessRounds < LEADERLESS_ROUNDS || this.isLeaderlessSaid) return;
       this.isLeaderlessSaid = true;
-      this.say(`no peer leads, ${serving} of ${this.plan.peers.length} answer`);
+      this.say(`no peer leads, ${answering} of ${this.plan.peers.length} answer`);
       return;
     }
     this.leaderlessRounds = 0;

@@ -21,14 +21,14 @@ beforeEach(() => {
   fs.chmodSync(directory, 0o755);
   config = path.join(directory, 'zoo.cfg');
   fs.writeFileSync(path.join(directory, 'myid'), '1\n');
-  fs.writeFileSync(path.join(directory, 'key'), 'a secret\n', { mode: 0o600 });
+  fs.writeFileSync(path.join(directory, 'key'), 'a secret of the cluster\n', { mode: 0o600 });
   configure(`picket.cluster.keyFile=${directory}/key`);
 });
 
 afterEach(() => fs.rmSync(directory, { recursive: true }));
 
 function configure(...lines: readonly string[]): void {
-  const servers = [1, 2, 3].map((sid) => `server.${sid}=board${sid}:2888:3888`);
+  const servers = [1, 2, 3].map((sid) => `server.${sid}=127.0.0.${sid}:2888:3888`);
   const head = [`dataDir=${directory}`, 'clientPort=2181', ...servers];
   fs.writeFileSync(config, `${[...head, ...lines].join('\n')}\n`);
 }

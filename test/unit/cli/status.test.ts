@@ -7,8 +7,9 @@ import { describe, it } from 'node:test';
 import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
 import type { BoardStatus, EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
 import { isPlainAnswer, plainLines } from '../../../node/cli/status/plain-answer.ts';
-import { durationText, statusLines } from '../../../node/cli/status/status-text.ts';
+import { statusLines } from '../../../node/cli/status/status-text.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
+import { durationText } from '../../../node/core/boards/board-words.ts';
 import { board, boardsView, ensemble } from '../../helpers/board-views.ts';
 
 const MINUTE_MS = 60_000;

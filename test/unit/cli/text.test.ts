@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, test } from 'node:test';
-import { roomText } from '../../../node/admin/four-letter-room.ts';
-import { formatJavaDate } from '../../../node/admin/java-date.ts';
+import { formatJavaDate } from '../../../node/admin/words/java-date.ts';
+import { roomText } from '../../../node/admin/words/room.ts';
 import { aclLines, parseAcl } from '../../../node/cli/cli/acl-text.ts';
 import { errorText } from '../../../node/cli/cli/cli-error.ts';
 import { readClientConfiguration } from '../../../node/cli/cli/client-configuration.ts';
@@ -99,7 +99,10 @@ test('a client configuration is read for what it cannot have', (context) => {
   assert.deepEqual(more, []);
   fs.writeFileSync(file, 'zookeeper.client.secure=true\n');
   assert.throws(() => readClientConfiguration(file), /asks for TLS/);
-  assert.throws(() => readClientConfiguration(path.join(dir, 'none')), /cannot be read.*ENOENT/);
+  assert.throws(
+    () => readClientConfiguration(path.join(dir, 'none')),
+    /cannot be read.*does not exist/,
+  );
 });
 
 test('options come before the command and end with it', () => {

@@ -3,8 +3,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
+import { loginOf } from '../../../node/cli/up/login.ts';
 import { howItEnded } from '../../../node/cli/up/messages.ts';
-import { makePlan, portsOf, zooCfg } from '../../../node/cli/up/plan.ts';
+import { makePlan, zooCfg } from '../../../node/cli/up/plan.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };
@@ -13,14 +14,14 @@ test('the usual ports with the usual base port', () => {
   const plan = makePlan(ARGUMENTS);
   assert.equal(plan.connectString, '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183');
   assert.deepEqual(
-    portsOf(plan).map(({ port }) => port),
-    [1883, 2181, 2888, 3888, 2182, 2889, 3889, 2183, 2890, 3890],
+    plan.ports.map(({ port }) => port).join(' '),
+    '1883 2181 2888 3888 8080 2058 2182 2889 3889 8081 2057 2183 2890 3890 8082 2056',
   );
 });
 
 test('ports of two ensembles side by side do not meet', () => {
   const ports = [2181, 2191, 12_181].flatMap((basePort) =>
-    portsOf(makePlan({ ...ARGUMENTS, peers: 7, basePort })).map(({ port }) => port),
+    makePlan({ ...ARGUMENTS, peers: 7, basePort }).ports.map(({ port }) => port),
   );
   assert.equal(new Set(ports).size, ports.length);
 });
@@ -37,13 +38,13 @@ test('what cannot be run is refused by name', () => {
 test('the server reads the configuration without a warning, in any directory', (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
   context.after(() => fs.rmSync(root, { recursive: true, force: true }));
-  const dir = path.join(root, 'a \u00e9\u6f22#=b');
+  const dir = path.join(root, 'a \u00e9\u6f22#=b\\users\\new');
   for (const peers of [1, 3, 5]) {
     const plan = makePlan({ ...ARGUMENTS, dir, peers });
     for (const peer of plan.peers) {
       fs.mkdirSync(peer.dataDir, { recursive: true });
       fs.writeFileSync(path.join(peer.dataDir, 'myid'), `${peer.sid}\n`);
-      fs.writeFileSync(peer.configFile, zooCfg(plan, peer));
+      fs.writeFileSync(peer.configFile, zooCfg(plan, peer, loginOf(dir).digest));
       const { config, warnings } = loadConfigFile(peer.configFile);
       assert.deepEqual(warnings, []);
       assert.deepEqual(

@@ -1,0 +1,26 @@
+/** The super user of a local ensemble. Its password is random, and kept in DIR/password. */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { readSecret } from '../../config/secret-file.ts';
+import { digestOf } from '../../sessions/authentication.ts';
+
+const USER = 'super';
+
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+  /** For zoo.cfg, which does not hold the password. */
+  readonly digest: string;
+}
+
+/** Makes the password at the first start. The directory must exist. */
+export function loginOf(dir: string): Login {
+  const file = path.join(dir, 'password');
+  if ((fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0) === 0) {
+    fs.rmSync(file, { force: true });
+    fs.writeFileSync(file, `${randomBytes(10).toString('hex')}\n`, { mode: 0o600, flag: 'wx' });
+  }
+  const { text: password } = readSecret(file, { key: 'login', what: 'password', bytesMin: 1 });
+  return { user: USER, password, digest: digestOf(`${USER}:${password}`, 'sha1') };
+}

@@ -1,0 +1,114 @@
+/** Commands as people type and paste them, and what strangers' text does on their terminal. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import { quoted } from '../../node/cli/invocation.ts';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { claimPorts, Program, run } from '../helpers/processes.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+
+const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
+const home = new ServerHome();
+let peer: Program;
+let client: ZooKeeperClient;
+let server: string;
+
+before(async () => {
+  const [port = 0] = await claimPorts(1);
+  server = `127.0.0.1:${port}`;
+  home.configure(port);
+  peer = await home.serve();
+  client = new ZooKeeperClient({ connectString: server });
+  await client.connect();
+  await client.create('/hostile', `${HOSTILE}\nsecond line`);
+  await client.create('/hostile/\u202egpj.exe', 'a,=cmd|x;@SUM(1) -5');
+});
+after(async () => {
+  await client.close();
+  await peer.stop();
+  home.remove();
+});
+
+function picket(...args: string[]) {
+  return endOf(new Program(process.execPath, [MAIN, ...args]));
+}
+
+async function shell(input: string | Buffer): Promise<string> {
+  const file = path.join(home.dir, 'commands');
+  fs.writeFileSync(file, input);
+  const command = [process.execPath, MAIN, 'cli', '-server', server];
+  return (await endOf(new Program('sh', ['-c', '"$@" < "$0"', file, ...command]))).output;
+}
+
+function onTerminal(...args: string[]): Promise<string> {
+  const command = [process.execPath, MAIN, 'cli', '-server', server, ...args];
+  return run('script', ['-qec', command.map(quoted).join(' '), '/dev/null']);
+}
+
+test('options with the dashes and quotes of a slide count', async () => {
+  const { output } = await picket('cli', '–server', `“${server}”`, 'create', '–s', '/slide');
+  assert.match(output, /^Created \/slide\d{10}$/m);
+  const status = await picket('status', `—server=‘${server}’`, '––json');
+  assert.equal(status.code, 0, status.output);
+  JSON.parse(status.output);
+});
+
+test('a number with a typographic minus counts, and data with a dash stays data', async () => {
+  const output = await shell('create /dash\nset –v −1 /dash –s\nget /dash –s\n');
+  assert.match(output, /^–s\ncZxid/m);
+});
+
+test('data of two words gets a hint to quote it', async () => {
+  assert.match(await shell('create /two two words\n'), /in plain quotes: create \/two "two words"/);
+  const output = await shell('create /set\nset /set “two words”\n');
+  assert.match(output, /Only the first word .* set \/set "two words"/);
+});
+
+test('commands from a file that Notepad saved are run', async () => {
+  const text = '\ufeffcreate -s /saved Küche\r\n';
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    const [, made = ''] = /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
+    assert.equal(String((await client.getData(made)).data), 'Küche');
+  }
+});
+
+test('data and names are escaped on a terminal, and raw in a pipe', async () => {
+  const shown = await onTerminal('get', '/hostile');
+  assert.ok(shown.includes('\\u001b]0;owned\\u0007\\u009b2J\\rover\r\nsecond line'), shown);
+  assert.ok((await onTerminal('ls', '/hostile')).includes('[\\u202egpj.exe]'));
+  assert.ok((await shell('get /hostile\n')).includes(HOSTILE));
+});
+
+test('a refusal escapes the name that it repeats', async () => {
+  for (const args of [[], ['spare', '--server', server], ['bench']]) {
+    const { output } = await picket(...args, HOSTILE);
+    assert.ok(output.includes('\\u001b]0;owned\\u0007'), JSON.stringify(output));
+  }
+});
+
+test('a dump of the journal commands neither a terminal nor a spreadsheet', async () => {
+  const { output } = await picket('log', 'dump', home.dataDir);
+  assert.ok(output.includes('\\u009b2J') && output.includes('\\u202egpj'), output);
+  assert.ok(output.includes('"a,\\u003dcmd|x;\\u0040SUM(1) -5"'), output);
+});
+
+test('a copy of the directory of a running peer is not said to be in use', async () => {
+  const copy = path.join(home.dir, 'copy');
+  await run('cp', ['-a', home.dataDir, copy]);
+  assert.match((await picket('log', 'verify', home.dataDir)).output, /uses this directory/);
+  assert.doesNotMatch((await picket('log', 'verify', copy)).output, /uses this directory/);
+});
+
+test("log verify names ZooKeeper's directory, and a journal folder, as what they are", async () => {
+  const apache = path.join(home.dir, 'apache/version-2');
+  fs.mkdirSync(apache, { recursive: true });
+  fs.writeFileSync(path.join(apache, 'log.1'), '');
+  for (const directory of [apache, path.dirname(apache)]) {
+    const { code, output } = await picket('log', 'verify', directory);
+    assert.equal(code, 2);
+    assert.match(output, /holds the files of Apache ZooKeeper.*log verify .*log\.1.* import /);
+  }
+  const { output } = await picket('log', 'verify', path.join(home.dataDir, 'journal'));
+  assert.ok(output.includes(`Name the folder above it: ${home.dataDir}`), output);
+});

@@ -1,0 +1,67 @@
+/** `picket up` where the usual ports are taken, in a network namespace of the test's own. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+import { MOSQUITTO_PROGRAM, mosquittoMissing } from '../helpers/mqtt.ts';
+import { Program } from '../helpers/processes.ts';
+import { endOf, MAIN } from '../helpers/server-home.ts';
+
+const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
+const skip = mosquittoMissing() || (!hasNamespaces && 'needs root and iproute2');
+
+test('beside a mosquitto and another ensemble', { skip }, async (context) => {
+  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
+  const broker = new Program('unshare', [
+    '-n',
+    'sh',
+    '-c',
+    `ip link set lo up; ${MOSQUITTO_PROGRAM}; true`,
+  ]);
+  const started = [broker];
+  context.after(async () => {
+    for (const program of started.reverse()) await program.stop('SIGTERM');
+    fs.rmSync(root, { recursive: true, force: true });
+  });
+  await broker.waitFor(/running/);
+  const start = (dir: string, ...options: string[]): Program => {
+    const words = [MAIN, 'up', '--peers', '1', '--dir', path.join(root, dir), ...options];
+    const program = new Program('nsenter', [
+      '-n',
+      '-t',
+      `${broker.pid}`,
+      process.execPath,
+      ...words,
+    ]);
+    started.push(program);
+    return program;
+  };
+  const up = async (dir: string, ...options: string[]): Promise<Program> => {
+    const program = start(dir, ...options);
+    await program.waitFor(/Ctrl-C/);
+    return program;
+  };
+
+  const first = await up('a');
+  assert.match(first.output, /port 1883 is in use, so the MQTT broker is on 1893\.\n.*--mqtt /);
+  assert.match(first.output, /connect to {2}127\.0\.0\.1:2181\n.*:8080\/.*:2058\/ISoS.* -p 1893 /s);
+  const second = await up('b');
+  assert.match(second.output, /client port of peer 1 is on 2191\.\n.*another Picket peer/);
+  assert.match(second.output, /127\.0\.0\.1:8090\/.* -p 1903 /s);
+  await second.stop('SIGTERM');
+  const asked = await endOf(start('b', '--base-port', '2181'));
+  assert.equal(asked.code, 2);
+  assert.match(asked.output, /port 2181 \(client port of peer 1\) is in use/);
+  await first.stop('SIGTERM');
+  assert.doesNotMatch(broker.output, /New connection/, 'never unasked');
+
+  const again = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
+  assert.match(again.output, /is on 2191, as last time\.\n.*finds nothing there/);
+  assert.match(again.output, /-p 1883 -t 'trial\/#'/);
+  await broker.waitFor(/ as trial-1 /);
+  const login = /password \w+/;
+  assert.equal(login.exec(again.output)?.[0], login.exec(second.output)?.[0]);
+  assert.notEqual(login.exec(again.output)?.[0], login.exec(first.output)?.[0]);
+});

@@ -1,0 +1,27 @@
+/** What `picket up` says of a peer that was started by hand, from its answers to `srvr`. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { test } from 'node:test';
+import type { PeerProcess } from '../../../node/cli/up/peer-process.ts';
+import type { UpPlan } from '../../../node/cli/up/plan.ts';
+import { Watch } from '../../../node/cli/up/watch.ts';
+
+test('a peer without a quorum still answers, and a silent one does not', async (t) => {
+  let answer = 'This ZooKeeper instance is not currently serving requests\n';
+  const server = net.createServer((socket) => socket.resume().end(answer)).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const peer = { sid: 1, clientPort: (server.address() as net.AddressInfo).port };
+  const child = { peer, isRunning: false, ended: new Promise(() => undefined) } as PeerProcess;
+  const lines: string[] = [];
+  const stop = new AbortController();
+  await new Watch({ peers: [peer] } as unknown as UpPlan, [child], 1, (line) => {
+    answer = '';
+    if (lines.push(line) === 2) stop.abort();
+  }).run(stop.signal);
+  assert.deepEqual(lines, [
+    'no peer leads, 1 of 1 answer',
+    'peer 1, started by hand, does not answer any more',
+  ]);
+});
