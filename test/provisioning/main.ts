@@ -7,9 +7,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { fetchNodeForPackage } from '../helpers/debian-package.ts';
-import { runInLab } from '../lab/lab.ts';
 import { cardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
+import { runInLab } from './rig/run-in-lab.ts';
 import { rigMissing } from './rig/run-trial.ts';
 
 const TRIALS_DIR = path.join(import.meta.dirname, 'trials');
@@ -26,7 +26,7 @@ async function succeedsInLab(program: readonly string[], ...args: string[]): Pro
   await cardImage(false);
   // Nor has it a route to npm.
   await fetchNodeForPackage();
-  return (await runInLab(BOARDS_MAX, args, print, program)).code === 0;
+  return await runInLab(BOARDS_MAX, program, args);
 }
 
 async function runTrials(names: readonly string[], only: string | undefined): Promise<void> {

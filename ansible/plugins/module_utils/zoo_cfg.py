@@ -7,6 +7,8 @@ import re
 from dataclasses import dataclass
 from typing import Iterator, Optional
 
+from . import written_text
+
 BEGIN = '# BEGIN picket.cluster: the playbooks write this block for the ensemble '
 END = '# END picket.cluster'
 # Stands before a line for as long as the block overrules it.
@@ -33,15 +35,6 @@ class ServerLine:
         return f'{host}:{self.ports}{role}{";" if self.client else ""}{self.client}'
 
 
-def decode(data: bytes) -> str:
-    """As the peer does: UTF-8 where the bytes are that, else Latin-1."""
-    try:
-        text = data.decode('utf-8-sig')
-    except UnicodeDecodeError:
-        text = data.decode('latin-1')
-    return re.sub(r'\r\n?', '\n', text)
-
-
 def settings_of(text: str) -> dict:
     """Value by key. The last line of a key counts."""
     return {key: value for key, value, _lines in _entries(text) if key}
@@ -61,7 +54,7 @@ def servers_of(settings: dict) -> dict:
     servers = {}
     for key, value in settings.items():
         if key.startswith('server.'):
-            sid, line = key[len('server.'):], _SERVER.fullmatch(value)
+            sid, line = key[len('server.'):], _SERVER.fullmatch(_tidied(value))
             if line is None or not sid.isdigit():
                 raise ValueError(f'{key}={value} is not of the form server.1=host:2888:3888')
             is_voter = (line[3] or '').lower() != 'observer'
@@ -71,7 +64,8 @@ def servers_of(settings: dict) -> dict:
 
 def client_place(settings: dict, sid: Optional[int]) -> tuple:
     """(address, port) at which server `sid` takes clients. None stands for all, and for no port."""
-    address, _, port = settings.get(f'server.{sid}', '').partition(';')[2].rpartition(':')
+    line = _tidied(settings.get(f'server.{sid}', ''))
+    address, _, port = line.partition(';')[2].rpartition(':')
     address = settings.get('clientPortAddress', address).strip('[] ')
     port = settings.get('clientPort', port).strip()
     return None if address in WILDCARDS else address, int(port) if port.isdigit() else None
@@ -101,6 +95,11 @@ def lines_of(settings: dict) -> str:
     return ''.join(f'{key}={value}\n' for key, value in escaped.items())
 
 
+def _tidied(server_line: str) -> str:
+    """Without the blanks and the empty parts at the end that the peer passes over."""
+    return re.sub(r'\s*([:;])\s*', r'\1', written_text.plain(server_line)).rstrip(':;')
+
+
 def _entries(text: str) -> Iterator[tuple]:
     """(key, value, lines as written) by Java's rules. Comments have the key ''."""
     rest = iter(text.split('\n'))
@@ -113,7 +112,7 @@ def _entries(text: str) -> Iterator[tuple]:
             lines.append(next(rest, ''))
             joined = joined[:-1] + lines[-1].lstrip()
         key, value = _ENTRY.match(joined).groups()
-        yield _unescaped(key), _unescaped(value).strip(), lines
+        yield written_text.plain(_unescaped(key)), _unescaped(value).strip(), lines
 
 
 def _unescaped(text: str) -> str:

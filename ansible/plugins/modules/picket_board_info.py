@@ -13,6 +13,10 @@ options:
   checkout_config:
     description: The C(zoo.cfg) of a peer from a checkout, for the case that it does not run.
     type: path
+  reads_tree:
+    description: Whether to find out if the tree holds data. That may open a session, which writes.
+    type: bool
+    default: false
 '''
 
 EXAMPLES = r'''
@@ -42,19 +46,24 @@ PATIENCE_SECONDS = 10
 
 def main() -> None:
     module = AnsibleModule(
-        argument_spec={'checkout_config': {'type': 'path'}}, supports_check_mode=True
+        argument_spec={
+            'checkout_config': {'type': 'path'},
+            'reads_tree': {'type': 'bool', 'default': False},
+        },
+        supports_check_mode=True,
     )
-    system.conclude(module, lambda: look(module.params['checkout_config'] or None))
+    params = module.params
+    system.conclude(module, lambda: look(params['checkout_config'] or None, params['reads_tree']))
 
 
-def look(checkout_config: Optional[str]) -> dict:
+def look(checkout_config: Optional[str], reads_tree: bool) -> dict:
     if not (shutil.which('dpkg') and os.path.isdir('/run/systemd/system')):
         raise system.Failure('The board needs dpkg and systemd: use Raspberry Pi OS or Debian')
     board = Board(checkout_config)
     if board.running and board.mode() is None:
         system.wait_for(board.mode, PATIENCE_SECONDS)
         board = Board(checkout_config)
-    return {'changed': False, 'board': board.report()}
+    return {'changed': False, 'board': board.report(reads_tree)}
 
 
 if __name__ == '__main__':

@@ -5,6 +5,7 @@ from ..module_utils.addresses import DEFAULT_PORT
 from ..module_utils.peer import places
 from .cluster import Cluster
 from .guards import FIXED_KEYS
+from .http_ports import REGISTRY_PORT, name_settings
 from .inventory import HOST_NAME, Board, is_address
 
 SUPERVISOR_PORT = 'picket.supervisor.port'
@@ -13,7 +14,7 @@ NOT_WIRED = '/dev/not-wired'
 FIRST_SETTINGS = {'tickTime': '2000', 'initLimit': '10', 'syncLimit': '5'}
 
 
-def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict) -> dict:
+def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict, domain: str) -> dict:
     settings = {'dataDir': places.DATA}
     if not cluster.line_of(board.sid, board).client:
         settings['clientPort'] = str(DEFAULT_PORT)
@@ -30,7 +31,8 @@ def settings_for(cluster: Cluster, board: Board, members: dict, mqtt: dict) -> d
     settings.update({f'picket.power.{each.sid}': each.power for each in known if each.power})
     if any(SUPERVISOR_PORT in each.settings for each in cluster.boards):
         settings[SUPERVISOR_PORT] = NOT_WIRED
-    return {**settings, **dict(sorted(board.settings.items()))}
+    names = name_settings(board, _outside_block(cluster, board), domain)
+    return {**settings, **dict(sorted(board.settings.items())), **names}
 
 
 def first_settings(cluster: Cluster) -> dict:
@@ -40,17 +42,29 @@ def first_settings(cluster: Cluster) -> dict:
 
 def names_for(cluster: Cluster, reader: Board, members: dict, domain: str) -> list:
     """The reader's own line comes first, so that isos.DOMAIN leads to it before the others."""
+    # Java's URL tries only the first address of a name, so each address needs a registry.
+    registries = [each for each in cluster.boards if _has_registry(cluster, each)]
     lines = []
     for sid in sorted({*members, *cluster.wanted}, key=lambda sid: (sid != reader.sid, sid)):
         board = cluster.by_sid.get(sid)
         # A board that replaces another one also answers to the name in that one's server line.
         names = [cluster.line_of(sid).host]
         if board is not None:
-            short = board.name.removesuffix('.local')
-            full = short if '.' in short else f'{short}.{domain}'
-            names = [full, short, board.name, *names, f'isos.{domain}']
+            names = [*board.names_in(domain), *names]
+        if board in (registries or cluster.boards):
+            names.append(f'isos.{domain}')
         names = [each for each in names if HOST_NAME.fullmatch(each) and not is_address(each)]
         address = cluster.address_of(board) if board else cluster.known_address(sid)
         if address and names:
             lines.append(' '.join([address, *dict.fromkeys(names)]))
     return lines
+
+
+def _has_registry(cluster: Cluster, board: Board) -> bool:
+    return REGISTRY_PORT in {**_outside_block(cluster, board), **board.settings}
+
+
+def _outside_block(cluster: Cluster, board: Board) -> dict:
+    """A board that --limit leaves out is assumed to have what all the others have."""
+    has_file = board.found and board.found['settings']
+    return board.found['own_settings'] if has_file else first_settings(cluster)

@@ -10,6 +10,7 @@ from ..module_utils.ensemble_text import listed
 from .refusal import Refusal
 
 ROLES = ('voter', 'observer', 'gone')
+PAGES = ('off', 'local', 'read', 'write')
 # By variable, the name of the failure domain in zoo.cfg.
 DOMAINS = {'picket_site': 'site', 'picket_rack': 'rack', 'picket_supply': 'power',
            'picket_switch': 'switch'}
@@ -17,7 +18,8 @@ VARIABLES = ('picket_id', 'picket_role', 'picket_address', 'picket_power',
              'picket_supervisor_port', 'picket_checkout_config', 'picket_settings', *DOMAINS,
              'picket_addresses', 'picket_domain', 'picket_packages', 'picket_version',
              'picket_backup', 'picket_backups', 'picket_reboot', 'picket_timeout',
-             'picket_accept_pause', 'picket_mqtt_url', 'picket_mqtt_password')
+             'picket_accept_pause', 'picket_mqtt_url', 'picket_mqtt_password', 'picket_page',
+             'picket_isos_port')
 HOST_NAME = re.compile(r'[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?', re.A)
 _WRITTEN_BY_US = re.compile(r'server\..*|dynamicConfigFile|picket\.cluster\.keyFile')
 
@@ -39,6 +41,10 @@ class Board:
 
     def __str__(self) -> str:
         return self.name
+
+    def names_in(self, domain: str) -> list:
+        short = self.name.removesuffix('.local')
+        return [short if '.' in short else f'{short}.{domain}', short, self.name]
 
     @property
     def lines(self) -> dict:
@@ -93,9 +99,9 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
     if not (HOST_NAME.fullmatch(name) or is_address(name)):
         raise Refusal(f'{name!r} cannot be the name of a host: use letters, digits and hyphens.')
     sid, role, address = text('picket_id'), text('picket_role') or 'voter', text('picket_address')
-    if not (re.fullmatch('[0-9]+', sid) and 1 <= int(sid) <= 254):
+    if not (re.fullmatch('[0-9]+', sid) and int(sid) <= 254):
         raise Refusal(
-            f'picket_id of {name} is {sid or "missing"}: give each board a number from 1 to 254.'
+            f'picket_id of {name} is {sid or "missing"}: give each board a number from 0 to 254.'
         )
     if role not in ROLES:
         raise Refusal(f'picket_role of {name} is {role}: it can be voter, observer or gone.')
@@ -107,6 +113,7 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
     settings = _settings(name, variables.get('picket_settings') or {})
     if text('picket_supervisor_port'):
         settings['picket.supervisor.port'] = text('picket_supervisor_port')
+    settings.update(_http_settings(name, text('picket_page'), text('picket_isos_port')))
     ssh = text('ansible_host') or name
     return Board(
         name=name,
@@ -120,6 +127,18 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
         checkout_config=text('picket_checkout_config') or None,
         found=found,
     )
+
+
+def _http_settings(name: str, page: str, isos_port: str) -> dict:
+    # YAML reads off as a boolean.
+    page = 'off' if page == 'false' else page
+    if page and page not in PAGES:
+        raise Refusal(f'picket_page of {name} is {page}: it can be off, local, read or write.')
+    if isos_port and not (re.fullmatch('[0-9]+', isos_port) and 1024 <= int(isos_port) <= 65535):
+        raise Refusal(f'picket_isos_port of {name} is {isos_port}: it has to be a port from 1024 '
+                      'to 65535, usually 2058.')
+    settings = {'picket.page': page, 'picket.isos.port': isos_port}
+    return {key: value for key, value in settings.items() if value}
 
 
 def _refuse_typos(name: str, variables: Mapping) -> None:

@@ -9,6 +9,7 @@ from ..module_utils.ensemble_text import listed
 from ..module_utils.peer import places, room
 from . import archive, board_plan, guards
 from .cluster import Cluster, commonest, voters_of
+from .http_ports import page_urls
 from .inventory import Board
 from .packages import package_for, room_for
 from .refusal import Refusal
@@ -80,6 +81,7 @@ def _plan(cluster: Cluster, wish: Wish, boards: list, members: dict) -> dict:
             for board in cluster.seen
         },
         'addresses': addresses,
+        'pages': page_urls(cluster),
         'servers': _servers(cluster, members),
         'observers': sorted(set(members) & set(cluster.by_sid) - voters_of(members)),
         # What is waited for before a board's turn.
@@ -108,7 +110,7 @@ def _part(cluster: Cluster, wish: Wish, board: Board, members: dict) -> dict:
             guards.no_mqtt_login(cluster)
         in_use = commonest(each.found['version'] for each in cluster.veterans)
         package = package_for(board, wish.packages, wish.version, wish.goal == 'upgrade', in_use)
-    settings = board_plan.settings_for(cluster, board, members, wish.mqtt)
+    settings = board_plan.settings_for(cluster, board, members, wish.mqtt, wish.domain)
     return {
         'sid': board.sid,
         'ensemble': wish.name,

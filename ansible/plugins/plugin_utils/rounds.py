@@ -105,7 +105,8 @@ def _change_vote(state: State, sid: int) -> Round:
     return _restart(state, {**now, sid: False}, f'take the vote of server {sid}', last=sid)
 
 
-def _restart(state: State, members: dict, what: str, first: int = 0, last: int = 0) -> Round:
+def _restart(state: State, members: dict, what: str, first: Optional[int] = None,
+             last: Optional[int] = None) -> Round:
     """`first` and `last` count among those that do not lead. The leader comes after all."""
     sids = [sid for sid, own in state.lists.items() if own != members and sid in members]
     if not sids:

@@ -17,3 +17,8 @@ test('a znode is heard, and no password is printed', async () => {
   const listen = ['-h', address, '-u', 'lamp', '-P', 'sesame-too', '-t', 'picket/state/lamp'];
   assert.match(await run(MOSQUITTO_SUB, [...listen, '-C', '1']), /"data":"on"/);
 });
+
+test('after a reset, site prints the command that gives the topic to the new ensemble', async () => {
+  await site.play('reset', '-e', 'picket_confirm=kitchen');
+  assert.match((await site.play('site')).output, /picket mqtt take-over \/etc\/picket\/zoo\.cfg/);
+});

@@ -89,13 +89,14 @@ function inAnEnsemble(boards: readonly Board[]): void {
   it('starts without its address or a quorum, and says what it waits for', async () => {
     await Promise.all(boards.map((board) => board.sh('systemctl stop picket')));
     await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
-    await statusBecomes(first, /^Waits for its address: .*getaddrinfo/);
+    await statusBecomes(first, /^Waits for its address: the name board1.local is not known/);
     await first.sh(`echo ${rig.board(4).address} board1.local >>/etc/hosts`);
     // More starts than systemd allows by default.
     await first.sh('for start in 1 2 3 4 5; do systemctl restart picket; done');
-    await statusBecomes(first, /^Waits for its address: .*not one of this board/);
+    await statusBecomes(first, /^Waits for its address: .*not an address of this machine/);
     await first.sh(`sed -i '$c ${first.address} board1.local' /etc/hosts`);
-    await statusBecomes(first, /^Looks for a leader; missing: server 2 \(.*\), server 3 \(.*\)$/);
+    await statusBecomes(first, /^Looks for a leader; 1 of 3 .*missing: server 2 .*, server 3 /);
+    assert.match(await first.sh('systemctl show -p NRestarts picket'), /^NRestarts=0$/m);
   });
 }
 
@@ -170,8 +171,8 @@ function onOneBoard(board: Board): void {
   });
 
   it('is not restarted with a wrong configuration', async () => {
-    await board.sh(`echo syncLimit=soon >>${CONFIG}`);
-    await assertStaysDown(2, 'syncLimit=soon');
+    await board.sh(`echo tickTime=soon >>${CONFIG}`);
+    await assertStaysDown(2, 'tickTime=soon');
     await board.sh(`sed -i '$d' ${CONFIG}`);
   });
 

@@ -1,18 +1,40 @@
 """The files that the role `peer` shares with people: zoo.cfg and /etc/hosts."""
 import unittest
 
-from ansible_collections.picket.cluster.plugins.module_utils import zoo_cfg
+from ansible_collections.picket.cluster.plugins.module_utils import written_text, zoo_cfg
 from ansible_collections.picket.cluster.plugins.module_utils.hosts_file import with_names
 from ansible_collections.picket.cluster.plugins.module_utils.peer.former import Former
+from ansible_collections.picket.cluster.plugins.module_utils.peer.installation import warnings_in
 from ansible_collections.picket.cluster.plugins.module_utils.peer.processes import command_of
 
 BY_HAND = '# Mine.\ntickTime 1000\nwords : a,\\\n  b\nserver.9=x:1:2\npicket.domain.9=rack=a\n'
 
 
+def saved(text):
+    encodings = ('utf-8-sig', 'utf-16', 'utf-16-le', 'utf-16-be')
+    return [text.encode(), *(text.replace('\n', '\r\n').encode(each) for each in encodings)]
+
+
 class Configuration(unittest.TestCase):
+    def test_myid_and_key_may_come_from_notepad(self):
+        self.assertEqual({written_text.sid_in(data) for data in saved('\n 0 \n')}, {0})
+        for data in saved('a secret\n'):
+            key = data.decode('utf-8', 'surrogateescape')
+            self.assertEqual(written_text.copy_of_key(key), key)
+
+    def test_the_ports_of_the_running_server_cause_no_warning(self):
+        taken = 'zoo.cfg: clientPort: the client port 2181 is taken now'
+        said = f'warning: {taken}\nwarning: /trial is lost\nwarning: other\nnote: snapCount\n'
+        self.assertEqual(warnings_in(said, '/trial', True), ['other'])
+        self.assertEqual(warnings_in(said, '/trial', False), [taken, 'other'])
+
+    def test_a_name_that_the_playbook_is_about_to_correct_causes_no_warning(self):
+        said = 'warning: zoo.cfg: server.1: b1 leads to 127.0.1.1 here (see /etc/hosts), which\n'
+        self.assertEqual(warnings_in(said, '/trial', False), [])
+
     def test_it_is_read_as_java_does(self):
-        for data in (BY_HAND.encode(), BY_HAND.replace('\n', '\r\n').encode('utf-8-sig')):
-            self.assertEqual(zoo_cfg.settings_of(zoo_cfg.decode(data)), {
+        for data in saved(BY_HAND):
+            self.assertEqual(zoo_cfg.settings_of(written_text.decode(data)), {
                 'tickTime': '1000', 'words': 'a,b', 'server.9': 'x:1:2',
                 'picket.domain.9': 'rack=a',
             })

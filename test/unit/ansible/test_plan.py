@@ -3,6 +3,7 @@ import pathlib
 import tarfile
 import tempfile
 import unittest
+import zlib
 
 from ansible_collections.picket.cluster.plugins.plugin_utils.cluster import Cluster
 from ansible_collections.picket.cluster.plugins.plugin_utils.inventory import boards_of
@@ -76,6 +77,45 @@ class Plans(unittest.TestCase):
         self.assertEqual(new['first_settings'], [['tickTime', '900']])
         self.assertEqual((plan['key']['board'], plan['servers']['3']), ('b1', '10.0.0.3:2182'))
 
+    def test_page_and_registry_are_opened_only_where_asked(self):
+        self.hosts['b1'].update(picket_page='read', picket_settings={'admin.serverPort': 8081})
+        self.hosts['b2'].update(picket_isos_port=2058, picket_page=False,
+                                picket_settings={'picket.http.names': 'rack'})
+        plan = self.plan('site')
+        self.assertEqual(plan['pages'], ['http://10.0.0.1:8081/'])
+        keys = ('picket.page', 'picket.isos.port', 'picket.http.names')
+        self.assertEqual(
+            [[dict(plan['boards'][it]['settings']).get(key) for key in keys] for it in self.hosts],
+            [['read', None, 'b1.lan,b1,isos.lan'], ['off', '2058', 'b2.lan,b2,isos.lan,rack'],
+             [None, None, None]],
+        )
+        self.hosts['b3']['picket_isos_port'] = 80
+        self.refuses('picket_isos_port of b3 is 80', 'site')
+        self.hosts['b3']['picket_page'] = True
+        self.refuses('picket_page of b3 is true', 'site')
+
+    def test_the_name_of_the_registry_leads_only_to_boards_that_have_one(self):
+        def named():
+            return [it.split()[2] for it in self.plan('site')['names']['b3'] if 'isos.lan' in it]
+
+        self.hosts['b1']['picket_isos_port'] = 2058
+        self.found['b2']['own_settings']['picket.isos.port'] = '2058'
+        self.assertEqual(named(), ['b1', 'b2'])
+        self.found['b1']['own_settings']['picket.isos.port'] = '2058'
+        self.found['b3'] = fresh(3)
+        self.assertEqual(named(), ['b3', 'b1', 'b2'])
+        del self.found['b2']
+        self.assertEqual(named(), ['b3', 'b1', 'b2'])
+
+    def test_host_names_that_were_written_into_zoo_cfg_stay_known(self):
+        for name, found in self.found.items():
+            self.hosts[name]['picket_page'] = 'read'
+            found['own_settings']['picket.http.names'] = 'rack'
+        self.found['b3'] = fresh(3)
+        for name, part in self.plan('site')['boards'].items():
+            self.assertEqual(dict(part['settings'])['picket.http.names'],
+                             f'{name}.lan,{name},isos.lan,rack')
+
     def test_a_replacement_answers_to_the_old_name(self):
         self.hosts['new'], self.found['new'] = self.hosts.pop('b3'), fresh(9)
         plan = self.plan('site')
@@ -97,7 +137,8 @@ class Plans(unittest.TestCase):
     def test_mistakes_in_a_line(self):
         for message, variables in {
             'picket_id of b3 is missing': {'picket_id': None},
-            'from 1 to 254': {'picket_id': 255},
+            'from 0 to 254': {'picket_id': 255},
+            'its picket_id is 0': {'picket_id': 0},
             'b2 and b3 have the same picket_id': {'picket_id': 2},
             'write picket_id=3': {'picket_id': 4},
             'voter, observer or gone': {'picket_role': 'leader'},
@@ -188,6 +229,15 @@ class Plans(unittest.TestCase):
     def test_too_many_new_cards_are_named(self):
         self.found.update(b1={**member(1), 'mode': None}, b2=fresh(2), b3=fresh(3))
         self.assertRegex(self.plan('site')['warnings'][0], 'b2 and b3 have no data')
+
+    def test_a_snapshot_is_restored_only_with_its_checksum(self):
+        file, content = self.dir / 'tree.backup', b'ZKSN' + bytes(1 << 20)
+        whole = content + zlib.adler32(content).to_bytes(8, 'big') + b'\0\0\0\1/'
+        file.write_bytes(whole)
+        self.assertEqual(self.plan('restore', backup=str(file))['imports'], ['b1', 'b2', 'b3'])
+        for damaged in (whole[:4], whole[:-1], whole.replace(b'\0', b'\1', 1)):
+            file.write_bytes(damaged)
+            self.refuses('cut off or damaged', 'restore', backup=str(file))
 
     def test_only_whole_backups_are_restored(self):
         self.refuses('name a file', 'restore', backup=self.backup('../snapshot.1'))

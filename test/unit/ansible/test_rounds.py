@@ -30,6 +30,10 @@ class Rounds(unittest.TestCase):
             ('give server 4 a vote', [4, 1, 3, 2]),
         ])
 
+    def test_server_0_takes_its_turn_like_any_other(self):
+        self.assertEqual(steps(state_of(voters(1, 2, 3), voters(0, 1, 2, 3), 2))[-1],
+                         ('give server 0 a vote', [0, 1, 3, 2]))
+
     def test_the_leader_goes(self):
         self.assertEqual(steps(state_of(voters(1, 2, 3, 4), voters(1, 3, 4), 2)), [
             ('let another server than 2 lead', [2]),

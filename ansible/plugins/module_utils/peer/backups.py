@@ -1,4 +1,7 @@
-"""A backup is the peer's export, a data directory of ZooKeeper, in a compressed tar file."""
+"""A backup is the peer's export, a data directory of ZooKeeper, in a compressed tar file.
+
+A restore also takes the snapshot that the AdminServer sends.
+"""
 import os
 from pathlib import Path
 
@@ -8,6 +11,7 @@ from .board import Board
 
 ARCHIVE = f'{places.TRANSIT}/backup.tar.gz'
 UNPACKED = f'{places.TRANSIT}/backup'
+SNAPSHOT_MAGIC = b'ZKSN'
 
 
 def make(board: Board, reader: int) -> str:
@@ -41,14 +45,24 @@ def begin_restore(board: Board, checksum: str) -> None:
 
 def restore(board: Board, sid: int, checksum: str) -> None:
     """Into a stopped peer that the controller has found empty."""
-    _empty_directory()
-    system.run('tar', '--extract', '--no-same-owner', '--file', ARCHIVE, '--directory', UNPACKED)
+    source = ARCHIVE if is_snapshot(ARCHIVE) else _unpack()
     board.data.set_aside()
-    system.run(places.PROGRAM, 'import', UNPACKED, '--to', places.CONFIG, '--sid', str(sid),
+    system.run(places.PROGRAM, 'import', source, '--to', places.CONFIG, '--sid', str(sid),
                '--log-is-complete')
     board.data.give_to_peer()
     system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': True})
     durable.remove(places.TRANSIT)
+
+
+def is_snapshot(path: str) -> bool:
+    with open(path, 'rb') as file:
+        return file.read(len(SNAPSHOT_MAGIC)) == SNAPSHOT_MAGIC
+
+
+def _unpack() -> str:
+    _empty_directory()
+    system.run('tar', '--extract', '--no-same-owner', '--file', ARCHIVE, '--directory', UNPACKED)
+    return UNPACKED
 
 
 def _empty_directory() -> None:

@@ -5,10 +5,10 @@ import os
 import re
 from typing import Optional
 
-from .. import durable, zoo_cfg
+from .. import durable, written_text, zoo_cfg
 from ..addresses import Deadline, Unreachable, resolve
 from ..four_letter import ask, fields_of
-from . import former, package, places, processes, room, system
+from . import former, own_entries, package, places, processes, room, system
 from .data import Data
 
 NEW_CONFIG = '# Begun by the playbooks of picket.cluster. Lines outside their block stay.\n'
@@ -55,14 +55,20 @@ class Board:
         return not self.running or (answer is not None and answer.get('Mode') not in SERVING)
 
     def has_znodes(self) -> bool:
-        return int((self.ask() or {}).get('Node count', 0)) > EMPTY_ZNODES
+        answer = self.ask() or {}
+        znodes = int(answer.get('Node count', 0)) - EMPTY_ZNODES
+        # A board without a registry has the entries of the other boards' registries, too.
+        if znodes > 0 and answer.get('Mode') in SERVING:
+            address, port = zoo_cfg.client_place(self.settings, self.data.sid)
+            return not own_entries.are_all((address or '127.0.0.1', port), znodes)
+        return znodes > 0
 
-    def report(self) -> dict:
+    def report(self, reads_tree: bool) -> dict:
         """What the controller plans with. It holds no key and no password."""
         answer = self.ask() or {}
         key_file = self.settings.get('picket.cluster.keyFile', places.CLUSTER_KEY)
         key_file = self.former.absolute(key_file) if self.is_foreign else key_file
-        key = (durable.read_text(key_file) or '').partition('\n')[0].rstrip('\r')
+        key = written_text.copy_of_key(durable.read_text(key_file) or '').strip()
         # Versions before the package wrote no file `voters`.
         has_earlier_life = self.data.has_journal and not self.text.startswith(NEW_CONFIG)
         return {
@@ -83,7 +89,7 @@ class Board:
             'is_idle': self.is_idle(),
             'mode': self.mode(),
             'server_version': answer.get('Zookeeper version'),
-            'has_znodes': self.has_znodes(),
+            'has_znodes': self.has_znodes() if reads_tree else None,
             'former': self.former and self.former.kind,
             'stage': self.former and self.former.stage,
             'former_settings': _public(self.former.text_for_peer()) if self.former else {},

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Optional
 
-from .. import durable
+from .. import durable, written_text
 from . import places, system
 
 ASIDE = 'set-aside'
@@ -39,8 +39,8 @@ class Data:
 
     @property
     def sid(self) -> Optional[int]:
-        text = (durable.read_text(Path(self.data_dir, 'myid')) or '').strip('\ufeff \t\r\n')
-        return int(text) if text.isdigit() else None
+        myid = Path(self.data_dir, 'myid')
+        return written_text.sid_in(myid.read_bytes()) if myid.is_file() else None
 
     def entries(self, patterns: tuple = NAMES) -> list:
         return [

@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Optional
 
-from .. import durable, zoo_cfg
+from .. import durable, written_text, zoo_cfg
 from . import places, processes, system
 from .data import Data, is_open_to_service
 
@@ -130,6 +130,6 @@ def find(running: list, named_config: Optional[str] = None) -> Optional[Former]:
 
 def read_config(path: str) -> str:
     try:
-        return zoo_cfg.decode(Path(path).read_bytes())
+        return written_text.decode(Path(path).read_bytes())
     except OSError as error:
         raise system.Failure(f'The configuration {path} cannot be read: {error.strerror}') from None

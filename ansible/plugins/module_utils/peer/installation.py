@@ -9,13 +9,15 @@ import tempfile
 from pathlib import Path
 from typing import Optional
 
-from .. import durable, zoo_cfg
+from .. import durable, written_text, zoo_cfg
 from ..wanted_file import WantedFile
 from . import package, places, system
 from .board import NEW_CONFIG, Board
 from .data import Data, is_open_to_service
 
 DROP_IN = 'data-directories.conf'
+# The check comes before the task that leads the names of the server lines to the boards.
+_NAME_ON_LOOPBACK = re.compile(r'server\.\d+: \S+ leads to \S+ here')
 
 
 class Installation:
@@ -27,11 +29,11 @@ class Installation:
         base = board.text or NEW_CONFIG + zoo_cfg.lines_of(dict(plan['first_settings']))
         self.text = zoo_cfg.with_block(base, plan['ensemble'], dict(plan['settings']))
         self.data = Data.of(zoo_cfg.settings_of(self.text))
-        self.secrets = {places.CLUSTER_KEY: key.partition('\n')[0].rstrip('\r') + '\n'}
+        self.secrets = {places.CLUSTER_KEY: written_text.copy_of_key(key)}
         if mqtt_password:
             self.secrets[places.MQTT_PASSWORD] = f'{mqtt_password}\n'
         for copy, path in board.former.password_files().items() if board.is_foreign else ():
-            self.secrets[copy] = Path(path).read_text(encoding='utf-8', errors='surrogateescape')
+            self.secrets[copy] = Path(path).read_bytes().decode('utf-8', 'surrogateescape')
 
     def differing_files(self) -> list:
         return [file for file in self._files() if file.differs()]
@@ -69,11 +71,12 @@ class Installation:
         # The numbers of lines are those of a file that the user never sees.
         said = re.sub(rf'{trial}/zoo\.cfg(:\d+)?|\bline \d+(?=:)', 'zoo.cfg', done.stdout)
         if done.returncode != 0:
+            errors = re.sub('(?m)^(warning|note): .*\n', '', said).strip()
             raise system.Failure(
                 'picket check refuses the configuration that this board would get, so no peer was '
-                f'touched. Correct the inventory, or the zoo.cfg of the board. {said.strip()}'
+                f'touched. Correct the inventory, or the zoo.cfg of the board. {errors}'
             )
-        return [line for line in re.findall('(?m)^warning: (.*)', said) if trial not in line]
+        return warnings_in(said, trial, bool(self.board.running))
 
     def install(self) -> None:
         """Leaves the peer stopped."""
@@ -145,6 +148,15 @@ class Installation:
         named = ' '.join(f'"{each}"' for each in others)
         text = f'[Unit]\nRequiresMountsFor={named}\n\n[Service]\nReadWritePaths={named}\n'
         return WantedFile(path, text)
+
+
+def warnings_in(said: str, trial: str, is_running: bool) -> list:
+    """Without those about the trial's directory, the running server's ports, or /etc/hosts."""
+    return [
+        line for line in re.findall('(?m)^warning: (.*)', said)
+        if trial not in line and not (is_running and line.endswith(' is taken now'))
+        and not _NAME_ON_LOOPBACK.search(line)
+    ]
 
 
 def is_enabled() -> bool:

@@ -3,7 +3,7 @@
 
 # Has to be set. It keeps the boards of two ensembles apart, and a reset asks for it.
 picket_name: ""
-# Each board is also NAME.DOMAIN, and all are isos.DOMAIN.
+# Each board is also NAME.DOMAIN, and those with a registry are isos.DOMAIN.
 picket_domain: home.arpa
 
 # Where `npm run package` has put the packages, and the version to take if not the newest.

@@ -17,3 +17,28 @@
     msg: "{{ peer_ensemble.why }} Clients connect to {{ peer_plan.servers.values() | join(',') }}"
   when: not ansible_check_mode
   run_once: true
+
+- name: Say where the page is
+  ansible.builtin.debug:
+    msg: >-
+      {{ 'The page is at ' ~ peer_plan.pages | join(' ') if peer_plan.pages
+         else 'The page is closed to the network: picket_page=read or write opens it.' }}
+  when: not ansible_check_mode and peer_goal | default('site') == 'site'
+  run_once: true
+
+# After a reset or a restore, the broker may still name the ensemble that was there before.
+- name: Ask the broker who has the topic
+  ansible.builtin.command:
+    argv: [/usr/lib/picket/bin/picket, mqtt, status, /etc/picket/zoo.cfg]
+  register: peer_topic
+  changed_when: false
+  failed_when: false
+  when:
+    - peer_goal | default('site') in ['site', 'restore']
+    - peer_own.sid | default('') | string == peer_plan.servers | first
+    - "'picket.mqtt.url' in dict(peer_own.settings)"
+
+- name: Say how to get the topic
+  ansible.builtin.debug:
+    msg: "{{ peer_topic.stdout_lines + ['Run that as root on ' ~ inventory_hostname ~ '.'] }}"
+  when: "'take-over' in peer_topic.stdout | default('')"

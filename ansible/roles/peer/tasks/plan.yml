@@ -3,6 +3,7 @@
 - name: Look at the board
   picket.cluster.picket_board_info:
     checkout_config: "{{ picket_checkout_config | default(omit) }}"
+    reads_tree: "{{ peer_goal | default('site') == 'restore' }}"
   register: peer_found
   # The plan names such boards, and says how to go on.
   ignore_unreachable: true

@@ -1,0 +1,99 @@
+/** Page and registry as the inventory opens them, called from another machine than the boards. */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { run, until } from '../../helpers/processes.ts';
+import type { Board } from '../rig/board.ts';
+import { Site, WAIT_MS } from '../site.ts';
+
+const site = await Site.start({ boards: 3 });
+after(() => site.rig.stop());
+
+const [first, second, third] = [site.rig.board(1), site.rig.board(2), site.rig.board(3)];
+const SERVICE = 'ISyVector/CesVector/SerVector';
+const ENDPOINT = 'http://pi4.local:2060/Vector';
+const SUPER = 'super:sesame';
+const SUPER_DIGEST = `super:${createHash('sha1').update(SUPER).digest('base64')}`;
+const fetched = path.join(site.rig.dir, 'tree.backup');
+
+site.list(
+  [1, 2, 3],
+  { 1: 'picket_id=0 picket_isos_port=2058 picket_page=write', 2: 'picket_isos_port=2058' },
+  `picket_settings={"DigestAuthenticationProvider.superDigest": "${SUPER_DIGEST}"}`,
+);
+
+function curl(...args: string[]): Promise<string> {
+  return run('curl', ['-sS', '--fail-with-body', '--noproxy', '*', '--max-time', '10', ...args]);
+}
+
+function registry({ address }: Board, entry: string, ...args: string[]): Promise<string> {
+  return curl(`http://${address}:2058/ISoS/${entry}`, ...args);
+}
+
+function register(board: Board): Promise<string> {
+  const put = ['-X', 'PUT', '-d', JSON.stringify({ endpoint: ENDPOINT })];
+  return until(`${board.name} to take a registration`, WAIT_MS, () =>
+    registry(board, `${SERVICE}/pi4?ttl=40`, ...put).catch(() => undefined),
+  );
+}
+
+async function registriesAreListed(): Promise<void> {
+  await until('both registries to list themselves', WAIT_MS, async () => {
+    return /"server0".*"server2"/.test(await registry(second, 'ISystem0').catch(() => ''));
+  });
+}
+
+test('site opens the page and the registry only on the boards that ask for them', async () => {
+  const { output } = await site.play('site');
+  assert.ok(output.includes(`"The page is at http://${first.address}:8080/"`), output);
+  assert.doesNotMatch(output, /WARNING\]: zoo\.cfg/);
+  const page = `http://${first.address}:8080`;
+  for (const name of [first.address, 'board1.home.arpa', 'isos.home.arpa']) {
+    assert.match(await curl(page, '-H', `Host: ${name}:8080`), /<title>Picket/);
+  }
+  await assert.rejects(curl(`${page}/commands/ruok`), /only on the board itself/);
+  await assert.rejects(curl(`http://${second.address}:8080`), /Failed to connect/);
+  await registriesAreListed();
+  await assert.rejects(registry(third, 'ISystem0'), /Failed to connect/);
+});
+
+test('isos.home.arpa leads only to boards with a registry', async () => {
+  const found = await third.sh("getent hosts isos.home.arpa | cut -d ' ' -f 1 | sort");
+  assert.deepEqual(found.trim().split('\n'), [first.address, second.address]);
+});
+
+test('a lease outlives the power of the board that took it', async (t) => {
+  assert.match(await register(first), /"created"/);
+  await first.cutPower();
+  t.after(() => first.powerOn());
+  assert.match(await register(second), /"unchanged"/);
+  assert.equal(await registry(second, `${SERVICE}?any`), ENDPOINT);
+});
+
+test("a backup is restored over the registry's own entries, and not over a system", async () => {
+  await site.play('backup');
+  // The boards have no curl, and the super user logs in only there.
+  const snapshot = await second.sh(`python3 -c 'import urllib.request as u
+login = {"Authorization": "digest ${SUPER}"}
+print(u.urlopen(u.Request("http://localhost:8080/commands/snapshot", None, login)).read().hex())'`);
+  fs.writeFileSync(fetched, snapshot.trim(), 'hex');
+  const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));
+  const backup = `picket_backup=${path.join(site.rig.dir, 'backups', name)}`;
+  await site.refuses(/holds data/, 'restore', '-e', backup);
+  await site.play('reset', '-e', 'picket_confirm=kitchen');
+  await site.play('site');
+  await registriesAreListed();
+  await assert.rejects(registry(first, SERVICE), /404/);
+  await site.play('restore', '-e', backup);
+  assert.match(await registry(first, 'ISyVector'), /SerVector/);
+});
+
+test('a backup that was fetched over HTTP is restored on fresh boards', async () => {
+  await site.play('reset', '-e', 'picket_confirm=kitchen');
+  await site.play('restore', '-e', `picket_backup=${fetched}`);
+  assert.match(await registry(first, 'ISyVector'), /SerVector/);
+  await register(second);
+  assert.equal(await registry(first, `${SERVICE}?any`), ENDPOINT);
+});
