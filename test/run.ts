@@ -7,9 +7,7 @@
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { run } from 'node:test';
-import { spec, tap } from 'node:test/reporters';
-import { withSourcePositions } from './helpers/source-positions.ts';
+import { runFiles } from './helpers/runner.ts';
 import { TESTS_DIR, testFiles } from './helpers/test-files.ts';
 import { together } from './helpers/together.ts';
 
@@ -24,8 +22,10 @@ function rank(file: string): number {
 }
 
 const parts = process.argv.slice(2);
+const isChosen = (file: string): boolean =>
+  parts.length === 0 || parts.some((part) => path.relative(TESTS_DIR, file).includes(part));
 const files = testFiles()
-  .filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)))
+  .filter(isChosen)
   .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
 if (files.length === 0) {
   process.stderr.write(`no test file has ${parts.join(' or ')} in its name\n`);
@@ -33,11 +33,5 @@ if (files.length === 0) {
 } else {
   // A thousand processes would read these certificates at their start, and no test needs them.
   Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');
-  // The command line sorts the files by name; this takes them in the order in which they come.
-  const events = run({ files: together(files), concurrency: AT_ONCE });
-  events.on('test:fail', () => {
-    process.exitCode = 1;
-  });
-  const lines = process.stdout.isTTY ? events.compose(new spec()) : events.compose(tap);
-  for await (const text of lines) process.stdout.write(withSourcePositions(String(text)));
+  await runFiles(together(files), AT_ONCE);
 }

@@ -9,18 +9,12 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
+import { apacheMissing, JARS, SMALL_JVM } from '../../node/lab/boards/local/apache-server.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
 import { fourLetter } from './four-letter.ts';
 
-const JARS = [
-  ...['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-log4j12', 'log4j-1.2', 'commons-cli'],
-  ...['commons-io', 'netty-handler', 'netty-transport', 'netty-transport-native-epoll'],
-  ...['netty-transport-native-unix-common', 'netty-common', 'netty-buffer', 'netty-codec'],
-  ...['netty-resolver', 'metrics-core', 'snappy-java', 'jackson-core', 'jackson-databind'],
-  'jackson-annotations',
-].map((jar) => `/usr/share/java/${jar}.jar`);
+export { apacheMissing };
 
-const SMALL_JVM = ['-Xmx160m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
 const POLL_MS = 50;
 const SERVING_TIMEOUT_MS = 60_000;
 
@@ -44,7 +38,11 @@ export interface ApacheOptions {
   readonly clientAddresses?: boolean;
   /** Further lines of zoo.cfg. */
   readonly config?: readonly string[];
+  /** Added to the class path. */
+  readonly jars?: readonly string[];
   readonly jvmFlags?: readonly string[];
+  /** Where the AdminServers listen, in the order of sids; they need the servlet API in `jars`. */
+  readonly adminPorts?: readonly number[];
   /** Heap, collector and compiler, in place of small ones that start fast. */
   readonly jvmSize?: readonly string[];
   /** Where each server keeps its data, in the order of sids, in place of `data` in its own. */
@@ -61,19 +59,6 @@ export interface ApacheServer {
   readonly electionPort: number;
   /** Holds zoo.cfg, data/ and server.log. */
   readonly dir: string;
-}
-
-/** Why Apache ZooKeeper cannot be run here, or undefined when it can. */
-export function apacheMissing(): string | undefined {
-  const jar = JARS.find((file) => !fs.existsSync(file));
-  if (jar !== undefined) {
-    return `Apache ZooKeeper is not installed (no ${jar}): apt-get install zookeeper`;
-  }
-  const { PATH = '' } = process.env;
-  if (!PATH.split(path.delimiter).some((dir) => fs.existsSync(path.join(dir, 'java')))) {
-    return 'there is no java in the PATH: apt-get install default-jre-headless';
-  }
-  return undefined;
 }
 
 /** The class path of Debian's ZooKeeper, for tests that run a Java client themselves. */
@@ -253,6 +238,11 @@ export class ApacheEnsemble {
       ...(server.observer ? ['peerType=observer'] : []),
       ...(this.options.config ?? []),
     ];
+    const adminPort = this.options.adminPorts?.[server.sid - 1];
+    if (adminPort !== undefined) {
+      lines.push('admin.enableServer=true', 'admin.serverAddress=127.0.0.1');
+      lines.push(`admin.serverPort=${adminPort}`);
+    }
     if (members.length > 1) lines.push(...serverLines(members, this.options.clientAddresses));
     return `${lines.join('\n')}\n`;
   }
@@ -267,7 +257,7 @@ export class ApacheEnsemble {
         `-Dzookeeper.log.dir=${server.dir}`,
         `-Dlog4j.configuration=file:${path.join(server.dir, 'log4j.properties')}`,
         ...(this.options.jvmFlags ?? []),
-        ...['-cp', [server.dir, ...JARS].join(path.delimiter)],
+        ...['-cp', [server.dir, ...JARS, ...(this.options.jars ?? [])].join(path.delimiter)],
         'org.apache.zookeeper.server.quorum.QuorumPeerMain',
         path.join(server.dir, 'zoo.cfg'),
       ],

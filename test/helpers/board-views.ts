@@ -1,7 +1,8 @@
 /** What a peer knows of the boards, as the tests want it, and servers that answer with it. */
-import { answerFourLetterWord, fourLetterWhitelist } from '../../node/admin/four-letter.ts';
-import type { BoardsView } from '../../node/admin/four-letter-boards.ts';
-import type { ServerView } from '../../node/admin/four-letter-view.ts';
+
+import type { ServerView } from '../../node/admin/view/view-types.ts';
+import type { BoardsView } from '../../node/admin/words/boards.ts';
+import { answerFourLetterWord, fourLetterWhitelist } from '../../node/admin/words/four-letter.ts';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { ClientPort } from '../../node/net/client-port.ts';
 import { systemClock } from '../../node/net/system-clock.ts';

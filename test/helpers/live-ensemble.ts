@@ -1,6 +1,7 @@
 /** Three simulated boards in a calm world with one client, for checkers that look at boards. */
 import assert from 'node:assert/strict';
 import type { DataTree } from '../../node/core/tree/data-tree.ts';
+import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { Agreement } from '../sim/checkers/agreement.ts';
 import type { Checker, Scene } from '../sim/checkers/checker.ts';
 import { Digests } from '../sim/checkers/digests.ts';
@@ -9,7 +10,6 @@ import { Sessions } from '../sim/checkers/sessions.ts';
 import { addressOf, SimEnsemble } from '../sim/ensemble.ts';
 import { type Plan, planOf } from '../sim/plan.ts';
 import { attach } from '../sim/run.ts';
-import { ClientHistory } from '../sim/world/history.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 
 const CALM: Plan = {

@@ -7,14 +7,15 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
-import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../node/admin/four-letter.ts';
-import { FourLetterService } from '../../node/admin/four-letter-service.ts';
-import { PeerControl } from '../../node/admin/peer-control.ts';
-import { viewOf } from '../../node/admin/server-view.ts';
+import { PeerControl } from '../../node/admin/view/peer-control.ts';
+import { viewOf } from '../../node/admin/view/server-view.ts';
+import { FOUR_LETTER_WORDS, fourLetterWhitelist } from '../../node/admin/words/four-letter.ts';
+import { FourLetterService } from '../../node/admin/words/service.ts';
 import { loadConfig } from '../../node/config/load-config.ts';
 import { openDataDirs } from '../../node/log/data-dir.ts';
 import { OsDisk, writtenBytes } from '../../node/log/os-disk.ts';
 import { systemClock } from '../../node/net/system-clock.ts';
+import type { PeerRuntimeOptions } from '../../node/runtime/peer-options.ts';
 import { PeerRuntime } from '../../node/runtime/peer-runtime.ts';
 import type { InnerClients } from '../../node/sessions/inner-clients.ts';
 import { type ServerLine, serverLines } from './ensemble.ts';
@@ -45,7 +46,7 @@ export class LocalPeer {
   private readonly lock: { release(): void };
   private stopping: Promise<void> | null = null;
 
-  constructor(sid: number, text: string) {
+  constructor(sid: number, text: string, more: Partial<PeerRuntimeOptions> = {}) {
     this.sid = sid;
     const { config } = loadConfig(text, { file: 'zoo.cfg' });
     this.clientPort = config.clientPort;
@@ -58,6 +59,7 @@ export class LocalPeer {
       ownBytes: writtenBytes,
     });
     this.runtime = new PeerRuntime({
+      ...more,
       config,
       disk: new OsDisk(),
       clock: systemClock,

@@ -2,7 +2,7 @@
  * A program for the kill test: recovers the journal in the directory given, appends transactions
  * for as long as it lives, and prints each zxid once it is durable.
  */
-import fs from 'node:fs';
+import process from 'node:process';
 import { openDataDirs } from '../../node/log/data-dir.ts';
 import { recoverJournal } from '../../node/log/journal/recovery.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
@@ -28,8 +28,8 @@ function append(): void {
   const txn = Buffer.alloc(100 + (zxid % 400), zxid % 256);
   txn.writeBigUInt64BE(BigInt(zxid), 12);
   journal.append([{ type: 'txn', zxid, txn }], zxid - 1, () => {
-    fs.writeSync(1, `${zxid}\n`);
-    append();
+    // The pipe is full when the test is slow to read; the next append waits for room.
+    process.stdout.write(`${zxid}\n`, append);
   });
 }
 for (let i = 0; i < 8; i += 1) append();

@@ -4,11 +4,14 @@
  */
 
 import { EventEmitter } from 'node:events';
+import { systemNames } from '../../node/net/names.ts';
 import type { Network, Server, Socket } from '../../node/net/network.ts';
 import { connectWithin } from '../../node/net/socket-pair.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 
 export class PairNetwork implements Network {
+  readonly lookUp = systemNames.lookUp;
+  readonly isOwn = systemNames.isOwn;
   private accept: (socket: Socket) => void = (socket) => socket.destroy();
   private allowHalfOpen = false;
 

@@ -44,6 +44,8 @@ export interface PicketOptions {
   readonly clientAddresses?: boolean;
   /** Further lines of zoo.cfg. */
   readonly config?: readonly string[];
+  /** Further lines for one peer. */
+  readonly configOf?: (sid: number) => readonly string[];
   /** Added to each peer's environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Arguments of node before the program, in place of SOURCE_MAPS. */
@@ -228,6 +230,7 @@ export class PicketEnsemble implements Ensemble {
       '4lw.commands.whitelist=*',
       ...(server.observer ? ['peerType=observer'] : []),
       ...(this.options.config ?? []),
+      ...(this.options.configOf?.(server.sid) ?? []),
     ];
     if (members.length > 1) lines.push(...serverLines(members, this.options.clientAddresses));
     return `${lines.join('\n')}\n`;

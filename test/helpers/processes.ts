@@ -242,7 +242,7 @@ function claim(port: number): boolean {
     claims.add(file);
     return true;
   } catch {
-    const owner = Number(fs.readFileSync(file, 'utf8'));
+    const owner = ownerOf(file);
     if (owner === process.pid || isRunning(owner)) return false;
     fs.writeFileSync(file, String(process.pid));
     claims.add(file);
@@ -250,8 +250,17 @@ function claim(port: number): boolean {
   }
 }
 
+/** 0 for a claim that another test is writing or removing at this moment. */
+function ownerOf(file: string): number {
+  try {
+    return Number(fs.readFileSync(file, 'utf8'));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
+    throw error;
+  }
+}
+
 function isRunning(pid: number): boolean {
-  // An empty claim is being written at this moment by someone else.
   if (pid === 0) return true;
   try {
     process.kill(pid, 0);

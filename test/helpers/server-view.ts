@@ -8,7 +8,7 @@ import type {
   MetricsView,
   ServerControl,
   ServerView,
-} from '../../node/admin/four-letter-view.ts';
+} from '../../node/admin/view/view-types.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { SessionId } from '../../node/core/session-id.ts';
 import type { DigestAt } from '../../node/core/tree/digest-log.ts';

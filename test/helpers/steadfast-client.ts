@@ -118,16 +118,18 @@ export async function killLeaderUnder(
   const gate = `${parent}-gate`;
   for (const client of clients) client.watch(gate);
   await Promise.all(clients.map((client) => client.goesOn()));
+  // This client sends no pings, and an election disconnects one that has long been silent.
+  await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
   await Promise.all(clients.map((client) => client.goesOn()));
-  assert.equal((await admin.call(2, createOf(gate)))?.err, 0, 'a client that was idle goes on');
+  assert.equal((await admin.call(3, createOf(gate)))?.err, 0, 'a client that was idle goes on');
   await until('the watches to fire', WAIT_MS, () =>
     clients.every(({ events }) => events.length > 0),
   );
   await Promise.all(clients.map((client) => client.end()));
   for (const { name, events } of clients) assert.deepEqual(events, [gate], name);
-  await admin.call(3, { type: OpCode.sync, path: parent });
-  const children = await admin.call(4, { type: OpCode.getChildren, path: parent, watch: false });
+  await admin.call(4, { type: OpCode.sync, path: parent });
+  const children = await admin.call(5, { type: OpCode.getChildren, path: parent, watch: false });
   assert.ok(children !== null);
   const names = decodeGetChildrenReply(children.body);
   for (const { name, created } of clients) {

@@ -13,9 +13,13 @@ import { built } from './supervisor-programs.ts';
 
 const BOARDS = [1, 2, 3, 4, 5, 6];
 const SUPPLY_MV = 5100;
+/** The firmware believes in power after 50 ms, and tests each pin without power every 92 ms. */
+const SETTLE_MS = 100;
 
 export interface BoardOptions {
   readonly isStopped?: boolean;
+  /** Nothing hangs on any measuring pin. A pin that is bared later keeps its charge for a while. */
+  readonly isBare?: boolean;
   /** A file; by default the one that users flash. The chip is empty where it is null. */
   readonly firmware?: string | null;
 }
@@ -58,7 +62,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
     readline.createInterface(this.chip.stdout).on('line', (line) => this.take(line.split(' ')));
   }
 
-  /** Every board has power, and time has not passed yet. */
+  /** Every board has power. A running chip has measured that; a stopped one has not begun. */
   static async start(options: BoardOptions = {}): Promise<SupervisorBoard> {
     const board = new SupervisorBoard(options);
     const ended = once(board.chip, 'exit').then(() => {
@@ -66,7 +70,9 @@ export class SupervisorBoard extends EventEmitter<Events> {
     });
     await Promise.race([once(board, 'ready'), ended]);
     ended.catch(() => undefined);
+    if (options.isBare === true) for (const each of BOARDS) board.barePin(each);
     for (const each of BOARDS) board.volts(each, SUPPLY_MV);
+    if (options.isStopped !== true) await board.run(SETTLE_MS);
     return board;
   }
 
@@ -102,6 +108,12 @@ export class SupervisorBoard extends EventEmitter<Events> {
 
   relayOf(board: number): 'on' | 'off' {
     return this.switchedOff.has(board) ? 'off' : 'on';
+  }
+
+  /** A host may hear of a switch before `relayOf` knows it; this reads all that was printed. */
+  async relaysNow(...boards: readonly number[]): Promise<('on' | 'off')[]> {
+    await this.run(0);
+    return boards.map((board) => this.relayOf(board));
   }
 
   /** Host 1 or 2 says a message, or any bytes. */

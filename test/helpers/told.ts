@@ -8,12 +8,16 @@ import type { Txn } from '../../node/core/tree/txn.ts';
 import { makeZxid, type Zxid } from '../../node/core/zxid.ts';
 import { encodeTxn } from '../../node/jute/txns.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
+import type { ReplyBody } from '../../node/lab/clients/decode-reply.ts';
+import {
+  ClientHistory,
+  type Operation,
+  type SessionRecord,
+} from '../../node/lab/clients/history.ts';
 import { Agreement } from '../sim/checkers/agreement.ts';
 import type { Scene } from '../sim/checkers/checker.ts';
 import { SimEnsemble } from '../sim/ensemble.ts';
 import { type Plan, planOf } from '../sim/plan.ts';
-import type { ReplyBody } from '../sim/world/decode-reply.ts';
-import { ClientHistory, type Operation, type SessionRecord } from '../sim/world/history.ts';
 
 export const EPOCH = 1;
 

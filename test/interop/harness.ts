@@ -7,7 +7,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import test from 'node:test';
+import test, { type TestContext } from 'node:test';
 import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache.ts';
 import { type Ensemble, logsOf } from '../helpers/ensemble.ts';
 import { PicketEnsemble, picketMissing, REPO_DIR } from '../helpers/picket.ts';
@@ -29,16 +29,16 @@ const isRequired = PICKET_REQUIRE_INTEROP === '1';
 export function interopTest(
   name: string,
   needs: readonly SoftwareName[],
-  body: () => Promise<void>,
+  body: (t: TestContext) => Promise<void>,
   timeoutMs = TIMEOUT_MS,
 ): void {
   const all: SoftwareName[] = onApache ? [...needs, 'zookeeper'] : [...needs];
   const missing = softwareMissing(all) ?? (onApache ? undefined : picketMissing());
   const skip = missing !== undefined && !isRequired ? missing : false;
-  test(onApache ? `${name} (on Apache)` : name, { skip, timeout: timeoutMs }, async () => {
+  test(onApache ? `${name} (on Apache)` : name, { skip, timeout: timeoutMs }, async (t) => {
     if (missing !== undefined) throw new Error(`PICKET_REQUIRE_INTEROP=1, but ${missing}`);
     try {
-      await body();
+      await body(t);
     } finally {
       endAll();
     }

@@ -46,6 +46,12 @@ async function looksAndWrites(
   const zxid = async (): Promise<number> => {
     return parseSrvr(await apache.fourLetterWord(leader, 'srvr'))?.zxid ?? -1;
   };
+  // A new follower serves before it has written down that it may vote.
+  await until(
+    'its vote',
+    WAIT_MS,
+    async () => role === 'observing' || runtime.peer.history.hasVote,
+  );
   const client = inner.clientFor(GUEST);
   await client.sync('/');
   const before = await zxid();

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { apacheClassPath, apacheMissing } from '../helpers/apache.ts';
+import { chromiumPath } from '../helpers/browser.ts';
 
 /** Curator beside Debian's ZooKeeper client and what that needs. */
 export const CURATOR_CLASS_PATH = [
@@ -29,6 +30,7 @@ export const MOSQUITTO = '/usr/sbin/mosquitto';
 export const MOSQUITTO_SUB = '/usr/bin/mosquitto_sub';
 export const PATRONI = '/usr/bin/patroni';
 export const PATRONICTL = '/usr/bin/patronictl';
+export const SERVLET_API = '/usr/share/java/servlet-api.jar';
 const POSTGRES_DIR = '/usr/lib/postgresql';
 
 export const SOFTWARE = {
@@ -61,6 +63,16 @@ export const SOFTWARE = {
     isPresent: () =>
       CURATOR_CLASS_PATH.every((jar) => fs.existsSync(jar)) &&
       spawnSync('javac', ['-version']).status === 0,
+  },
+  adminServer: {
+    what: "the servlet API, without which Debian's ZooKeeper starts no AdminServer; curl",
+    packages: ['libservlet-api-java', 'curl'],
+    isPresent: () => fs.existsSync(SERVLET_API) && spawnSync('curl', ['--version']).status === 0,
+  },
+  chromium: {
+    what: 'the browser Chromium',
+    packages: ['chromium', 'fonts-dejavu-core'],
+    isPresent: () => chromiumPath() !== undefined,
   },
   ansible: {
     what: 'Ansible with its collection community.general',

@@ -43,6 +43,11 @@ export const DIFFERENCES: readonly Difference[] = [
     replacement: '',
   },
   {
+    why: 'data of several words without quotes gets a hint here; zkCli leaves the user guessing',
+    pattern: /^.* Put data with blanks in plain quotes: .*\n/gm,
+    replacement: '',
+  },
+  {
     why: 'get -b and -x came with 3.9',
     pattern: /get \[-s\] \[-w\] \[-b\] \[-x\] path/g,
     replacement: 'get [-s] [-w] path',

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { FOUR_LETTER_WORDS } from '../../node/admin/four-letter.ts';
+import { FOUR_LETTER_WORDS } from '../../node/admin/words/four-letter.ts';
 import { KNOWN_KEYS } from '../../node/config/known-keys.ts';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
 import {
@@ -22,7 +22,7 @@ import {
 import { filesIn, ROOT, readFile, type SourceFile } from './source-files.ts';
 
 const README_LINES_MAX = 120;
-const LANGUAGES = ['sh', 'text', 'properties', 'ini', 'python', 'yaml'];
+const LANGUAGES = ['sh', 'text', 'properties', 'ini', 'python', 'yaml', 'json', 'java', 'nginx'];
 
 /** Links of a page that lead nowhere. The manual needs no other site, so it has no such link. */
 function brokenLinks({ name, text }: SourceFile): string[] {

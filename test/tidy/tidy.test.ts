@@ -18,7 +18,7 @@ import {
 
 const LINE_MAX = 100;
 
-const program = [...filesIn('node', '.ts'), ...filesIn('firmware-host', '.ts')];
+const program = [...filesIn('node', '.ts', '.tsx'), ...filesIn('firmware-host', '.ts')];
 const tests = filesIn('test', '.ts');
 const sources = [...program, ...filesIn('deploy', '.ts'), ...tests];
 const hardware = filesIn('hw', '.c', '.h', '.js');
