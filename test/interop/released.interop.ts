@@ -33,17 +33,28 @@ test('a hot board beside a peer of the released version', { skip }, async () => 
     await writer.client.connect();
     await writer.client.create(LOAD, '');
     await writer.start();
-    const written = writer.run(() => !isOver);
+    // A hot board does lead where no other stands: where the other has just handed over, or lacks a
+    // proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
     await until('the released version to lead', WAIT_MS, async () => {
       const leader = await awaitLeader(ensemble);
-      if (leader !== OLD) await ensemble.kill(leader, 'SIGUSR2');
-      return leader === OLD;
+      if (leader === OLD) return true;
+      await awaitEqualZxids(ensemble);
+      await ensemble.kill(leader);
+      await awaitLeader(ensemble, leader);
+      await ensemble.restart(leader);
+      return false;
     });
     board.heat(90);
+    let isHot = false;
+    const writtenMeanwhile = writer.run(() => !isHot && !isOver);
     await until('it to notice', WAIT_MS, () => ensemble.log(1, 400).includes(HOT));
+    isHot = true;
+    await writtenMeanwhile;
     assert.equal(await ensemble.mode(1), 'follower');
+    await awaitEqualZxids(ensemble);
     await ensemble.kill(OLD);
     assert.equal(await awaitLeader(ensemble, OLD), 2, 'the board that is well leads');
+    const written = writer.run(() => !isOver);
     const started = ensemble.log(OLD, 1e6).length;
     await ensemble.restart(OLD);
     const before = writer.acknowledged;
