@@ -21,7 +21,7 @@ export const HTTP_LIMITS = {
   streamsMax: 256,
   /** Events that one reader has not read yet; with more, the next event closes its stream. */
   streamBytesMax: MIB,
-  /** Refused logins from one address within `guessWindowMs`. */
+  /** Different refused logins from one address within `guessWindowMs`. */
   guessesMax: 10,
   guessWindowMs: 60_000,
   /** Addresses whose refused logins are remembered. */

@@ -3,6 +3,7 @@
  * as somebody new; here a login counts only if it is the super user's or an ACL names it, so that a
  * mistyped password is refused. All ports of a peer share one count of guesses.
  */
+import { createHash } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
 import type { Ids } from '../core/request/requests.ts';
 import { type AuthenticationOptions, digestOf } from '../sessions/authentication.ts';
@@ -27,6 +28,12 @@ export interface LoginsOptions {
   readonly timers: Pick<Timers, 'nowMs'>;
 }
 
+interface Guesses {
+  /** Of refused logins. A service that repeats one mistyped password must not lock others out. */
+  readonly hashes: Set<string>;
+  readonly untilMs: number;
+}
+
 /** Stands for a caller behind a proxy: only an ACL for all addresses matches it. */
 const UNKNOWN_ADDRESS = '0.0.0.0';
 /** The same for every refused login, so that it does not confirm the super user's password. */
@@ -36,8 +43,8 @@ const REFUSED =
 
 export class Logins {
   private readonly options: LoginsOptions;
-  /** Refused logins by address, oldest first. */
-  private readonly guesses = new Map<string, { count: number; readonly untilMs: number }>();
+  /** By address, oldest first. */
+  private readonly guesses = new Map<string, Guesses>();
 
   constructor(options: LoginsOptions) {
     this.options = options;
@@ -62,7 +69,7 @@ export class Logins {
     const digest = digestOf(login, digestAlgorithm);
     const isSuper = digest === superDigest;
     if (!(isSuper ? source.isLoopback : this.options.isNamed(digest))) {
-      this.noteGuess(guesser);
+      this.noteGuess(guesser, login);
       throw new HttpError(401, REFUSED);
     }
     if (isSuper) ids.push({ scheme: 'super', id: '' });
@@ -78,16 +85,16 @@ export class Logins {
       this.guesses.delete(address);
     }
     const known = this.guesses.get(guesser);
-    if (known === undefined || known.count < HTTP_LIMITS.guessesMax) return;
+    if (known === undefined || known.hashes.size < HTTP_LIMITS.guessesMax) return;
     const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
     const message = `Too many wrong logins came from your address; try again in ${seconds} s.`;
     throw new HttpError(429, message, { 'Retry-After': seconds });
   }
 
-  private noteGuess(guesser: string): void {
+  private noteGuess(guesser: string, login: string): void {
     const untilMs = this.options.timers.nowMs() + HTTP_LIMITS.guessWindowMs;
-    const known = this.guesses.get(guesser) ?? { count: 0, untilMs };
-    known.count += 1;
+    const known = this.guesses.get(guesser) ?? { hashes: new Set(), untilMs };
+    known.hashes.add(createHash('sha256').update(login).digest('base64'));
     this.guesses.set(guesser, known);
   }
 }

@@ -60,7 +60,11 @@ function hostsOf({ host, 'x-forwarded-host': forwarded }: IncomingHttpHeaders): 
 
 /** A script can change or empty one of these headers, but browsers send both by themselves. */
 function isBrowser(headers: IncomingHttpHeaders): boolean {
-  return 'accept-language' in headers || (headers['user-agent'] ?? '').startsWith('Mozilla/');
+  if ((headers['user-agent'] ?? '').startsWith('Mozilla/')) return true;
+  // Node's fetch sends a language too. It sends the first of these two headers alone, a browser
+  // sends both or neither, and no script can set them.
+  const isNodesFetch = 'sec-fetch-mode' in headers && !('sec-fetch-site' in headers);
+  return 'accept-language' in headers && !isNodesFetch;
 }
 
 /** Without port, brackets and final dot. */

@@ -18,6 +18,7 @@ import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers
 import { until } from '../../helpers/processes.ts';
 
 const ANA = 'ana:pão com: queijo';
+const NODES_FETCH = { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' };
 const PROXIED = { 'x-forwarded-for': '127.0.0.1' };
 
 async function start(
@@ -93,6 +94,12 @@ describe('the caller of an HTTP port', () => {
     assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
   });
 
+  it('locks nobody out by repeating one wrong password', async (t) => {
+    const { status } = await start(t);
+    for (let i = 0; i < 20; i += 1) assert.equal(await status(loggedIn('ana:typo')), 401);
+    assert.equal(await status(loggedIn(ANA)), 200);
+  });
+
   it('reads a refusal as a sentence in a browser, and as JSON in Java', async (t) => {
     const { port, json } = await start(t);
     const headers = { host: 'other.test', accept: 'text/html, */*' };
@@ -114,6 +121,9 @@ describe('the caller of an HTTP port', () => {
       [421, { 'x-forwarded-host': 'other.test' }],
       [200, { host: 'other.test' }, '/probe'],
       [421, { host: 'other.test', 'accept-language': '' }, '/probe'],
+      [200, { host: 'other.test', ...NODES_FETCH }, '/probe'],
+      [421, { host: 'other.test', ...NODES_FETCH, 'sec-fetch-site': 'same-origin' }, '/probe'],
+      [421, { host: 'other.test', ...NODES_FETCH, 'user-agent': 'Mozilla/5.0' }, '/probe'],
       [200, { host: 'home.test:8080', origin: 'http://home.test:8080' }],
       [403, { host: 'home.test:8080', origin: 'http://home.test:8123' }],
       [200, { ...PROXIED, origin: 'https://home.test:8123' }],
