@@ -151,6 +151,7 @@ export class Entries {
         continue;
       }
       this.expectRight(caller, node, Perms.create);
+      if (node.isEphemeral) throw new ZooKeeperError(ErrorCode.noChildrenForEphemerals, path);
       this.expectRoom(path, text);
       const acl = this.tree.get(path)?.acl ?? node.acl;
       const parents = missing.map((parent) => createRequest(OpCode.create, parent, '{}', { acl }));

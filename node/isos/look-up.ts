@@ -71,9 +71,15 @@ export class LookUp {
     const { state, below } = await this.readOne(service, true);
     if (state.gone) throw notFound(service);
     if (state.hidden) throw new ZooKeeperError(ErrorCode.noAuth, service);
+    let unusable: Instance | undefined;
     for (const path of shuffled(below)) {
       const { instance } = (await this.readOne(path, false)).state;
       if (instance?.endpoint && instance.enabled !== false) return instance.endpoint;
+      unusable ??= instance;
+    }
+    if (unusable !== undefined) {
+      const why = `${unusable.id} ${whyUnusable(unusable)}`;
+      throw new HttpError(503, `No instance of ${service} can be called: ${why}.`);
     }
     const remedy =
       'endpoint' in fieldsOf(state.data)
@@ -141,6 +147,11 @@ export class LookUp {
 
 export function notFound(path: string): HttpError {
   return new HttpError(404, `There is no ${path}; GET ${ROOT} lists what is declared and alive.`);
+}
+
+function whyUnusable({ hidden, endpoint }: Instance): string {
+  if (hidden) return 'is closed by an ACL; log in as somebody who may read it';
+  return endpoint === null ? 'has no URL; register it with one' : 'is out of service';
 }
 
 function elementOf({ state, below }: Reading, areChildrenRead: boolean): RegistryElement {

@@ -28,14 +28,22 @@ const USUAL_PORTS = new Map([
 export function registrationOf({ endpoint, ...data }: JsonObject): Registration {
   if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
   if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {
-    const rule = `a URL of at most ${REGISTRY_LIMITS.endpointLengthMax} characters without blanks`;
-    throw new HttpError(400, `The endpoint must be ${rule}, as in ${EXAMPLE}.`);
+    const form = 'a URL of the form scheme://host:port/path, with a port up to 65535';
+    const limits = `no blanks and at most ${REGISTRY_LIMITS.endpointLengthMax} characters`;
+    throw new HttpError(400, `The endpoint must be ${form}, ${limits}, as in ${EXAMPLE}.`);
   }
   // Spring cannot list a service of which one instance has no port.
   if (portOf(new URL(endpoint)) === undefined) {
     throw new HttpError(400, 'The endpoint needs a port, as in tcp://pi3.local:2060.');
   }
-  const { payload = null } = data;
+  const { payload = null, ttl, enabled } = data;
+  // Both would be kept as data, and the caller would believe that they count.
+  if (ttl !== undefined) {
+    throw new HttpError(400, 'The ttl belongs in the address, as in ?ttl=15, not in the body.');
+  }
+  if (enabled === false) {
+    throw new HttpError(400, '"enabled" has no effect; DELETE the instance to take it out.');
+  }
   if (payload !== null && typeof fieldsOf(payload)['@class'] !== 'string') {
     throw new HttpError(
       400,

@@ -8,8 +8,10 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
+import { adminPortOf } from '../helpers/admin-port.ts';
 import { awaitLeader } from '../helpers/ensemble.ts';
 import { serverReport } from '../helpers/four-letter.ts';
+import { PAGE_CONFIG, PageCaller } from '../helpers/page.ts';
 import type { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
 import { listed, OWN_SERVICE, type RegistryCaller, startRegistries } from '../helpers/registry.ts';
@@ -75,6 +77,25 @@ test('a registration that a quota refuses writes nothing', async () => {
   const before = await zxid();
   assert.equal((await at(1).put('/ISoS/Full/C/S/a', { endpoint })).status, 507);
   assert.equal(await zxid(), before);
+});
+
+test('a registration below an ephemeral znode is refused, and writes nothing', async () => {
+  await client.create('/ISoS/Fleeting', '', { flags: CreateMode.ephemeral });
+  const before = await zxid();
+  assert.equal((await at(1).put('/ISoS/Fleeting/C/S/a', { endpoint })).status, 409);
+  assert.equal(await zxid(), before);
+});
+
+test('a registry of more than 16 MiB is read in parts, and the page says where', async (t) => {
+  const { ensemble: alone, at: only } = await startRegistries(1, { config: PAGE_CONFIG });
+  t.after(() => alone.stop());
+  const ballast = { text: 'x'.repeat(65_000) };
+  await Promise.all(Array.from({ length: 260 }, (_, i) => only(1).put(`/ISoS/A/C${i}`, ballast)));
+  assert.match((await only(1).get('/ISoS')).body.error, /add \?depth=1/);
+  assert.equal((await only(1).get('/ISoS?depth=1')).status, 200);
+  const { status, error } = await new PageCaller(await adminPortOf(alone, 1)).get('registry');
+  assert.equal(status, 413);
+  assert.match(error, /open \/ISoS under Tree/);
 });
 
 test('a service that keeps asking a full tree writes nothing, and gets in when there is room', async (t) => {
@@ -218,6 +239,9 @@ test('each mistake gets a status and a sentence that helps', async () => {
     ['PUT', id, { endpoint: 'pi3:2060' }, 400, /must be a URL/],
     ['PUT', id, { endpoint: 'http://a/\u001b[2J' }, 400, /must be a URL/],
     ['PUT', id, { endpoint: 'tcp://pi3' }, 400, /needs a port/],
+    ['PUT', id, { endpoint: 'http://pi3:99999' }, 400, /port up to 65535/],
+    ['PUT', id, { endpoint, ttl: 40 }, 400, /as in \?ttl=15/],
+    ['PUT', id, { endpoint, enabled: false }, 400, /DELETE the instance/],
     ['PUT', id, { endpoint, payload: {} }, 400, /@class/],
     ['PUT', id, "{'endpoint':1}", 400, /double quotes/],
     ['PUT', `${id}?ttl=15s`, { endpoint }, 400, /number of seconds/],
@@ -249,6 +273,18 @@ test('each mistake gets a status and a sentence that helps', async () => {
   assert.equal((await foreign.put('/ISoS/a')).status, 403);
   const named = at(1).with({ headers: { Host: 'isos.example.org:2058' } });
   assert.equal((await named.get('/ISoS/a')).status, 404);
+});
+
+test('a look-up says why an instance that lives cannot be called', async () => {
+  await at(1).put('/ISoS/Odd/C/S');
+  await client.sync('/');
+  const path = await client.create('/ISoS/Odd/C/S/i', 'no ServiceInstance');
+  const refusal = async () => (await at(1).get('/ISoS/Odd/C/S?any')).body.error;
+  assert.match(await refusal(), /i has no URL/);
+  await client.setData(path, JSON.stringify({ address: 'pi3', port: 80, enabled: false }));
+  assert.match(await refusal(), /i is out of service/);
+  await setAcl(path, 'auth::cdrwa');
+  assert.match(await refusal(), /i is closed by an ACL/);
 });
 
 test('ISystem0 names every registry, and is made again when it is deleted', async () => {

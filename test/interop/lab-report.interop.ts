@@ -35,7 +35,7 @@ interopTest('reports of real runs tell on a phone what was lost', ['chromium'], 
     runCourse('quorum-of-two', 'as expected'),
     runCourse('quorum-of-three', 'as expected'),
     runCourse('digests', 'as expected'),
-    runCourse('registry', 'as expected', (text) => text.replace('for 11s', 'for 3s')),
+    runCourse('registry', 'as expected'),
   ]);
   const split = await open(two.html, PHONE);
   assert.match(await read(split, 'What failed?'), /network splits/);

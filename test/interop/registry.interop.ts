@@ -71,6 +71,10 @@ interopTest('the registry of the manual', ['curator', 'kazoo', 'adminServer'], a
     await user.succeeded();
   });
 
+  await t.test('the loop of the manual ends at a mistake, and says what it is', async () => {
+    await python(1, 'pi/4').waitFor(/400 .*slash/);
+  });
+
   await t.test('a service outlives its board without a gap, and silent ones go', async () => {
     const client = new ZooKeeperClient({ connectString: apache.connectString });
     t.after(() => client.close());

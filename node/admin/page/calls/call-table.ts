@@ -1,4 +1,5 @@
 /** The calls below `api/`, by name and method. docs/page-calls.md describes each. */
+import { HttpError } from '../../../http/http-error.ts';
 import type { Me } from '../answers.ts';
 import { boardsOf } from '../looking/boards.ts';
 import type { Call } from './call.ts';
@@ -26,7 +27,7 @@ export const CALLS: CallTable = {
   changes: { GET: getChanges },
   change: { GET: getChange },
   undo: { PUT: undo },
-  registry: { GET: ({ page, exchange }) => page.registry.live(exchange) },
+  registry: { GET: followRegistry },
 };
 
 function getMe({ caller, page }: Call): Me {
@@ -36,4 +37,14 @@ function getMe({ caller, page }: Call): Me {
 /** A path that no znode can have is simply missing: the boards are still to be heard. */
 function openStream({ exchange, page, rights, query }: Call): void {
   page.live.add(exchange.events(), rights, query.get('path') || null);
+}
+
+/** The registry's own advice, to ask for less, cannot be followed on the page. */
+async function followRegistry({ page, exchange }: Call): Promise<void> {
+  try {
+    await page.registry.live(exchange);
+  } catch (error) {
+    if (!(error instanceof HttpError) || error.status !== 413) throw error;
+    throw new HttpError(413, 'The registry is too large for this view; open /ISoS under Tree.');
+  }
 }
