@@ -7,7 +7,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import process from 'node:process';
-import { bundle } from './bundle.js';
+import { expectRecentNode } from './deploy/bin/node-version.js';
+
+expectRecentNode();
+// After that check: an `npm ci` that has failed for it leaves no build tools.
+const { bundle } = await import('./bundle.js');
 
 const next = `.dist-${process.pid}`;
 process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));

@@ -8,20 +8,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { expectRecentNode } from './node-version.js';
 
 const home = fileURLToPath(new URL('../..', import.meta.url));
 const main = new URL('../../dist/node/cli/main.js', import.meta.url);
-
-function hindrance() {
-  const { engines } = JSON.parse(fs.readFileSync(path.join(home, 'package.json'), 'utf8'));
-  const [major, minor] = engines.node.match(/\d+/g).map(Number);
-  const [ownMajor, ownMinor] = process.versions.node.split('.').map(Number);
-  if (ownMajor < major || (ownMajor === major && ownMinor < minor)) {
-    const needed = `Picket needs Node.js ${major}.${minor} or newer`;
-    return `${needed}; this is ${process.versions.node}, ${process.execPath}`;
-  }
-  return fs.existsSync(main) ? undefined : howToBuild();
-}
 
 function howToBuild() {
   // Sources are in a clone only.
@@ -56,12 +46,12 @@ function howToInstallAgain() {
   }
 }
 
-const problem = hindrance();
-if (problem === undefined) {
+expectRecentNode();
+if (fs.existsSync(main)) {
   // Node.js 12 could not read this file with an `await` here. The command sets its own exit code.
   process.exitCode = 1;
   void import(main.href);
 } else {
-  process.stderr.write(`${problem}\n`);
+  process.stderr.write(`${howToBuild()}\n`);
   process.exitCode = 2;
 }

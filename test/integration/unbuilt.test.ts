@@ -56,12 +56,14 @@ test('a git URL that npm installed without running scripts', async () => {
   assert.ok((await complaint(home)).endsWith(expected));
 });
 
-test('a Node.js that is too old', async () => {
-  const home = folderOf(OF_AN_INSTALLATION);
+test('a Node.js that is too old, for the command and for the build', async () => {
+  const home = folderOf([...OF_A_CLONE, 'build.js']);
   const manifest = path.join(home, 'package.json');
   const text = fs.readFileSync(manifest, 'utf8').replace('>=20.19', '>=99.1');
   fs.writeFileSync(manifest, text);
   const { node } = process.versions;
   const expected = `Picket needs Node.js 99.1 or newer; this is ${node}, ${process.execPath}\n`;
   assert.equal(await complaint(home), expected);
+  const start = new Program('npm', ['start', '--silent'], { cwd: home });
+  assert.deepEqual([(await start.ended).code, start.output], [2, expected]);
 });

@@ -1,0 +1,14 @@
+/** Whether this Node.js can run Picket. Versions that are too old have to read this file, too. */
+import fs from 'node:fs';
+import process from 'node:process';
+
+/** Ends the process with one line and exit code 2 under a Node.js that is too old. */
+export function expectRecentNode() {
+  const { engines } = JSON.parse(fs.readFileSync(new URL('../../package.json', import.meta.url)));
+  const [major, minor] = engines.node.match(/\d+/g).map(Number);
+  const [ownMajor, ownMinor] = process.versions.node.split('.').map(Number);
+  if (ownMajor > major || (ownMajor === major && ownMinor >= minor)) return;
+  const needed = `Picket needs Node.js ${major}.${minor} or newer`;
+  fs.writeSync(2, `${needed}; this is ${process.versions.node}, ${process.execPath}\n`);
+  process.exit(2);
+}
