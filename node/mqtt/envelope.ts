@@ -132,10 +132,10 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   return { zxid, epoch, sid, isResyncing: resync, ...(isEnsembleId(ensemble) ? { ensemble } : {}) };
 }
 
-/** The `path` that an envelope names; undefined when the payload is no envelope. */
+/** The `path` of a znode's state; undefined for other payloads, also with a `path` of their own. */
 export function pathOfEnvelope(payload: Uint8Array): string | undefined {
-  const { path } = parseObject(payload) ?? {};
-  return typeof path === 'string' ? path : undefined;
+  const { path, czxid } = parseObject(payload) ?? {};
+  return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;
 }
 
 /** The `state` that a peer's status names; undefined when the payload is none. */

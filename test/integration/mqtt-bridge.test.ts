@@ -157,7 +157,10 @@ describe('MQTT bridge', () => {
     const client = await mqtt.connectAsync(broker.url);
     const alien = '{"zxid":"0x900000001","epoch":9,"sid":1}';
     await client.publishAsync('picket/cursor', alien, { qos: 1, retain: true });
-    await client.publishAsync('picket/state/alien', '{"path":"/alien"}', { qos: 1, retain: true });
+    await client.publishAsync('picket/state/alien', '{"path":"/alien","czxid":"0x1"}', {
+      qos: 1,
+      retain: true,
+    });
     await client.endAsync();
     tree.create('/mine', 'x');
     const one = startBridge(broker.url, tree, 1);

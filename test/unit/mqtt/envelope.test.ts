@@ -159,7 +159,8 @@ test('cursor there and back; anything else is none', () => {
 });
 
 test('paths and peer states are read back from payloads', () => {
-  assert.equal(pathOfEnvelope(Buffer.from('{"path":"/a"}')), '/a');
+  assert.equal(pathOfEnvelope(Buffer.from('{"path":"/a","czxid":"0x1"}')), '/a');
+  assert.equal(pathOfEnvelope(Buffer.from('{"path":"/cam","fps":25}')), undefined);
   assert.equal(pathOfEnvelope(Buffer.from('{"path":1}')), undefined);
   assert.equal(pathOfEnvelope(Buffer.from('a')), undefined);
   assert.equal(stateOfPeer(Buffer.from(encodePeerState('leading', 1))), 'leading');

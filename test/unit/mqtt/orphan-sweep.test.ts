@@ -44,7 +44,11 @@ class Bench {
   }
 
   hear(path: string): void {
-    this.sweep.heard(`picket/state${path}`, Buffer.from(JSON.stringify({ path })), true);
+    this.sweep.heard(
+      `picket/state${path}`,
+      Buffer.from(JSON.stringify({ path, czxid: '0x1' })),
+      true,
+    );
   }
 }
 
