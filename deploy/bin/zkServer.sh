@@ -172,7 +172,8 @@ start() {
   done
   if kill -0 "$pid" 2> /dev/null; then
     echo STARTED
-    return
+    grep -F 'a start would wait for it' <<< "$findings" >&2
+    return 0
   fi
   rm -f "$ZOOPIDFILE"
   echo FAILED TO START
@@ -276,7 +277,7 @@ status() {
 }
 
 # Slides and word processors turn -- into a long dash.
-if [[ ${1:-} =~ ^(--|(–|—|−)+)config$ ]] && [ $# -gt 1 ]; then
+if [[ ${1:-} =~ ^(--|-?(–|—|−)+-?)config$ ]] && [ $# -gt 1 ]; then
   ZOOCFGDIR=$2
   shift 2
 fi

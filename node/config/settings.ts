@@ -111,7 +111,7 @@ export class Settings {
     const value = parseInteger(text);
     if (value >= min && value <= max) return value;
     const used = value > max ? max : fallback;
-    const why = this.explain(key) ?? mustBe(what, min, max);
+    const why = this.explain(key) ?? mustBe(what, min, max) + placeholderRemark(text);
     this.warn(key, `${why}; ${used} is used`);
     return used;
   }

@@ -103,8 +103,18 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
       err: `Using config: ${dir}/bin/../conf/zoo.cfg\n`,
     });
     await until('it to serve', 10_000, async () => (await fourLetter(port, 'isro')) === 'rw');
-    const status = await zkServer('–config', path.join(dir, 'conf'), 'status');
-    assert.match(status.out, /^Mode: standalone$/m);
+    for (const option of ['–config', '–-config']) {
+      const status = await zkServer(option, path.join(dir, 'conf'), 'status');
+      assert.match(status.out, /^Mode: standalone$/m);
+    }
+  });
+
+  it('says that the peer waits for an address that is not there yet', async () => {
+    // An address that is reserved for documentation. Nothing is sent to it.
+    fs.appendFileSync(config, '\nclientPortAddress=192.0.2.101\n');
+    const { code, err } = await zkServer('start', config);
+    assert.equal(code, 0);
+    assert.match(err, /192\.0\.2\.101 is not an address of this machine/);
   });
 
   it('shows what check finds in a file without dataDir', async () => {

@@ -1,5 +1,6 @@
 /** Reads a scenario file. Every mistake in it is named, with its line and a remedy. */
 import path from 'node:path';
+import { templateIn } from '../../config/near-misses.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
@@ -46,7 +47,13 @@ export function parseScenario(file: string, text: string): Scenario {
     yaml.mistakes.length === 0 ? scenarioOf(yaml, path.parse(file).name, text) : null;
   if (scenario !== null && yaml.mistakes.length === 0) return scenario;
   const mistakes = yaml.mistakes.sort((a, b) => a.line - b.line);
-  throw new ScenarioError(mistakes.map((it) => `${file}:${it.line}: ${it.text}`).join('\n'));
+  const lines = text.split('\n');
+  const said = mistakes.map((it) => {
+    // Single braces and brackets belong to YAML.
+    const template = templateIn(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
+    return `${file}:${it.line}: ${template ?? it.text}`;
+  });
+  throw new ScenarioError(said.join('\n'));
 }
 
 function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {

@@ -15,7 +15,7 @@ export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'lo
     'sid' | 'servers' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
   >;
   readonly peer: WaitingPeer;
-  /** What keeps the peer out of elections and has been logged already: its address, its board. */
+  /** What keeps the peer out of elections: its address, its board. */
   readonly heldBackBy: () => string | null;
   readonly redial: () => void;
   /** `reason` may have changed. */
@@ -98,9 +98,8 @@ export class WaitWatch {
   }
 
   private logIfDue(): void {
-    const { clock, log, heldBackBy } = this.options;
+    const { clock, log } = this.options;
     const nowMs = clock.nowMs();
-    if (heldBackBy() !== null) this.newsAtMs = nowMs + QUIET_MS;
     const text = `not serving: ${this.reason}`;
     const isNews = text !== this.logged && nowMs >= this.newsAtMs;
     if (!isNews && nowMs - this.loggedAtMs < REMINDER_MS) return;

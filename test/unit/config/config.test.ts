@@ -369,5 +369,6 @@ describe('files', () => {
     const { config, warnings } = load(fs.readFileSync(sample, 'utf8'), { [MYID]: '1' });
     assert.deepEqual(warnings, []);
     assert.equal(config.servers.length, 3);
+    assert.deepEqual([config.http.isosPort, config.http.admin?.page], [undefined, 'local']);
   });
 });

@@ -1,5 +1,7 @@
 /** Scenario files: what their sentences mean, the mistakes in them, and the plan from a seed. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -9,12 +11,14 @@ import { findScenario, namesIn } from '../../../node/lab/scenario/bundled.ts';
 import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
 import {
   parseScenario,
+  readScenario,
   SCENARIO_KEYS,
   ScenarioError,
 } from '../../../node/lab/scenario/read-scenario.ts';
 import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
 import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
 import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
+import { savedForms } from '../../helpers/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../manual/pages.ts';
 import { ROOT, readFile } from '../../tidy/source-files.ts';
 
@@ -209,4 +213,24 @@ test('the manual has every key, step, promise and scenario, and its examples are
     .join();
   for (const name of namesIn(BUNDLED))
     assert.ok(manual.includes(name) && findScenario(BUNDLED, name).lesson !== '', name);
+});
+
+test('a template that was not filled in is named', () => {
+  assert.match(
+    mistakesIn('boards: {{ n }}\nsteps: wait 1s').join(),
+    /^f:1: \{\{ n }} is a template/,
+  );
+});
+
+test('a scenario reads alike however an editor has saved it', (t) => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scenario-'));
+  t.after(() => fs.rmSync(dir, { recursive: true }));
+  const forms = savedForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
+  // Indentation has a meaning in YAML.
+  forms.delete('blanks');
+  for (const [form, bytes] of forms) {
+    fs.writeFileSync(path.join(dir, 'f.yaml'), bytes);
+    const { title, steps } = readScenario(path.join(dir, 'f.yaml'));
+    assert.deepEqual([title, steps.length], ['Küche', 1], form);
+  }
 });

@@ -19,7 +19,7 @@ const servers = [1, 2, 3].map((sid): ServerSpec => {
 });
 
 /** Server 1 of three, which has just begun to wait. */
-function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3') {
+function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
   const watch = new WaitWatch({
@@ -33,7 +33,7 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3') {
     clock,
     log,
     peer: { verifier, members, leaderSid: -1, believesNew: false, mayVote: true, ...more },
-    heldBackBy: () => null,
+    heldBackBy: () => obstacle ?? null,
     redial: () => counts.redials++,
     onLooked: () => undefined,
   });
@@ -58,6 +58,12 @@ test('a lone server says so after three seconds, then every ten minutes, and dia
   time.runFor(3_600_000);
   assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after a wait of 603 s']);
   assert.deepEqual([watch.reason, counts.redials], [null, 601]);
+});
+
+test('a server without its address says that it does not serve, whichever port has warned', () => {
+  const { time, log } = waiting({}, '1:2:3', 'it waits for its address');
+  time.runFor(60_000);
+  assert.deepEqual(log.lines, ['warn: not serving: it waits for its address']);
 });
 
 test('a link that flaps for an hour costs a dozen lines', () => {
