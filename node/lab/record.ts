@@ -114,7 +114,7 @@ export interface TimedRequest {
   readonly type: 'read' | 'write';
   readonly atMs: number;
   readonly tookMs: number;
-  /** `refused` is an answer, such as "znode exists". `unknown`: the connection ended first. */
+  /** `refused` is an answer, such as "znode exists". `unknown`: connection or run ended first. */
   readonly outcome: 'ok' | 'refused' | 'unknown';
 }
 

@@ -5,12 +5,17 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { quoted } from '../../node/cli/invocation.ts';
 import { formatHostPort } from '../../node/client/connect-string.ts';
+import { OWN_SERVICE } from '../../node/isos/paths.ts';
 import type { Ask, Boards, Injected, Layout, RealOptions } from '../../node/lab/boards/boards.ts';
 import { isInstalled } from '../../node/lab/boards/commands.ts';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
+import { Promised } from '../../node/lab/promises/catalogue.ts';
+import { OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
+import { runScenario } from '../../node/lab/run/run-scenario.ts';
+import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
-import { boardOf, leaderAmong, withClient, wordOf } from '../helpers/lab-boards.ts';
-import { Program } from '../helpers/processes.ts';
+import { boardOf, leaderAmong, WAIT_MS, withClient, wordOf } from '../helpers/lab-boards.ts';
+import { Program, until } from '../helpers/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 describe('real boards, by hand', () => {
@@ -111,10 +116,12 @@ describe('real boards, by hand', () => {
 
   it("refuses a tree with other people's data", async () => {
     await withClient(boardOf(desk, 1), async (client) => {
-      for (const znode of ['/ISoS', '/ISoS/ISystem0']) await client.create(znode, '');
-      for (const znode of ['/own', '/ISoS/Mine', '/patroni'])
+      let own = '';
+      for (const name of OWN_SERVICE.split('/').slice(1))
+        own = await client.create(`${own}/${name}`, '');
+      for (const znode of ['/own', `${own}/server1`, `${own}/mine`, '/ISoS/Mine', '/patroni'])
         await client.create(znode, '', { flags: 1 });
-      await refused(inventory(), /holds other people's data \(\/ISoS\/Mine, \/patroni\)/);
+      await refused(inventory(), /other people's data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
     });
   });
 
@@ -135,6 +142,47 @@ describe('real boards, by hand', () => {
     assert.match(requests[1] ?? '', /still hears board 3.*board 2.*that was the wrong one/);
     assert.ok(wrongMs < atMs && atMs < enterMs);
     await undo();
+  });
+
+  it('ends the run where the wrong board is away as well', async () => {
+    person = async () => {
+      pulled = await desk.inject({ kind: 'cable', sids: [2, 3] });
+    };
+    await assert.rejects(boards.inject({ kind: 'cable', sids: [3] }), /of board 2 .* either/);
+    await pulled?.undo();
+  });
+
+  it('counts no write for a fault before its last plug is pulled, and dates each', async () => {
+    await leaderAmong(desk);
+    const plugs: Injected[] = [];
+    let answered = (): number => 0;
+    const ask: Ask = async (request) => {
+      for (const plug of plugs.splice(0)) await plug.undo();
+      if (!request.startsWith('Unplug')) return;
+      plugs.push(await desk.inject({ kind: 'power', sids: [1] }));
+      const before = answered();
+      await until('the other two to serve', WAIT_MS, () => answered() > before + 200);
+      plugs.push(await desk.inject({ kind: 'power', sids: [2] }));
+    };
+    const text = `steps: unplug boards 1 and 2 for 100ms\nmust break: ${Promised.writesGoOn}`;
+    const from = { addresses: addressesOf(1, 2, 3) };
+    const { promises, events } = await runScenario({
+      ...{ version: '', seed: 1, command: '', patienceMs: WAIT_MS },
+      scenario: parseScenario('f', text),
+      boards: { kind: 'real', real: { from, switching: { ask }, ownZnode: OWN_ZNODE } },
+      signal: new AbortController().signal,
+      listener: {
+        began: (_, now) => {
+          answered = () => now().clients.reduce((sum, it) => sum + it.answered, 0);
+        },
+        ...{ happened: () => undefined, asks: () => undefined, ended: () => undefined },
+      },
+    });
+    assert.equal(promises.find((it) => it.promise === Promised.writesGoOn)?.verdict, 'broken');
+    const offMs = events.flatMap((it) =>
+      it.type === 'board' && it.state === 'off' ? it.atMs : [],
+    );
+    assert.equal(new Set(offMs).size, 2);
   });
 
   const skip = !isInstalled('script') && 'needs script, for a terminal';

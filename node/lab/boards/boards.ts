@@ -79,9 +79,13 @@ export interface Injected extends Effect {
 /** The time between the two is the delay of a relay or of a person. */
 export interface Effect {
   readonly askedMs: number;
-  /** When it took effect. */
+  /** When it took effect: for a fault at the first board, for a repair at the last. */
   readonly atMs: number;
+  /** By sid, where boards are switched one after the other. */
+  readonly eachAtMs?: SwitchTimes;
 }
+
+export type SwitchTimes = ReadonlyMap<number, number>;
 
 export type Readable<T> = { readonly value: T } | { readonly whyNot: string };
 

@@ -12,6 +12,8 @@ import { broken, held, notTried } from './findings.ts';
 
 /** A stall of the lab this long before an expiry may have kept the client from pinging. */
 const EXPIRY_CAUSE_MS = 15_000;
+/** A fault that is certain this soon does not hide how soon writes went on. */
+const AT_ONCE_MS = 20;
 /** A leader rightly stays in office with these. */
 const UNNOTICED: readonly FaultKind[] = ['clock', 'forgetfulCard'];
 /** These take a peer away, although its network works. */
@@ -65,12 +67,15 @@ function writesGoOn({ faults, recorder: { requests } }: Observed): Finding {
     const [first] = writes;
     if (first === undefined)
       return broken(
-        [`${made.text}: no write was acknowledged in ${duration(made.toMs - made.fromMs)}`],
+        [`${made.text}: no write was acknowledged in ${duration(made.toMs - made.certainMs)}`],
         made.fromMs,
       );
+    const when =
+      made.certainMs - made.fromMs < AT_ONCE_MS
+        ? `the first after ${duration(endOf(first) - made.fromMs)}`
+        : `counted from ${moment(made.certainMs)}, when the lab was sure of the fault`;
     evidence.push(
-      `${made.text}: ${counted(writes.length, 'write')} acknowledged meanwhile, ` +
-        `the first after ${duration(endOf(first) - made.fromMs)}`,
+      `${made.text}: ${counted(writes.length, 'write')} acknowledged meanwhile, ${when}`,
     );
   }
   return held(...evidence);
@@ -180,11 +185,11 @@ function longestPause(
     : notTried(`${text}, but this machine held the lab up meanwhile`);
 }
 
-function isWrittenDuring(request: TimedRequest, { fromMs, toMs }: MadeFault): boolean {
+function isWrittenDuring(request: TimedRequest, { certainMs, toMs }: MadeFault): boolean {
   return (
     request.type === 'write' &&
     request.outcome === 'ok' &&
-    request.atMs > fromMs &&
+    request.atMs > certainMs &&
     endOf(request) <= toMs
   );
 }

@@ -5,7 +5,7 @@
 import type { RunRecord } from '../record.ts';
 import { eventsOf, faultSpans, leaderSpans, lengthOf, longestFirst, type Span } from './spans.ts';
 import { isOwnStop, storyLine } from './story.ts';
-import { clientNames, clientWaits, latenciesOf, writeGaps } from './waits.ts';
+import { clientNames, clientWaits, latenciesOf, WAIT_MS_MIN, writeGaps } from './waits.ts';
 import { capitalised, counted, duration, moment, sentence, type Tone } from './words.ts';
 
 export interface Answer {
@@ -38,14 +38,14 @@ function whatFailed(record: RunRecord): Answer {
       return `board${boards.length === 1 ? '' : 's'} ${boards.join(', ')}: ${label}`;
     }),
   );
-  const labels = [...new Set(faults.map(({ label }) => label))].join(', ');
+  const labels = [...new Set(faults.map(({ label }) => label))].join('; ');
   const headline =
     faults.length <= FAULTS_NAMED_MAX
       ? [...named].join('; ')
-      : `${faults.length} faults: ${labels}`;
+      : `${faults.length} faults (${labels})`;
   const stops = record.events.filter(isOwnStop);
-  const unasked =
-    stops.length > 0 ? `; ${counted(stops.length, 'stop')} that nobody asked for` : '';
+  const times = stops.length > 1 ? `, ${stops.length} times` : '';
+  const unasked = stops.length > 0 ? `; a peer stopped by itself${times}` : '';
   return {
     question: 'What failed?',
     headline: capitalised(headline || 'no fault was made') + unasked,
@@ -120,5 +120,7 @@ function whoWaited(record: RunRecord): Answer {
     unanswered > 0 && `${counted(unanswered, 'request')} got no answer; that is not a loss`,
   ].flatMap((text) => (text ? sentence(text) : []));
   const mostMs = Math.max(longestMs, ...[wait, gap].map((span) => (span ? lengthOf(span) : 0)));
-  return { question, headline: `Up to ${duration(mostMs)}`, details, tone: 'plain' };
+  // One client at a dead board may wait long while all the others go on.
+  const who = wait !== undefined && lengthOf(wait) >= mostMs - WAIT_MS_MIN ? ` (${wait.name})` : '';
+  return { question, headline: `Up to ${duration(mostMs)}${who}`, details, tone: 'plain' };
 }

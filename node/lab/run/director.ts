@@ -131,7 +131,7 @@ export class Director {
       { type: 'fault', id: faults.length, boards: sids, label, text, ...this.delayOf(injected) },
       fromMs,
     );
-    if (fault.kind === 'power') for (const sid of sids) states.switched(sid, false, fromMs);
+    if (fault.kind === 'power') for (const sid of sids) this.switched(sid, false, injected);
     if (caveat !== undefined && !faults.some((earlier) => earlier.caveat === caveat))
       recorder.add({ type: 'note', text: caveat });
     const made = {
@@ -142,6 +142,7 @@ export class Director {
       caveat,
       askedMs: clock.timeOf(injected.askedMs),
       fromMs,
+      certainMs: clock.nowMs(),
       toMs: Number.POSITIVE_INFINITY,
     };
     faults.push(made);
@@ -166,7 +167,7 @@ export class Director {
   }
 
   private async repair(due: readonly MadeFault[]): Promise<void> {
-    const { clock, recorder, states, faults } = this.scene;
+    const { clock, recorder, faults } = this.scene;
     await this.awaitPromised(due);
     for (const made of due) {
       clock.signal.throwIfAborted();
@@ -184,9 +185,14 @@ export class Director {
       );
       for (const sid of made.sids) {
         if (!this.faultsOn(sid).some(({ fault }) => fault.kind === 'power'))
-          states.switched(sid, true, atMs);
+          this.switched(sid, true, effect);
       }
     }
+  }
+
+  private switched(sid: number, isOn: boolean, { atMs, eachAtMs }: Effect): void {
+    const { clock, states } = this.scene;
+    states.switched(sid, isOn, clock.timeOf(eachAtMs?.get(sid) ?? atMs));
   }
 
   private situation(named: readonly number[]): Situation {

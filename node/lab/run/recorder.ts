@@ -10,7 +10,7 @@ interface Client {
   /** Since when it has been without a connection, or without the answer that it lost with it. */
   cutOffMs: number | null;
   /** Oldest first. */
-  readonly open: Set<{ readonly atMs: number }>;
+  readonly open: Set<Omit<TimedRequest, 'tookMs' | 'outcome'>>;
 }
 
 export class Recorder {
@@ -63,6 +63,17 @@ export class Recorder {
       if (outcome !== 'unknown') client.answered += 1;
       this.requests.push({ ...sent, tookMs: rounded(this.clock.nowMs() - sent.atMs), outcome });
     };
+  }
+
+  /** The requests that still wait, as if they were given up now. */
+  unanswered(): TimedRequest[] {
+    const nowMs = this.clock.nowMs();
+    const open = [...this.clients.values()].flatMap((client) => [...client.open]);
+    return open.map((sent) => ({
+      ...sent,
+      tookMs: rounded(nowMs - sent.atMs),
+      outcome: 'unknown',
+    }));
   }
 
   moment(): RunMoment {

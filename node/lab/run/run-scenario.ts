@@ -87,7 +87,7 @@ class Run {
         durationMs: Math.ceil(this.clock.nowMs()),
         exhibits: judgement.exhibits ?? [],
         events: [...this.recorder.events].sort((a, b) => a.atMs - b.atMs),
-        requests: [...this.recorder.requests],
+        requests: [...this.recorder.requests, ...this.recorder.unanswered()],
       };
     } finally {
       this.ending.abort();

@@ -31,8 +31,10 @@ export interface MadeFault {
   /** How it differs from the real thing on this kind of board. */
   readonly caveat: string | undefined;
   readonly askedMs: number;
-  /** When it had taken effect. */
+  /** When it began to take effect. */
   readonly fromMs: number;
+  /** When the lab knew that it had, on all its boards. On real boards that is seconds later. */
+  readonly certainMs: number;
   /** When its repair began; infinite until then. */
   toMs: number;
 }

@@ -2,7 +2,7 @@
 
 import { findKnownKey, nearestKnownKey } from '../../config/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
-import { BOARDS_MAX } from '../boards/local/zoo-cfg.ts';
+import { BOARDS_MAX, refusedSettings } from '../boards/local/zoo-cfg.ts';
 import { Mistake, quote, suggestion } from './mistake.ts';
 import { DOMAIN, parseTarget } from './targets.ts';
 import { countOf, sentenceOf, textOf, type Value, type YamlValues } from './yaml-values.ts';
@@ -96,7 +96,8 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
 
 function readSettings(yaml: YamlValues, settings: Value | undefined): Record<string, string> {
   const config: Record<string, string> = {};
-  for (const [key, value] of yaml.entries(settings, 'tickTime: 2000', textOf)) {
+  const entries = yaml.entries(settings, 'tickTime: 2000', textOf);
+  for (const [key, value] of entries) {
     yaml.read(value, () => {
       if (findKnownKey(key) === undefined) {
         const nearest = nearestKnownKey(key);
@@ -113,6 +114,9 @@ function readSettings(yaml: YamlValues, settings: Value | undefined): Record<str
       config[key] = text;
     });
   }
+  if (settings === undefined) return config;
+  for (const [key, why] of refusedSettings(config))
+    yaml.refuse(entries.get(key) ?? settings, `${key} ${why}`);
   return config;
 }
 

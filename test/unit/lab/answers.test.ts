@@ -4,6 +4,8 @@ import type { JudgedPromise, RunEvent, Verdict } from '../../../node/lab/record.
 import { answersOf } from '../../../node/lab/report/answers.ts';
 import { htmlReport } from '../../../node/lab/report/html-report.ts';
 import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
+import { Recorder } from '../../../node/lab/run/recorder.ts';
+import type { RunClock } from '../../../node/lab/run/run-clock.ts';
 import { sampleRecord, write } from '../../helpers/lab-record.ts';
 
 const unknown = { outcome: 'unknown' } as const;
@@ -22,6 +24,16 @@ test('a report says that nothing was lost only if a promise about loss has held'
     lost(promise('held'), promise('broken', false)),
     'No, but something else went wrong',
   );
+});
+
+test('a request that still waits when the run ends counts, and its client is named', () => {
+  let nowMs = 1000;
+  const clock = { nowMs: () => nowMs } as RunClock;
+  const recorder = new Recorder(clock, () => undefined);
+  recorder.request('client 9', 'write');
+  nowMs += 2900;
+  const record = { ...sampleRecord(), events: [], requests: recorder.unanswered() };
+  assert.equal(answersOf(record)[3]?.headline, 'Up to 2.9 s (client 9)');
 });
 
 test('two leaders at once are named as such', () => {

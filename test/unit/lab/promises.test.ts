@@ -32,6 +32,7 @@ const CUT: MadeFault = {
   caveat: undefined,
   askedMs: 1000,
   fromMs: 1000,
+  certainMs: 1000,
   toMs: 5000,
 };
 

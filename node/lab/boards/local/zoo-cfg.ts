@@ -1,4 +1,5 @@
 /** The `zoo.cfg` of a board, and what a scenario may put into it. */
+import { readConfig } from '../../../config/load-config.ts';
 import { BoardsError, type Layout } from '../boards.ts';
 import type { BoardFiles } from './board-files.ts';
 import type { Hardware } from './hardware.ts';
@@ -43,6 +44,14 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
   }
 }
 
+/** What a peer would refuse of a scenario's settings, by key. */
+export function refusedSettings(settings: Readonly<Record<string, string>>): Map<string, string> {
+  const frame = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
+  const text = textOf({ ...DEFAULTS, ...settings, ...frame });
+  const { problems } = readConfig(text, { file: '', readText: () => '1', hostNames: [] }).findings;
+  return new Map(problems.map(({ key, message }) => [key, message]));
+}
+
 export interface ConfigParts {
   readonly sid: number;
   readonly servers: readonly number[];
@@ -73,6 +82,10 @@ export function zooCfg({ sid, servers, layout, files, hardware }: ConfigParts): 
     const place = Object.entries(domains).map(([name, value]) => `${name}=${value}`);
     if (place.length > 0) keys[`picket.domain.${other}`] = place.join();
   }
+  return textOf(keys);
+}
+
+function textOf(keys: Readonly<Record<string, string>>): string {
   return Object.entries(keys)
     .map(([key, value]) => `${key}=${escaped(value)}\n`)
     .join('');

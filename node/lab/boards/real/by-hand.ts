@@ -2,7 +2,7 @@
  * Asks a person to pull plugs. Enter only says that the person is done: when a board fell silent,
  * and whether it was the right one, is measured.
  */
-import { type Ability, type Ask, type Board, BoardsError } from '../boards.ts';
+import { type Ability, type Ask, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
 import { removeNote, writeNote } from './off-notes.ts';
 import { type Pulse, takePulse } from './pulse.ts';
 import type { Outage, Switcher } from './switcher.ts';
@@ -48,7 +48,7 @@ export class ByHand implements Switcher {
     kind: Outage,
     boards: readonly Board[],
     away: ReadonlySet<number>,
-  ): Promise<number> {
+  ): Promise<SwitchTimes> {
     const { all, dir } = this.options;
     const request = REQUESTS[kind];
     for (const board of boards) {
@@ -60,8 +60,13 @@ export class ByHand implements Switcher {
       const { enterMs, pulses } = await this.ask(hint + request.away(namesOf(boards)), watched);
       const meant = pulses.filter(({ board }) => boards.includes(board));
       const awake = meant.filter(({ answers }) => answers).map(({ board }) => board);
-      if (awake.length === 0) return Math.min(enterMs, ...meant.map(({ sinceMs }) => sinceMs));
       const wrong = silentOf(pulses).filter((board) => !boards.includes(board));
+      if (awake.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
+      if (awake.length === 0) {
+        // The scenario's promises are not made for this fault, and clients have met it already.
+        const remedy = 'put it back if it was the wrong one, and run the scenario again';
+        throw new BoardsError(`the lab hears nothing of ${namesOf(wrong)} either: ${remedy}`);
+      }
       hint = `The lab still hears ${namesOf(awake)}. `;
       if (wrong.length > 0) hint += `${request.back(namesOf(wrong))}: that was the wrong one. `;
     }
@@ -72,7 +77,7 @@ export class ByHand implements Switcher {
     kind: Outage,
     boards: readonly Board[],
     away: ReadonlySet<number>,
-  ): Promise<number> {
+  ): Promise<SwitchTimes> {
     const watched = boards.filter(({ sid }) => !away.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
@@ -81,9 +86,7 @@ export class ByHand implements Switcher {
       const silent = silentOf(pulses);
       if (silent.length === 0) {
         for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
-        // A board that boots answers long after it was plugged in, and Enter is nearer to that.
-        const timesMs = pulses.map(({ sinceMs }) => Math.min(sinceMs, enterMs));
-        return timesMs.length === 0 ? enterMs : Math.max(...timesMs);
+        return timesOf(boards, pulses, enterMs);
       }
       hint = `The lab hears nothing of ${namesOf(silent)}. `;
     }
@@ -111,6 +114,13 @@ export class ByHand implements Switcher {
     signal.throwIfAborted();
     return { enterMs, pulses };
   }
+}
+
+/** No time is after Enter: a board that boots answers long after it was plugged in. */
+function timesOf(boards: readonly Board[], pulses: readonly Pulse[], enterMs: number): SwitchTimes {
+  const timesMs = new Map(boards.map(({ sid }) => [sid, enterMs]));
+  for (const { board, sinceMs } of pulses) timesMs.set(board.sid, Math.min(sinceMs, enterMs));
+  return timesMs;
 }
 
 function silentOf(pulses: readonly Pulse[]): Board[] {

@@ -7,7 +7,7 @@ import { ConfigError } from '../../../config/config-error.ts';
 import { quorumVerifierOf } from '../../../config/config-text.ts';
 import { loadConfigFile } from '../../../config/load-config.ts';
 import type { PeerConfig } from '../../../config/peer-config.ts';
-import { type Ability, type Board, BoardsError } from '../boards.ts';
+import { type Ability, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
 import type { GuardedRun } from '../cleanup/guarded-run.ts';
 import type { InspectedBoard } from './inspection.ts';
 import { at, listAt } from './json.ts';
@@ -48,22 +48,22 @@ export class ByRelay implements Switcher {
     return { can: 'partly', why: 'picket power switches one board after the other' };
   }
 
-  async takeAway(_kind: Outage, boards: readonly Board[]): Promise<number> {
-    const timesMs: number[] = [];
+  async takeAway(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
+    const timesMs = new Map<number, number>();
     for (const { sid } of boards) {
       writeNote(this.run.dir, 'relay', sid, this.config.file);
-      timesMs.push((await this.order('off', `${sid}`, '--now')).switchedMs);
+      timesMs.set(sid, (await this.order('off', `${sid}`, '--now')).switchedMs);
     }
-    return Math.min(...timesMs);
+    return timesMs;
   }
 
-  async giveBack(_kind: Outage, boards: readonly Board[]): Promise<number> {
-    const timesMs: number[] = [];
+  async giveBack(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
+    const timesMs = new Map<number, number>();
     for (const { sid } of boards) {
-      timesMs.push((await this.order('on', `${sid}`)).switchedMs);
+      timesMs.set(sid, (await this.order('on', `${sid}`)).switchedMs);
       removeNote(this.run.dir, 'relay', sid);
     }
-    return Math.max(...timesMs);
+    return timesMs;
   }
 
   private obstacleTo(sids: readonly number[], away: ReadonlySet<number>): string | undefined {

@@ -7,7 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { formatHostPort } from '../../../client/connect-string.ts';
 import { askWord } from '../../../client/four-letter-word.ts';
 import { ZooKeeperClient } from '../../../client/zookeeper-client.ts';
-import { ROOT as REGISTRY } from '../../../isos/paths.ts';
+import { childPath } from '../../../core/tree/path.ts';
+import { isWithin, OWN_SERVICE } from '../../../isos/paths.ts';
 import { BoardsError } from '../boards.ts';
 import { at, listAt, parsed, textAt } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
@@ -17,8 +18,8 @@ const ANSWER_MS = 5000;
 const SERVING_MS_MAX = 10_000;
 const LOOK_MS = 200;
 const NAMES_SHOWN = 5;
-/** Peers make these themselves. */
-const PEERS_OWN = ['/zookeeper', REGISTRY, `${REGISTRY}/ISystem0`];
+/** Where a peer lists its own registry. */
+const OWN_ENTRY = new RegExp(`^${OWN_SERVICE}/server\\d+$`);
 
 export interface InspectedBoard extends ListedBoard {
   readonly sid: number;
@@ -79,25 +80,30 @@ async function checkTree(board: ListedBoard, ownZnode: string): Promise<void> {
   const paths = await usedPaths(board).catch((error: Error) => {
     throw new BoardsError(`the tree of ${board.name} cannot be read (${error.message}): ${remedy}`);
   });
-  const foreign = paths.filter((path) => !PEERS_OWN.includes(path) && path !== ownZnode).sort();
+  const foreign = paths.filter((path) => !['/zookeeper', ownZnode].includes(path)).sort();
   if (foreign.length === 0) return;
   const shown = textAt(foreign.slice(0, NAMES_SHOWN).join(', '));
   const more = foreign.length > NAMES_SHOWN ? ` and ${foreign.length - NAMES_SHOWN} more` : '';
   throw new BoardsError(`${board.name} holds other people's data (${shown}${more}): ${remedy}`);
 }
 
-/** The children of the root and of the registry, and the root itself where it has data. */
+/** The topmost znodes beside the peers' own registry entries, and the root if it has data. */
 async function usedPaths(board: ListedBoard): Promise<string[]> {
   const connectString = formatHostPort(board.client);
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2 * ANSWER_MS });
   try {
     await client.connect();
     await client.sync('/');
-    const { children, stat } = await client.getChildren2('/');
-    const paths = children.map((name) => `/${name}`);
-    const systems = paths.includes(REGISTRY) ? await client.getChildren(REGISTRY) : [];
-    if (stat.dataLength > 0) paths.push('/');
-    return [...paths, ...systems.map((name) => `${REGISTRY}/${name}`)];
+    const used = (await client.getData('/')).stat.dataLength > 0 ? ['/'] : [];
+    const parents = ['/'];
+    for (const parent of parents) {
+      for (const name of await client.getChildren(parent)) {
+        const path = childPath(parent, name);
+        if (isWithin(OWN_SERVICE, path)) parents.push(path);
+        else if (!OWN_ENTRY.test(path)) used.push(path);
+      }
+    }
+    return used;
   } finally {
     await client.close();
   }

@@ -93,8 +93,10 @@ export class RealBoards implements Boards {
     const askedMs = performance.now();
     const held = this.faults.flatMap((other) => (other.kind === kind ? other.sids : []));
     const boards = this.all.filter(({ sid }) => sids.includes(sid) && !held.includes(sid));
-    const atMs = boards.length === 0 ? askedMs : await this.switcher[how](kind, boards, this.away);
-    return { askedMs, atMs };
+    if (boards.length === 0) return { askedMs, atMs: askedMs };
+    const eachAtMs = await this.switcher[how](kind, boards, this.away);
+    const atMs = (how === 'takeAway' ? Math.min : Math.max)(...eachAtMs.values());
+    return { askedMs, atMs, eachAtMs };
   }
 }
 

@@ -1,5 +1,5 @@
 /** Whoever takes real boards away and gives them back: relays, or a person. */
-import type { Ability, Board } from '../boards.ts';
+import type { Ability, Board, SwitchTimes } from '../boards.ts';
 
 /** The faults that can be made from outside a board. */
 export type Outage = 'power' | 'cable' | 'stop';
@@ -7,7 +7,7 @@ export type Outage = 'power' | 'cable' | 'stop';
 export interface Switcher {
   /** `away` are the sids that other faults have taken already. */
   ability(kind: Outage, sids: readonly number[], away: ReadonlySet<number>): Ability;
-  /** Both resolve to the time of the effect. */
-  takeAway(kind: Outage, boards: readonly Board[], away: ReadonlySet<number>): Promise<number>;
-  giveBack(kind: Outage, boards: readonly Board[], away: ReadonlySet<number>): Promise<number>;
+  /** Both resolve to the time of the effect on each board. */
+  takeAway(kind: Outage, boards: readonly Board[], away: ReadonlySet<number>): Promise<SwitchTimes>;
+  giveBack(kind: Outage, boards: readonly Board[], away: ReadonlySet<number>): Promise<SwitchTimes>;
 }
