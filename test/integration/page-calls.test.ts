@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
-import { adminPortOf, loggedIn } from '../helpers/admin-port.ts';
+import { adminPortOf, loggedIn, SUPER_LOGIN } from '../helpers/admin-port.ts';
 import { serverReport } from '../helpers/four-letter.ts';
 import { ANA, anasClient, ONLY_ANA, PAGE_CONFIG, PageCaller, textAt } from '../helpers/page.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
@@ -139,8 +139,10 @@ test('a subtree is the same after delete and undo, and after export and import',
   );
   const { znodes, skipped } = await ana.get('subtree?path=/t');
   assert.deepEqual([znodes.length, skipped], [604, ['/t/lock']]);
+  assert.equal((await ana.get('count?path=/t')).isUndoable, true);
   await deleteAll('/t');
   assert.equal(await client.exists('/t'), null);
+  assert.equal((await ana.get(`change?${await newest('/t')}`)).isPartial, false);
   await ana.put(`undo?${await newest('/t')}&version=0`);
   assert.deepEqual((await ana.get('subtree?path=/t')).znodes, znodes);
 
@@ -201,4 +203,23 @@ test('a warning about a znode does not name it', async () => {
   const events = JSON.stringify(await stranger.get('events'));
   assert.match(events, /getChildren of a znode/);
   assert.doesNotMatch(events, /private/);
+});
+
+test('an undo does not bring back an ACL that would lock the caller out', async () => {
+  const admin = new PageCaller(port, loggedIn(SUPER_LOGIN));
+  await client.create('/was-shut', '', { acl: READ_ACL_UNSAFE });
+  await admin.put('acl?path=/was-shut&version=0', {
+    acl: [{ scheme: 'world', id: 'anyone', perms: 31 }],
+  });
+  const { error } = await ana.put(`undo?${await newest('/was-shut')}&version=1`);
+  assert.match(error, /lock you out/);
+});
+
+test('more znodes than the peer remembers are named as such, before a delete and after', async () => {
+  await client.create('/many', '');
+  await Promise.all(Array.from({ length: 2100 }, (_, i) => client.create(`/many/${i}`, '')));
+  assert.equal((await ana.get('count?path=/many')).isUndoable, false);
+  await deleteAll('/many');
+  const { below, isPartial } = await ana.get(`change?${await newest('/many')}`);
+  assert.deepEqual([below, isPartial], [1999, true]);
 });

@@ -30,6 +30,7 @@ interopTest('the page of one peer', ['chromium'], async (t) => {
   base = `http://board.test:${port}/`;
   await t.test('by mouse: data are edited against their version, byte for byte', editing);
   await t.test('by mouse: a subtree is exported, deleted, imported and shut', subtrees);
+  await t.test('a delete that is too large for an undo says so, before and after', largeDelete);
   await t.test('by keyboard alone, through the path of a proxy', keyboard);
   await t.test('a proxy that hides the host shows the page, and a change says what to do', noHost);
   await t.test('changes are marked and move nothing; a new ACL clears the screen', liveMarks);
@@ -252,6 +253,9 @@ async function foreignOrigin(t: TestContext): Promise<void> {
 }
 
 async function wrongPassword(t: TestContext): Promise<void> {
+  const ana = await Visitor.at(t, browser, base);
+  await ana.click('Log in');
+  await ana.logIn();
   const visitor = await Visitor.at(t, browser, base);
   await visitor.goTo('tree');
   await visitor.click('Edit');
@@ -259,11 +263,33 @@ async function wrongPassword(t: TestContext): Promise<void> {
   await visitor.sees('Wrong user or password');
   for (let guess = 0; (await visitor.page.getByText('Too many').count()) === 0; guess += 1) {
     assert.ok(guess < 25);
-    await visitor.page.keyboard.press('Enter');
+    await visitor.logIn(`guess ${guess}`);
     await visitor.sees(/Wrong user|Too many/);
   }
   assert.equal(await visitor.page.locator('textarea').count(), 0);
   await visitor.goTo('tree/ana');
   await visitor.sees('You may not read /ana');
   assert.equal(await visitor.page.evaluate('sessionStorage.length + document.cookie'), '0');
+  // Her login comes from the same address and is refused too, but she still sees the boards.
+  await ana.page.reload();
+  await ana.sees('You were logged out. Too many wrong logins');
+  await ana.sees('Server 1');
+}
+
+async function largeDelete(t: TestContext): Promise<void> {
+  await client.create('/firmware', '');
+  for (const name of 'abcd') await client.create(`/firmware/${name}`, Buffer.alloc(700_000));
+  const ana = await Visitor.at(t, browser, base, PHONE);
+  await ana.goTo('tree/firmware');
+  await ana.click('Delete');
+  await ana.logIn();
+  await ana.sees('Undo cannot bring all of it back');
+  await ana.fill(/^Type/, '/firmware');
+  await ana.click('Delete 5 znodes');
+  await ana.sees('Deleted /firmware');
+  await ana.goTo('happened/firmware');
+  await ana.click(/Deleted.*\/firmware(?!\/)/);
+  await ana.sees('it does not come back');
+  await ana.click('Undo');
+  await ana.sees('as far as it was remembered');
 }

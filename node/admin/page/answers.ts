@@ -118,6 +118,8 @@ export interface ChangeDetail extends Change {
   readonly version: number;
   /** Znodes below that were deleted with this one, and that an undo brings back too. */
   readonly below: number;
+  /** More may have been deleted below it than the peer remembers. */
+  readonly isPartial: boolean;
   /** Why it cannot be undone; null when it can. */
   readonly obstacle: string | null;
 }
@@ -125,6 +127,8 @@ export interface ChangeDetail extends Change {
 export interface SubtreeCount {
   readonly count: number;
   readonly ephemerals: readonly string[];
+  /** False where the subtree is more than the peer remembers. */
+  readonly isUndoable: boolean;
   /** The last change anywhere in the subtree: a delete is refused after a later one. */
   readonly zxid: string;
 }

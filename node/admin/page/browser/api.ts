@@ -21,8 +21,12 @@ export class CallError extends Error {
 /** Behind a proxy, the pages of several ensembles may share one origin. */
 const LOGIN_KEY = `picket login ${location.pathname}`;
 
+const NO_LONGER_KNOWN = 'No ACL in the tree names your user with this password any more.';
+
 export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
 export const me = signal<Me>({ user: null, isWritable: false });
+/** Set where the server, and not the reader, has ended the login. */
+export const whyLoggedOut = signal<string | null>(null);
 /** Counts up when everything on the screen is to be read again. */
 export const revision = signal(0);
 
@@ -47,6 +51,7 @@ export async function logIn(user: string, password: string): Promise<void> {
   me.value = await (await request('me', {}, {}, login)).json();
   storage()?.setItem(LOGIN_KEY, login);
   authorization.value = login;
+  whyLoggedOut.value = null;
 }
 
 export function logOut(): void {
@@ -71,9 +76,12 @@ export async function request(
     throw new CallError(0, `The server does not answer${doubt}`);
   });
   if (response.ok) return response;
-  // Sending a login again that no longer counts would look like guessing.
-  if (response.status === 401 && login === authorization.peek()) logOut();
   const { error } = await response.json().catch(() => ({}));
+  // With a login that is refused, not even the boards would be shown.
+  if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {
+    logOut();
+    whyLoggedOut.value = response.status === 401 ? NO_LONGER_KNOWN : (error ?? '');
+  }
   throw new CallError(response.status, error ?? `The server answers with ${response.status}`);
 }
 

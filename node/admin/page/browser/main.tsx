@@ -6,6 +6,7 @@
 import { render, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../../core/printable.ts';
+import { whyLoggedOut } from './api.ts';
 import { verdictOf } from './boards/verdict.ts';
 import { boards, outage, startLive } from './live.ts';
 import { Dialogs } from './parts/dialog.tsx';
@@ -44,6 +45,11 @@ function App(): VNode {
         </p>
       )}
       <main ref={main} tabIndex={-1}>
+        {whyLoggedOut.value !== null && (
+          <p class="note warn" role="alert">
+            You were logged out. {whyLoggedOut.value}
+          </p>
+        )}
         <view.Body key={path} path={path} />
       </main>
       <Dialogs />

@@ -17,6 +17,7 @@ import type { RecordedChange } from '../memory/change-memory.ts';
 import { writeAll } from './batches.ts';
 import type { Call } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
+import { expectNoLockOut } from './write.ts';
 
 /** Deletes of one session that follow each other so closely count as one recursive delete. */
 const TOGETHER_MS = 2000;
@@ -57,6 +58,7 @@ export function getChange(call: Call): ChangeDetail {
     const acl = before?.oldAcl ?? node?.acl ?? [];
     return { acl: entriesOf(isAdmin ? acl : maskDigest(acl)) };
   };
+  const below = kind === 'deleted' ? deletedBelow(call, found) : [];
   return {
     ...summaryOf(change),
     before: kind === 'created' ? null : valuesOf(change),
@@ -64,7 +66,8 @@ export function getChange(call: Call): ChangeDetail {
     now: node === undefined ? null : valuesOf(),
     isSuperseded: kind !== 'deleted' && next !== undefined,
     version: (kind === 'acl' ? node?.aversion : node?.version) ?? 0,
-    below: kind === 'deleted' ? deletedBelow(call, found).length : 0,
+    below: below.length,
+    isPartial: kind === 'deleted' && beginsMemory(call, found.history, below.at(-1) ?? change),
     obstacle: obstacleOf(call, found),
   };
 }
@@ -76,8 +79,10 @@ export async function undo(call: Call): Promise<void> {
   if (obstacle !== null) throw new HttpError(409, obstacle);
   const { change } = found;
   const { path, kind, oldAcl } = change;
-  if (kind === 'acl') await call.client.setAcl(path, oldAcl ?? [], version);
-  else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
+  if (kind === 'acl') {
+    expectNoLockOut(call, oldAcl ?? []);
+    await call.client.setAcl(path, oldAcl ?? [], version);
+  } else if (kind === 'created') await writeAll(call, [{ type: OpCode.delete, path, version }]);
   else if (kind === 'data') {
     const data = call.page.changes.oldData(change);
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
@@ -136,6 +141,12 @@ function deletedBelow({ rights }: Call, { change, history }: Found): RecordedCha
     below.push(each);
   }
   return below;
+}
+
+/** Whether the peer has forgotten changes that came shortly before this one. */
+function beginsMemory({ page }: Call, history: History, { timeMs }: RecordedChange): boolean {
+  const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
+  return page.changes.hasForgotten && timeMs - oldestMs <= TOGETHER_MS;
 }
 
 function createOf({ page }: Call, change: RecordedChange): CreateRequest {

@@ -12,8 +12,8 @@ import { walkSubtree } from './subtree-walk.ts';
 
 export function countSubtree(call: Call): Promise<SubtreeCount> {
   return call.oneOf('subtrees', async () => {
-    const { ops, ephemerals, zxid } = await planOf(call);
-    return { count: ops.length, ephemerals, zxid };
+    const { ops, ...plan } = await planOf(call);
+    return { count: ops.length, ...plan };
   });
 }
 
@@ -37,7 +37,9 @@ async function planOf(call: Call): Promise<Plan> {
   }
   const ops: DeleteRequest[] = [];
   const ephemerals: string[] = [];
+  const { changes } = call.page;
   let zxid = 0;
+  let bytes = 0;
   await walkSubtree(call, 'use deleteall in picket cli', (node, isReadable) => {
     const { path, version } = node;
     if (!isReadable || !call.rights.may(node.parent.acl, Perms.delete)) {
@@ -47,7 +49,9 @@ async function planOf(call: Call): Promise<Plan> {
     ops.push({ type: OpCode.delete, path, version });
     if (node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.mzxid, node.pzxid);
+    bytes += changes.sizeOf(path, node.dataLength, node.acl);
     return true;
   });
-  return { ops: ops.reverse(), ephemerals, zxid: formatZxid(zxid) };
+  const isUndoable = changes.canHold(ops.length, bytes);
+  return { ops: ops.reverse(), ephemerals, isUndoable, zxid: formatZxid(zxid) };
 }

@@ -2,7 +2,7 @@
 import { createRequest } from '../../../client/create-request.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { fixupAcl } from '../../../core/tree/access.ts';
-import { Perms } from '../../../core/tree/acl.ts';
+import { type AclList, Perms } from '../../../core/tree/acl.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
@@ -26,18 +26,20 @@ export async function setData(call: Call): Promise<void> {
 }
 
 export async function setAcl(call: Call): Promise<void> {
-  const { path, version, caller, rights } = call;
+  const { path, version, caller } = call;
   const { acl: entries } = await call.body('acl');
   const acl = aclIn(entries, 'acl', call.page.runtime.config.digestAlgorithm);
   expectFits(call, { path, acl });
   const stored = fixupAcl(acl, caller.ids);
-  const isKept = (perm: number): boolean => typeof stored === 'number' || rights.may(stored, perm);
-  if (!isKept(Perms.read) || !isKept(Perms.admin)) {
-    const remedy = 'keep an entry that lets you read the znode and change its ACL';
-    throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
-  }
+  if (typeof stored !== 'number') expectNoLockOut(call, stored);
   expectSameZnode(call);
   await call.client.setAcl(path, acl, version);
+}
+
+export function expectNoLockOut({ rights }: Call, acl: AclList): void {
+  if (rights.may(acl, Perms.read) && rights.may(acl, Perms.admin)) return;
+  const remedy = 'it needs an entry that lets you read the znode and change its ACL';
+  throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
 }
 
 /** A znode that was deleted and created again may have the very version that was read. */

@@ -59,7 +59,7 @@ export class ChangeMemory implements ChangeRecorder {
     const { path } = node;
     const data = kind === 'data' || kind === 'deleted' ? node.dataView : null;
     const oldAcl = kind === 'acl' || kind === 'deleted' ? node.acl : null;
-    const bytes = 2 * path.length + (data?.length ?? 0) + this.bytesOf(oldAcl);
+    const bytes = this.sizeOf(path, data?.length ?? 0, oldAcl);
     if (bytes > this.bytesMax) return this.clear();
     while (this.end - this.start === this.countMax || this.bytes + bytes > this.bytesMax) {
       this.forgetOldest();
@@ -79,6 +79,20 @@ export class ChangeMemory implements ChangeRecorder {
     if (data !== null && data.length > 0) this.keep(data);
     this.bytes += bytes;
     this.end += 1;
+  }
+
+  get hasForgotten(): boolean {
+    return this.start > 0;
+  }
+
+  /** What a change takes of the memory, with the old data and the old ACL that it keeps. */
+  sizeOf(path: string, dataLength: number, oldAcl: AclList | null): number {
+    return 2 * path.length + dataLength + this.bytesOf(oldAcl);
+  }
+
+  /** Whether so many changes of this size in all can be remembered at once. */
+  canHold(count: number, bytes: number): boolean {
+    return count <= this.countMax && bytes <= this.bytesMax;
   }
 
   clear(): void {

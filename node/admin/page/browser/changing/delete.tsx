@@ -27,7 +27,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   };
   return (
     <Shown answer={answer}>
-      {({ count, ephemerals, zxid }) => (
+      {({ count, ephemerals, isUndoable, zxid }) => (
         <Form
           action={`Delete ${counted(count, 'znode')}`}
           isDangerous
@@ -39,6 +39,12 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
               ? 'This znode has no children.'
               : `This deletes the znode and the ${counted(count - 1, 'znode')} below it.`}
           </p>
+          {!isUndoable && (
+            <p class="note warn">
+              This is more than the server remembers, so Undo cannot bring all of it back. Use
+              Export first to keep a copy.
+            </p>
+          )}
           {ephemerals.length > 0 && (
             <p class="note warn">
               Running clients own {counted(ephemerals.length, 'ephemeral znode')} here. They may

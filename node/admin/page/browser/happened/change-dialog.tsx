@@ -25,7 +25,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
       refresh();
       throw error;
     });
-    finish(`Undid the change of ${path}`);
+    finish(`Undid the change of ${path}${change.isPartial ? ', as far as it was remembered' : ''}`);
   };
   const action = isSuperseded ? 'Undo anyway' : 'Undo';
   return (
@@ -43,6 +43,12 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
         {sentence(obstacle ?? undoText(change))}{' '}
         {now !== null && <a href={linkTo('tree', path)}>Open the znode</a>}
       </p>
+      {obstacle === null && change.isPartial && (
+        <p class="note warn">
+          The server has forgotten what came just before. If more was deleted below this znode, it
+          does not come back.
+        </p>
+      )}
       {obstacle === null && isSuperseded && (
         <>
           <p class="note warn">The znode has changed again since. An undo now would do this:</p>
