@@ -86,9 +86,9 @@ function warnOfCopy(
   if (only === undefined || more.length > 0 || only.sid === noted.sid) return;
   // Several peers on one machine use loopback addresses, of which the system lists only the first.
   if (only.host === '127.0.0.1' || only.host === '::1') return;
-  const found = `${noted.file} says ${noted.sid}, but this board is server.${only.sid} (${only.host})`;
+  const found = `says ${noted.sid}, but this board is server.${only.sid} (${only.host})`;
   const remedy = `if the card is a copy, empty dataDir and write ${only.sid} into a new myid`;
-  settings.warn('dataDir', `${found}; ${remedy}`);
+  settings.warn('dataDir', `${noted.file} ${found}; ${remedy}`);
 }
 
 function linesOf(hostNames: readonly string[], servers: readonly ServerSpec[]): ServerSpec[] {
