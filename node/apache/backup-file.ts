@@ -13,8 +13,9 @@ import { readApacheSnapshot, SNAPSHOT_MAGIC } from './snapshot-file.ts';
 
 const FETCH_AGAIN = 'Fetch the backup again, with curl --fail';
 const HEAD_BYTES = 512;
+const GZIP_MAGIC = 0x1f8b;
 
-/** By the first bytes of the file. Throws where a refusal was saved in place of a backup. */
+/** By the first bytes of the file. Throws where something else was saved in place of a backup. */
 export function isBackupFile(file: string): boolean {
   const head = Buffer.alloc(HEAD_BYTES);
   const fd = fs.openSync(file, 'r');
@@ -22,6 +23,10 @@ export function isBackupFile(file: string): boolean {
     fs.readSync(fd, head);
   } finally {
     fs.closeSync(fd);
+  }
+  if (fs.statSync(file).size === 0) throw new NotApacheDataError(`${file} is empty`, FETCH_AGAIN);
+  if (head.readUInt16BE() === GZIP_MAGIC) {
+    throw new NotApacheDataError(`${file} is packed with gzip`, 'Unpack it with gunzip first');
   }
   const refusal = /^\{[^}]*"error" ?: ?(".*"|null)/.exec(head.toString())?.[1];
   if (refusal === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;

@@ -21,7 +21,7 @@ import {
   expectNoLogElsewhere,
   withWhereabouts,
 } from './storage/apache-source.ts';
-import { isFile, picketDirectoriesOf } from './storage/config-directories.ts';
+import { isFile, listsServers, picketDirectoriesOf } from './storage/config-directories.ts';
 import type { PicketDirectories } from './storage/picket-data.ts';
 import { Progress } from './storage/progress.ts';
 import { serverOn } from './storage/running-server.ts';
@@ -54,7 +54,9 @@ export function runImport(place: string, options: ImportOptions): Promise<number
       ? await restoreBackup(place, reading)
       : await restore(apacheSourceOf(place, options.logDir), options, reading);
     const directories = targetOf(place, options);
-    const sid = sidOf(directories.dataDir, options.sid, restored.sid);
+    // A backup names no server, and a guess would make every board of an ensemble server 1.
+    const usual = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
+    const sid = sidOf(directories.dataDir, options.sid, usual);
     progress.clear();
     if (typeof sid === 'string') {
       process.stderr.write(`${printable(sid)}\n`);
@@ -99,9 +101,11 @@ function targetOf(place: string, { to, toLogDir, logDir }: ImportOptions): Picke
 }
 
 /** The sid in `myid` of the target counts. A string says what is wrong. */
-function sidOf(dataDir: string, asked: number | undefined, source: number | null): number | string {
+function sidOf(dataDir: string, asked: number | undefined, usual: number | null): number | string {
   const file = path.join(dataDir, 'myid');
-  const sid = readMyId(file, readTextIfThere) ?? asked ?? source ?? 1;
+  const sid = readMyId(file, readTextIfThere) ?? asked ?? usual;
+  if (sid === null)
+    return `${file} is missing: give --sid N, with the N of this board's server line`;
   if (typeof sid === 'string') return sid;
   if (sid > SID_MAX) return `the server has the id ${sid}: give the peer a --sid ${SID_RANGE}`;
   if (asked === undefined || asked === sid) return sid;

@@ -5,6 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { isBackupFile, restoreBackup } from '../../node/apache/backup-file.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl.ts';
@@ -84,10 +85,23 @@ describe('a backup over HTTP', () => {
     await assert.rejects(restoreBackup(file, reading), /damaged.*Fetch the backup again/s);
     fs.writeFileSync(file, (await ask(port, SNAPSHOT)).text);
     assert.throws(() => isBackupFile(file), /a refusal: "Auth info is missing/);
+    fs.writeFileSync(file, '');
+    assert.throws(() => isBackupFile(file), /is empty/);
+    fs.writeFileSync(file, gzipSync(whole));
+    assert.throws(() => isBackupFile(file), /packed with gzip/);
     const inner = path.join(home.dir, 'version-2/snapshot.1');
     fs.mkdirSync(path.dirname(inner));
     fs.writeFileSync(inner, whole);
     await assert.rejects(restoreBackup(inner, reading), /lacks what the log holds/);
+  });
+
+  it("is imported into an ensemble's zoo.cfg only with a sid", async () => {
+    fs.writeFileSync(file, await buffer(await begin()));
+    const [config, dataDir] = [path.join(home.dir, 'three.cfg'), path.join(home.dir, 'second')];
+    fs.writeFileSync(config, `dataDir=${dataDir}\nserver.1=a:1:2\nserver.2=b:1:2\n`);
+    const args = [MAIN, 'import', file, '--to', config];
+    await assert.rejects(run(process.execPath, args), /myid is missing: give --sid N/);
+    assert.match(await run(process.execPath, [...args, '--sid', '2']), /for server 2/);
   });
 
   it('is given up when too much changes while its reader waits', async () => {

@@ -29,15 +29,24 @@ export function isFile(name: string): boolean {
 
 /** Throws ConfigError when the file sets no dataDir. */
 export function directoriesIn(file: string): NamedDirectories {
-  const values = new Map<string, string>();
-  if (fs.statSync(file).size <= CONFIG_BYTES_MAX) {
-    const { text } = decodeWritten(fs.readFileSync(file));
-    for (const { key, value } of parseProperties(text).entries) values.set(key, value);
-  }
+  const values = valuesIn(file);
   const dataDir = values.get('dataDir') ?? '';
   if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
   const message = 'is not set; name the zoo.cfg of the server, or the directory of its data';
   throw new ConfigError([{ ...NOWHERE, file, key: 'dataDir', message }]);
+}
+
+/** Whether `place` is the zoo.cfg of an ensemble, and neither a standalone one nor a directory. */
+export function listsServers(place: string): boolean {
+  const keys = isFile(place) ? [...valuesIn(place).keys()] : [];
+  const servers = keys.filter((key) => key.startsWith('server.'));
+  return servers.length > 1 || keys.includes('dynamicConfigFile');
+}
+
+function valuesIn(file: string): Map<string, string> {
+  if (fs.statSync(file).size > CONFIG_BYTES_MAX) return new Map();
+  const { entries } = parseProperties(decodeWritten(fs.readFileSync(file)).text);
+  return new Map(entries.map(({ key, value }) => [key, value]));
 }
 
 /** The place of a problem that is in no line of the file. */
