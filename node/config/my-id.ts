@@ -8,7 +8,6 @@ import { SID_MAX } from '../core/tree/session-id-generator.ts';
 import { localNames } from './local-names.ts';
 import type { ReadMembership } from './membership.ts';
 import { nearMiss } from './near-misses.ts';
-import type { ServerSpec } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 import { myIdLine, parseSid, SID_RANGE } from './sid.ts';
 import { savedAs, WrittenFileError } from './written-text.ts';
@@ -47,10 +46,8 @@ export function readOwnSid(
   }
   if (noted === undefined) return deriveSid(settings, membership, file, machine);
   if (typeof noted === 'string') settings.problemBehind('dataDir', noted);
-  else if (!isComplete || servers.some(({ sid }) => sid === noted)) {
-    warnOfCopy(settings, membership, { file, sid: noted }, machine);
-    return noted;
-  } else {
+  else if (!isComplete || servers.some(({ sid }) => sid === noted)) return noted;
+  else {
     const says = `${file} says ${noted}, but there is no line server.${noted}`;
     settings.problemBehind('dataDir', says);
   }
@@ -75,34 +72,14 @@ export function readMyId(file: string, readText: ReadText): number | string | un
   return parseSid(value) ?? `${file} ${is}; ${remedy}`;
 }
 
-/** The peer of a copied card would wait for the other board's address for ever. */
-function warnOfCopy(
-  settings: Settings,
-  { servers }: ReadMembership,
-  noted: { readonly file: string; readonly sid: number },
-  { hostNames = localNames() }: Machine,
-): void {
-  const [only, ...more] = linesOf(hostNames, servers);
-  if (only === undefined || more.length > 0 || only.sid === noted.sid) return;
-  // Several peers on one machine use loopback addresses, of which the system lists only the first.
-  if (only.host === '127.0.0.1' || only.host === '::1') return;
-  const found = `says ${noted.sid}, but this board is server.${only.sid} (${only.host})`;
-  const remedy = `if the card is a copy, empty dataDir and write ${only.sid} into a new myid`;
-  settings.warn('dataDir', `${noted.file} ${found}; ${remedy}`);
-}
-
-function linesOf(hostNames: readonly string[], servers: readonly ServerSpec[]): ServerSpec[] {
-  const local = new Set(hostNames.map((name) => name.toLowerCase()));
-  return servers.filter(({ host }) => local.has(host.toLowerCase()));
-}
-
 function deriveSid(
   settings: Settings,
   { servers, isComplete }: ReadMembership,
   file: string,
   { hostNames = localNames(), mayBeElsewhere = false }: Machine,
 ): OwnSid {
-  const fitting = linesOf(hostNames, servers);
+  const local = new Set(hostNames.map((name) => name.toLowerCase()));
+  const fitting = servers.filter(({ host }) => local.has(host.toLowerCase()));
   const saved = savedAs(file);
   const missing = `${file} is missing${saved === undefined ? '' : ` (rename ${saved} to myid)`}`;
   const [only] = fitting;

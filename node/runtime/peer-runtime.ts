@@ -177,7 +177,8 @@ export class PeerRuntime {
       peer: zab,
       heldBackBy: () => {
         const address = net?.waitsFor ?? null;
-        return address === null ? this.board.waitsFor : `it waits for its address: ${address}`;
+        if (address === null) return this.board.waitsFor;
+        return `it waits for its address: ${address}; by its myid it is server ${config.sid}`;
       },
       redial: () => net?.redial(zab.verifier.participants),
       onLooked: () => hooks.onWaiting?.(),

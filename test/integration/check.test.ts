@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { examine } from '../../node/cli/check/examine.ts';
@@ -100,6 +101,14 @@ test('only warns of an address that is not there yet, once', async () => {
   const { errors, warnings } = await check(SERVERS);
   assert.equal(errors, '');
   assert.match(warnings, /^.*server\.1: .* is not an address of this machine.*would wait for it$/);
+});
+
+test('doubts a myid whose address is missing where another line names this machine', async () => {
+  write('data/myid', '1');
+  const here = `server.4=${os.hostname()}:2888:3888`;
+  assert.match((await check([...SERVERS, here])).warnings, /myid says 1, but server\.4 names this/);
+  const sound = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), here];
+  assert.doesNotMatch((await check(sound)).warnings, /myid/);
 });
 
 test('checks the file alone on a machine that is none of its servers', async () => {

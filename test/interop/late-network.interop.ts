@@ -57,7 +57,10 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     await first.waitFor(/not serving: 1 of 3 servers reachable; a new ensemble waits for all/);
     await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address[\s\S]*picket is up/);
     await third.waitFor(/the name board3 is not known[\s\S]*picket is up/);
-    assert.match(await three.ask('srvr'), /requests\nReason: it waits for its address: the name/);
+    assert.match(
+      await three.ask('srvr'),
+      /requests\nReason: it waits for its address: the name.*myid/,
+    );
 
     t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
     assert.equal(third.output.match(/is waiting/g)?.length, 1, third.output);

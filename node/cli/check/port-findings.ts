@@ -5,9 +5,12 @@
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigReading } from '../../config/load-config.ts';
+import { localNames } from '../../config/local-names.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
 import { isAnyAddress } from '../../config/zookeeper-keys.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
+import { isLoopback } from '../../net/names.ts';
 
 const LOOK_UP_MS_MAX = 2000;
 
@@ -53,7 +56,8 @@ export async function tryPorts(reading: ConfigReading, isPeerRunning: boolean): 
     const found = addresses.get(host) ?? (await addressOf(host, others));
     addresses.set(host, found);
     if (!found.isThere) {
-      settings.warn(hostKey, `${found.reason}; a start would wait for it`);
+      const doubt = hostKey === `server.${config.sid}` ? doubtAboutMyId(config) : '';
+      settings.warn(hostKey, `${found.reason}; a start would wait for it${doubt}`);
       continue;
     }
     if (found.warning !== undefined) settings.warn(hostKey, found.warning);
@@ -63,6 +67,14 @@ export async function tryPorts(reading: ConfigReading, isPeerRunning: boolean): 
       code === 'EADDRINUSE' ? 'is taken now' : `cannot be opened by this user (${code})`;
     settings.warn(portKey, `the ${purpose} port ${port} ${state}`);
   }
+}
+
+/** A copied card brings the myid of another board along. */
+function doubtAboutMyId({ servers, sid }: PeerConfig): string {
+  const local = localNames().filter((name) => !isLoopback(name));
+  const other = servers.find((it) => it.sid !== sid && local.includes(it.host));
+  if (other === undefined) return '';
+  return `; myid says ${sid}, but server.${other.sid} names this machine: is the card a copy?`;
 }
 
 function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {

@@ -36,17 +36,6 @@ describe('ids', () => {
     assert.match(warnings.join(), /server\.255: can only be an Apache server/);
   });
 
-  it('are doubted where another server line names this board, as on a copied card', () => {
-    const warningsOn = (host: string, text = [...BASE, ...SERVERS].join('\n')) => {
-      const options = { file: 'z', readText: () => '1', hostNames: [host, '127.0.0.1'] };
-      return readConfig(text, options).findings.warnings.join();
-    };
-    assert.match(warningsOn('b2'), /myid says 1, but this board is server\.2 \(b2\)/);
-    assert.equal(warningsOn('b1') + warningsOn('laptop'), '');
-    const loopback = [1, 2, 3].map((sid) => `server.${sid - 1}=127.0.0.${sid}:2888:3888`);
-    assert.equal(warningsOn('laptop', [...BASE, ...loopback].join('\n')), '');
-  });
-
   it('are not asked of a standalone server', () => {
     for (const myid of ['', '1000', 'replace this text with the id']) {
       const { config, errors } = read('', myid, BASE);
