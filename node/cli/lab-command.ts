@@ -79,9 +79,10 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       scenario: findScenario(BUNDLED, name),
     }));
     prepareReports(options.reports);
-    // A wrong --other would otherwise end a set minutes later, when its scenario is due.
-    const isOtherDueLater = asked.findIndex(({ scenario }) => usesOther(scenario.layout)) > 0;
-    if (options.other !== undefined && isOtherDueLater) await checkOther(options.other);
+    // A wrong --other would otherwise end a set minutes later, and Ctrl-C would wait for npm.
+    if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
+      await checkOther(options.other, (line) => say(viewOf(options), line));
+    }
     const signal = interruption();
     const outcomes: RunRecord['outcome'][] = [];
     const rows: string[][] = [];

@@ -139,9 +139,20 @@ describe('real boards, by hand', () => {
       enterMs = performance.now();
     };
     const { atMs, undo } = await boards.inject({ kind: 'cable', sids: [3] });
-    assert.match(requests[1] ?? '', /still hears board 3.*board 2.*that was the wrong one/);
+    assert.match(
+      requests[1] ?? '',
+      /still hears board 3.*the wrong one\. Put .* board 2 \S+ back in now/,
+    );
+    assert.match(requests[2] ?? '', /^Pull the network cable of board 3/);
     assert.ok(wrongMs < atMs && atMs < enterMs);
     await undo();
+  });
+
+  it('ends the run where a board is put back before the lab asks', async () => {
+    person = obey;
+    const { undo } = await boards.inject({ kind: 'cable', sids: [3] });
+    await pulled?.undo();
+    await assert.rejects(undo(), /board 3 .* came back before its time/);
   });
 
   it('ends the run where the wrong board is away as well', async () => {

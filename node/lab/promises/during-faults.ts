@@ -220,11 +220,17 @@ function hitsLeader({ scenario, faults }: Observed, { fault, leader, fromMs }: M
 
 type BoardChange = Extract<RunEvent, { type: 'board' }>;
 
-/** A leader that is asked to stop has a successor before the fault is complete. */
-function successorOf(run: Observed, { leader, askedMs, toMs }: MadeFault): BoardChange | undefined {
-  return leadersOf(run).find(
-    ({ board, atMs }) => board !== leader && atMs >= askedMs && atMs <= toMs,
-  );
+/**
+ * A leader that is asked to stop has a successor before the fault is complete. A board that led
+ * only until the last plug was pulled is none.
+ */
+function successorOf(run: Observed, made: MadeFault): BoardChange | undefined {
+  const { leader, askedMs, certainMs, toMs } = made;
+  const changes = run.recorder.events.filter((event) => event.type === 'board');
+  return leadersOf(run).find(({ board, atMs }) => {
+    if (board === leader || atMs < askedMs || atMs > toMs) return false;
+    return !changes.some((it) => it.board === board && it.atMs > atMs && it.atMs <= certainMs);
+  });
 }
 
 function leadersOf({ recorder }: Observed): BoardChange[] {

@@ -116,7 +116,7 @@ function readSettings(yaml: YamlValues, settings: Value | undefined): Record<str
   }
   if (settings === undefined) return config;
   for (const [key, why] of refusedSettings(config))
-    yaml.refuse(entries.get(key) ?? settings, `${key} ${why}`);
+    yaml.refuse(entries.get(key) ?? settings, `${key}: ${why}`);
   return config;
 }
 

@@ -107,6 +107,18 @@ test('leaders are judged by board, time and epoch', () => {
   assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
 });
 
+test('a board that led only between two pulled plugs has not taken the lead', () => {
+  const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
+  const verdictOn = (...seen: RunEvent[]) => {
+    const run = { ...observed(Promised.newLeader, seen), faults: [{ ...CUT, certainMs: 3000 }] };
+    return judgeFaults(run)[Promised.newLeader]?.verdict;
+  };
+  assert.deepEqual(
+    [verdictOn(leads(2000, 2, 2)), verdictOn(leads(2000, 2, 2), off)],
+    ['held', 'broken'],
+  );
+});
+
 test('a new leader is due after a cut from the majority, and not for a wrong clock', () => {
   const isDue = (...faults: MadeFault['fault'][]): boolean => {
     const made = faults.map((fault) => {

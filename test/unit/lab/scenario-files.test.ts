@@ -86,7 +86,7 @@ test('all mistakes of a file are named at once, each with line and remedy', () =
     ['settings:'],
     ['  ticktime: 100', /did you mean "tickTime"/],
     ['  picket.mqtt.url: x', /may set times, limits/],
-    ['  initLimit: -3', /initLimit must be ticks from 1/],
+    ['  initLimit: -3', /initLimit: must be ticks from 1/],
     ['steps:'],
     ['  - unplg board 2 for 1s', /did you mean "unplug board 2"/],
     ['  - plug in board 2', /"for 3s".*"repair everything"/],

@@ -8,18 +8,21 @@ import type { Command } from '../commands.ts';
 
 const MAIN = 'dist/node/cli/main.js';
 
+/** Says what takes long. */
+type Tell = (line: string) => void;
+
 export function usesOther({ boards }: Layout): boolean {
   return boards.some(({ program }) => program === 'other');
 }
 
 /** Throws BoardsError if that version does not start. */
-export async function checkOther(other: string): Promise<void> {
+export async function checkOther(other: string, tell: Tell): Promise<void> {
   const run = await GuardedRun.open();
-  await otherMain(other, run).finally(() => run.close());
+  await otherMain(other, run, tell).finally(() => run.close());
 }
 
 /** Resolves to its main module, which has been seen to start. */
-export async function otherMain(other: string, run: GuardedRun): Promise<string> {
+export async function otherMain(other: string, run: GuardedRun, tell?: Tell): Promise<string> {
   const given = path.resolve(other);
   const stat = fs.statSync(given, { throwIfNoEntry: false });
   if (stat === undefined) {
@@ -32,7 +35,10 @@ export async function otherMain(other: string, run: GuardedRun): Promise<string>
     throw new BoardsError(`--other ${other} has no ${MAIN}: ${remedy}`);
   }
   if (folder !== given && lacksDependencies(folder)) {
+    tell?.(`npm installs the dependencies of ${other}.`);
     const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--prefer-offline'];
+    // Without a network, npm would try again for minutes.
+    flags.push('--fetch-retries=0');
     const install: Command = ['npm', 'install', '--prefix', folder, ...flags];
     await run.execute(`install the dependencies of --other ${other}`, install);
   }

@@ -4,7 +4,7 @@
  */
 import { type Ability, type Ask, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
 import { removeNote, writeNote } from './off-notes.ts';
-import { type Pulse, takePulse } from './pulse.ts';
+import { isHeard, type Pulse, takePulse } from './pulse.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
 const TRIES_MAX = 5;
@@ -68,7 +68,10 @@ export class ByHand implements Switcher {
         throw new BoardsError(`the lab hears nothing of ${namesOf(wrong)} either: ${remedy}`);
       }
       hint = `The lab still hears ${namesOf(awake)}. `;
-      if (wrong.length > 0) hint += `${request.back(namesOf(wrong))}: that was the wrong one. `;
+      if (wrong.length === 0) continue;
+      // The wrong board must have booted before the right one goes, or two would be away.
+      await this.askBack(kind, wrong, away, `${hint}You have taken the wrong one. `);
+      hint = '';
     }
     throw new BoardsError(`the lab still hears ${namesOf(boards)}: check which board is which`);
   }
@@ -78,16 +81,32 @@ export class ByHand implements Switcher {
     boards: readonly Board[],
     away: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
+    const due = boards.filter(({ sid }) => !away.has(sid));
+    const heard = await Promise.all(due.map(isHeard));
+    const early = due.filter((_, index) => heard[index]);
+    // Nobody knows when this fault ended, so nothing can be judged by it.
+    if (early.length > 0) {
+      const remedy = 'run the scenario again, and wait until the lab asks';
+      throw new BoardsError(`${namesOf(early)} came back before its time: ${remedy}`);
+    }
+    const timesMs = await this.askBack(kind, boards, away);
+    for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
+    return timesMs;
+  }
+
+  private async askBack(
+    kind: Outage,
+    boards: readonly Board[],
+    away: ReadonlySet<number>,
+    firstHint = '',
+  ): Promise<SwitchTimes> {
     const watched = boards.filter(({ sid }) => !away.has(sid));
-    let hint = '';
+    let hint = firstHint;
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const request = hint + REQUESTS[kind].back(namesOf(boards));
       const { enterMs, pulses } = await this.ask(request, watched, BOOT_MS_MAX);
       const silent = silentOf(pulses);
-      if (silent.length === 0) {
-        for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
-        return timesOf(boards, pulses, enterMs);
-      }
+      if (silent.length === 0) return timesOf(boards, pulses, enterMs);
       hint = `The lab hears nothing of ${namesOf(silent)}. `;
     }
     throw new BoardsError(`the lab hears nothing of ${namesOf(boards)}: see picket status`);

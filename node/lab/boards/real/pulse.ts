@@ -21,12 +21,18 @@ export async function takePulse(
   for (let pulse: Pulse | undefined; ; await delay(EVERY_MS)) {
     const isLast = isOver(pulse);
     const askedMs = performance.now();
-    const answers = (await askWord('srvr', { ...board.client, timeoutMs: SILENCE_MS })) !== '';
+    const answers = await isHeard(board);
+    // A peer that gives up waiting for a leader closes its connections, so one silence is no proof.
+    const isSure = answers || pulse?.answers === false;
     if (pulse?.answers !== answers) {
       // The board fell silent during the pause; the earlier end keeps the cause before its effects.
       const silentMs = pulse === undefined ? askedMs : askedMs - EVERY_MS;
       pulse = { board, answers, sinceMs: answers ? performance.now() : silentMs };
     }
-    if (isLast) return pulse;
+    if (isLast && isSure) return pulse;
   }
+}
+
+export async function isHeard({ client }: Board): Promise<boolean> {
+  return (await askWord('srvr', { ...client, timeoutMs: SILENCE_MS })) !== '';
 }
