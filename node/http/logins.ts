@@ -65,7 +65,7 @@ export class Logins {
     }
     // Guesses through a proxy on this board must not lock out the people on the board.
     const guesser = source.isLoopback ? 'loopback' : source.remote;
-    this.expectGuessLeft(guesser);
+    this.expectGuessLeft(guesser, source.isProxied ? 'through this proxy' : 'from your address');
     const digest = digestOf(login, digestAlgorithm);
     const isSuper = digest === superDigest;
     if (!(isSuper ? source.isLoopback : this.options.isNamed(digest))) {
@@ -78,7 +78,7 @@ export class Logins {
     return { address, auth: [{ scheme: 'digest', auth: login }], ids, user, isSuper };
   }
 
-  private expectGuessLeft(guesser: string): void {
+  private expectGuessLeft(guesser: string, whence: string): void {
     const nowMs = this.options.timers.nowMs();
     for (const [address, { untilMs }] of this.guesses) {
       if (untilMs > nowMs && this.guesses.size < HTTP_LIMITS.guessersMax) break;
@@ -87,7 +87,7 @@ export class Logins {
     const known = this.guesses.get(guesser);
     if (known === undefined || known.hashes.size < HTTP_LIMITS.guessesMax) return;
     const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
-    const message = `Too many wrong logins came from your address; try again in ${seconds} s.`;
+    const message = `Too many wrong logins came ${whence}; try again in ${seconds} s.`;
     throw new HttpError(429, message, { 'Retry-After': seconds });
   }
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { digestOf } from '../../node/sessions/authentication.ts';
 import { adminPortOf, loggedIn, SUPER_LOGIN } from '../helpers/admin-port.ts';
 import { serverReport } from '../helpers/four-letter.ts';
 import { ANA, anasClient, ONLY_ANA, PAGE_CONFIG, PageCaller, textAt } from '../helpers/page.ts';
@@ -222,4 +223,22 @@ test('more znodes than the peer remembers are named as such, before a delete and
   await deleteAll('/many');
   const { below, isPartial } = await ana.get(`change?${await newest('/many')}`);
   assert.deepEqual([below, isPartial], [1999, true]);
+  const undo = `undo?${await newest('/many')}&version=0&below=${below}`;
+  await client.create('/meanwhile', '');
+  assert.match((await ana.put(undo)).error, /Nothing was undone.* only 1998/);
+  assert.equal(await client.exists('/many'), null);
+});
+
+test('a count says where a delete would end the login, or could not be built again', async () => {
+  const id = { scheme: 'digest', id: digestOf('dora:x', 'sha1') };
+  const acl = [{ perms: Perms.all, id }];
+  const dora = new PageCaller(port, loggedIn('dora:x'));
+  const endsLogin = async () => (await dora.get('count?path=/dora')).endsLogin;
+  await client.create('/dora', '', { acl });
+  assert.equal(await endsLogin(), true);
+  await client.create('/doras-too', '', { acl });
+  assert.equal(await endsLogin(), false);
+  await client.multi([create('/sealed'), create('/sealed/child')]);
+  await client.setAcl('/sealed', [{ perms: Perms.all - Perms.create, id }]);
+  assert.equal((await dora.get('count?path=/sealed')).isUndoable, false);
 });

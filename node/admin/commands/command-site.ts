@@ -33,7 +33,8 @@ export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, R
 /** Swapping the tree under a peer that votes would break what its journal has promised. */
 const NO_RESTORE =
   'A running peer does not take a backup in. Stop all peers, move their data away, ' +
-  'and run on each board: picket import BACKUP --to zoo.cfg --sid N, with the N of its server line';
+  'and run on each board: picket import BACKUP --to zoo.cfg --sid N, ' +
+  "with the N of its server line. Then give the new files to the peer's user.";
 /** A longer answer is sent in pieces of this length, one in each turn of the event loop. */
 const PIECE_CHARS = 32 * 1024;
 

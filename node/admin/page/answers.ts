@@ -127,8 +127,10 @@ export interface ChangeDetail extends Change {
 export interface SubtreeCount {
   readonly count: number;
   readonly ephemerals: readonly string[];
-  /** False where the subtree is more than the peer remembers. */
+  /** False where the peer cannot remember so much, or the caller may not create all of it. */
   readonly isUndoable: boolean;
+  /** No ACL outside the subtree names the caller. */
+  readonly endsLogin: boolean;
   /** The last change anywhere in the subtree: a delete is refused after a later one. */
   readonly zxid: string;
 }

@@ -38,6 +38,15 @@ export class AclTable {
     return this.digests.get(id) !== undefined;
   }
 
+  /** How many znodes have a list that names this id of scheme `digest`. Reads every list. */
+  usesOfDigest(digest: string): number {
+    let uses = 0;
+    for (const entry of this.entries) {
+      if (entry !== null && namesDigest(entry.acl, digest)) uses += entry.uses;
+    }
+    return uses;
+  }
+
   /** The number of the shared list equal to `acl`, with one more use. */
   acquire(acl: AclList): number {
     if (isOpen(acl)) return OPEN;
@@ -84,6 +93,10 @@ export class AclTable {
     invariant(entry !== undefined && entry !== null, 'the number of an ACL is in use', { number });
     return entry;
   }
+}
+
+export function namesDigest(acl: AclList, digest: string): boolean {
+  return acl.some(({ id }) => id.scheme === 'digest' && id.id === digest);
 }
 
 function isOpen(acl: AclList): boolean {

@@ -206,6 +206,11 @@ export class DataTree {
     return this.table.acls.namesDigest(id);
   }
 
+  /** The number of such znodes. Reads every ACL in use. */
+  usesOfDigest(id: string): number {
+    return this.table.acls.usesOfDigest(id);
+  }
+
   /** For `FuzzyReplay`: one operation, whatever the tree's zxid is. */
   applyPart(header: TxnHeader, txn: SingleTxn): TxnResult {
     return this.applyOne(header, txn);

@@ -87,7 +87,13 @@ export async function undo(call: Call): Promise<void> {
     const data = call.page.changes.oldData(change);
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
   } else {
-    const creates = [change, ...deletedBelow(call, found)].map((each) => createOf(call, each));
+    const below = deletedBelow(call, found);
+    // On a busy tree the peer forgets changes while the caller reads about them.
+    if (below.length < Number(call.query.get('below'))) {
+      const left = `remembers only ${below.length} of the znodes below by now`;
+      throw new HttpError(409, `Nothing was undone: this server ${left}.`);
+    }
+    const creates = [change, ...below].map((each) => createOf(call, each));
     await writeAll(call, creates);
   }
 }

@@ -2,6 +2,7 @@
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { DeleteRequest } from '../../../core/request/requests.ts';
 import { Perms } from '../../../core/tree/acl.ts';
+import { namesDigest } from '../../../core/tree/acl-table.ts';
 import { SPECIAL_PATHS } from '../../../core/tree/special-znodes.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
@@ -40,6 +41,11 @@ async function planOf(call: Call): Promise<Plan> {
   const { changes } = call.page;
   let zxid = 0;
   let bytes = 0;
+  let mayRebuild = true;
+  const login = call.caller.isSuper
+    ? undefined
+    : call.caller.ids.find((it) => it.scheme === 'digest');
+  let loginUses = 0;
   await walkSubtree(call, 'use deleteall in picket cli', (node, isReadable) => {
     const { path, version } = node;
     if (!isReadable || !call.rights.may(node.parent.acl, Perms.delete)) {
@@ -50,8 +56,11 @@ async function planOf(call: Call): Promise<Plan> {
     if (node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.mzxid, node.pzxid);
     bytes += changes.sizeOf(path, node.dataLength, node.acl);
+    if (node.numChildren > 0) mayRebuild &&= call.rights.may(node.acl, Perms.create);
+    if (login !== undefined && namesDigest(node.acl, login.id)) loginUses += 1;
     return true;
   });
-  const isUndoable = changes.canHold(ops.length, bytes);
-  return { ops: ops.reverse(), ephemerals, isUndoable, zxid: formatZxid(zxid) };
+  const isUndoable = mayRebuild && changes.canHold(ops.length, bytes);
+  const endsLogin = loginUses > 0 && loginUses >= call.tree.usesOfDigest(login?.id ?? '');
+  return { ops: ops.reverse(), ephemerals, isUndoable, endsLogin, zxid: formatZxid(zxid) };
 }

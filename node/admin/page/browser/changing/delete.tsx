@@ -27,7 +27,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   };
   return (
     <Shown answer={answer}>
-      {({ count, ephemerals, isUndoable, zxid }) => (
+      {({ count, ephemerals, isUndoable, endsLogin, zxid }) => (
         <Form
           action={`Delete ${counted(count, 'znode')}`}
           isDangerous
@@ -39,10 +39,15 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
               ? 'This znode has no children.'
               : `This deletes the znode and the ${counted(count - 1, 'znode')} below it.`}
           </p>
+          {endsLogin && (
+            <p class="note warn">
+              No ACL elsewhere names you. After this delete you cannot log in, or undo it.
+            </p>
+          )}
           {!isUndoable && (
             <p class="note warn">
-              This is more than the server remembers, so Undo cannot bring all of it back. Use
-              Export first to keep a copy.
+              Undo cannot bring all of it back: it is more than the server remembers, or you may not
+              create all of it. Use Export first to keep a copy.
             </p>
           )}
           {ephemerals.length > 0 && (

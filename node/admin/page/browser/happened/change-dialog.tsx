@@ -21,7 +21,7 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const obstacle = isWritable ? change.obstacle : 'This page is set up for reading only';
   const undo = async (): Promise<void> => {
     if (user === null) return askForLogin();
-    await put('undo', { id, path, version }).catch((error) => {
+    await put('undo', { id, path, version, below: change.below }).catch((error) => {
       refresh();
       throw error;
     });
