@@ -240,5 +240,7 @@ test('a count says where a delete would end the login, or could not be built aga
   assert.equal(await endsLogin(), false);
   await client.multi([create('/sealed'), create('/sealed/child')]);
   await client.setAcl('/sealed', [{ perms: Perms.all - Perms.create, id }]);
-  assert.equal((await dora.get('count?path=/sealed')).isUndoable, false);
+  for (const path of ['/sealed', '/sealed/child']) {
+    assert.equal((await dora.get(`count?path=${path}`)).isUndoable, false, path);
+  }
 });

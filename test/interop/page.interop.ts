@@ -278,6 +278,7 @@ async function wrongPassword(t: TestContext): Promise<void> {
 
 async function largeDelete(t: TestContext): Promise<void> {
   await client.create('/firmware', '');
+  await client.create('/busy', Buffer.alloc(700_000));
   for (const name of 'abcd') await client.create(`/firmware/${name}`, Buffer.alloc(700_000));
   const ana = await Visitor.at(t, browser, base, PHONE);
   await ana.goTo('tree/firmware');
@@ -290,6 +291,8 @@ async function largeDelete(t: TestContext): Promise<void> {
   await ana.goTo('happened/firmware');
   await ana.click(/Deleted.*\/firmware(?!\/)/);
   await ana.sees('it does not come back');
+  // The peer forgets one more child for this change.
+  await client.setData('/busy', '');
   await ana.click('Undo');
   await ana.sees('as far as it was remembered');
 }

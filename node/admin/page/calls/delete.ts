@@ -56,7 +56,7 @@ async function planOf(call: Call): Promise<Plan> {
     if (node.isEphemeral) ephemerals.push(path);
     zxid = Math.max(zxid, node.mzxid, node.pzxid);
     bytes += changes.sizeOf(path, node.dataLength, node.acl);
-    if (node.numChildren > 0) mayRebuild &&= call.rights.may(node.acl, Perms.create);
+    mayRebuild &&= call.rights.may(node.parent.acl, Perms.create);
     if (login !== undefined && namesDigest(node.acl, login.id)) loginUses += 1;
     return true;
   });

@@ -21,10 +21,13 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const obstacle = isWritable ? change.obstacle : 'This page is set up for reading only';
   const undo = async (): Promise<void> => {
     if (user === null) return askForLogin();
-    await put('undo', { id, path, version, below: change.below }).catch((error) => {
-      refresh();
-      throw error;
-    });
+    // Once the peer has begun to forget, each write lowers the count, and no undo would get through.
+    await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
+      (error) => {
+        refresh();
+        throw error;
+      },
+    );
     finish(`Undid the change of ${path}${change.isPartial ? ', as far as it was remembered' : ''}`);
   };
   const action = isSuperseded ? 'Undo anyway' : 'Undo';
@@ -59,8 +62,9 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   );
 }
 
-function undoText({ kind, below }: ChangeDetail): string {
-  const others = below === 0 ? '' : `, with ${counted(below, 'znode')} deleted below it`;
+function undoText({ kind, below, isPartial }: ChangeDetail): string {
+  const count = `${isPartial ? 'up to ' : ''}${counted(below, 'znode')}`;
+  const others = below === 0 ? '' : `, with ${count} deleted below it`;
   return {
     created: 'Undo deletes the znode',
     data: 'Undo writes the old data back',
