@@ -217,7 +217,11 @@ describe('real boards, by hand', () => {
       lab.write('\n');
     }
     await lab.waitFor(/Pull the network cable of board 2/);
+    await obey('Pull the network cable of board 1');
+    lab.write('\n');
+    await lab.waitFor(/the wrong one/);
     lab.write('\x03');
+    await lab.waitFor(/picket lab: Put the network cable of board 1 .* back in/);
     await lab.waitFor(/picket lab: Put the network cable of board 2 .* back in/);
     assert.equal((await lab.ended).code, 130);
     await scratch.becomesClean();

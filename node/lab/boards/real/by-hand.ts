@@ -49,11 +49,9 @@ export class ByHand implements Switcher {
     boards: readonly Board[],
     away: ReadonlySet<number>,
   ): Promise<SwitchTimes> {
-    const { all, dir } = this.options;
+    const { all } = this.options;
     const request = REQUESTS[kind];
-    for (const board of boards) {
-      writeNote(dir, kind, board.sid, `${request.back(namesOf([board]))}, if you have not yet.`);
-    }
+    this.remindOf(kind, boards);
     const watched = all.filter(({ sid }) => !away.has(sid));
     let hint = '';
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
@@ -61,6 +59,7 @@ export class ByHand implements Switcher {
       const meant = pulses.filter(({ board }) => boards.includes(board));
       const awake = meant.filter(({ answers }) => answers).map(({ board }) => board);
       const wrong = silentOf(pulses).filter((board) => !boards.includes(board));
+      this.remindOf(kind, wrong);
       if (awake.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
       if (awake.length === 0) {
         // The scenario's promises are not made for this fault, and clients have met it already.
@@ -89,9 +88,15 @@ export class ByHand implements Switcher {
       const remedy = 'run the scenario again, and wait until the lab asks';
       throw new BoardsError(`${namesOf(early)} came back before its time: ${remedy}`);
     }
-    const timesMs = await this.askBack(kind, boards, away);
-    for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
-    return timesMs;
+    return await this.askBack(kind, boards, away);
+  }
+
+  /** The guardian prints these notes if the run ends before the boards are back. */
+  private remindOf(kind: Outage, boards: readonly Board[]): void {
+    for (const board of boards) {
+      const text = `${REQUESTS[kind].back(namesOf([board]))}, if you have not yet.`;
+      writeNote(this.options.dir, kind, board.sid, text);
+    }
   }
 
   private async askBack(
@@ -106,7 +111,10 @@ export class ByHand implements Switcher {
       const request = hint + REQUESTS[kind].back(namesOf(boards));
       const { enterMs, pulses } = await this.ask(request, watched, BOOT_MS_MAX);
       const silent = silentOf(pulses);
-      if (silent.length === 0) return timesOf(boards, pulses, enterMs);
+      if (silent.length === 0) {
+        for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
+        return timesOf(boards, pulses, enterMs);
+      }
       hint = `The lab hears nothing of ${namesOf(silent)}. `;
     }
     throw new BoardsError(`the lab hears nothing of ${namesOf(boards)}: see picket status`);
