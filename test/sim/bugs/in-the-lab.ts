@@ -31,7 +31,7 @@ const HUNTS: readonly Hunt[] = [
   ['failed-multi-leaves-traces', 'leader-killed', Promised.noCrash, 3],
   ['write-found-and-asked-for-again', 'leader-killed', ToClients.doneOnce, 15],
   ['change-while-away-not-told', 'bad-day', ToClients.watches, 8],
-  ['children-while-away-not-told', 'leader-killed', ToClients.watches, 20],
+  ['children-while-away-not-told', 'bad-day', ToClients.watches, 20],
   ['truncation-omitted', 'split-brain', Promised.sameData, 3],
   ['applied-wrongly-on-one-peer', 'rolling-restart', Promised.noCrash, 3],
   ['never-flushed', 'all-at-once', Promised.powerCut, 2, 'virtual'],
