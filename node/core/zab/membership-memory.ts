@@ -25,11 +25,6 @@ export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 
 const NOBODY: ListsBySid = new Map();
 
-interface Waiting {
-  readonly token: number;
-  readonly onKept: () => void;
-}
-
 export class MembershipMemory {
   /** The list of this peer's own configuration. */
   readonly own: VoterList;
@@ -37,7 +32,9 @@ export class MembershipMemory {
   private readonly sid: number;
   private lists: readonly VoterList[];
   private readonly keep: ((lists: readonly VoterList[]) => number) | null;
-  private waiting: Waiting | null = null;
+  /** The write of a list that `joins` has added; null once that is on the medium. */
+  private addingToken: number | null = null;
+  private onKept: (() => void) | null = null;
   private obstacle: VoterList | null = null;
   private readonly verifiers = new Map<VoterList, QuorumVerifier | null>();
   /** What others have last said to be their list. */
@@ -154,9 +151,13 @@ export class MembershipMemory {
 
   /** A leader with this list founds an epoch; `onKept` runs once the list is on the medium. */
   joins(list: VoterList, onKept: () => void): void {
-    if (this.keep === null || this.lists.includes(list)) return onKept();
-    this.lists = [...this.lists, list];
-    this.waiting = { token: this.keep(this.lists), onKept };
+    if (this.keep !== null && !this.lists.includes(list)) {
+      this.lists = [...this.lists, list];
+      this.addingToken = this.keep(this.lists);
+    }
+    // The list may also be on its way from an earlier leader, which was lost meanwhile.
+    if (this.addingToken === null) onKept();
+    else this.onKept = onKept;
   }
 
   /** A leader with this list serves, and a quorum remembers it. */
@@ -167,15 +168,16 @@ export class MembershipMemory {
   }
 
   kept(token: number): void {
-    const { waiting } = this;
-    if (waiting === null || token < waiting.token) return;
-    this.waiting = null;
-    waiting.onKept();
+    const { addingToken, onKept } = this;
+    if (addingToken === null || token < addingToken) return;
+    this.addingToken = null;
+    this.onKept = null;
+    onKept?.();
   }
 
   /** This peer leaves its role: what was to follow is void. */
   leaveRole(): void {
-    this.waiting = null;
+    this.onKept = null;
   }
 
   /** The list in the text that `from` has sent, if it is news that it differs from this peer's. */

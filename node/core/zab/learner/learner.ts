@@ -33,7 +33,7 @@ type Phase =
   | 'connecting'
   | 'discovery'
   | 'synchronization'
-  /** NEWLEADER has come; the leader's snapshot, or its list of voters, is being written. */
+  /** NEWLEADER has come; the leader's list of voters, and then its snapshot, are being written. */
   | 'preparing'
   /** The history and the epoch are being written. */
   | 'logging'
@@ -340,7 +340,6 @@ export class Learner {
       return;
     }
     if (this.sync === null) this.abandoned = 'NEWLEADER before DIFF, TRUNC or SNAP';
-    else if (this.sync.mode === 'snap') this.installSnapshot(this.sync);
     else if (this.sync.reachesItsEnd(this.ctx.history)) this.prepare(this.sync);
     else {
       const [last, end] = [formatZxid(this.sync.last), formatZxid(this.sync.zxid)];
@@ -348,10 +347,19 @@ export class Learner {
     }
   }
 
+  /** The leader's list of voters is on this medium before the history that rests on it. */
+  private prepare(sync: Synchronization): void {
+    this.phase = 'preparing';
+    this.ctx.members.joins(this.leadersList, () => {
+      if (sync !== this.sync) return;
+      if (sync.mode === 'snap') this.installSnapshot(sync);
+      else this.join(sync);
+    });
+  }
+
   private installSnapshot(sync: Synchronization): void {
     const text = "the leader's snapshot lacks what was committed here";
     if (haltsAtCut(this.ctx, sync.committed, text)) return;
-    this.phase = 'preparing';
     this.installToken = this.ctx.nextToken();
     this.ctx.put({
       type: 'installSnapshot',
@@ -366,17 +374,12 @@ export class Learner {
   snapshotInstalled(token: number): void {
     if (token !== this.installToken || this.sync === null) return;
     const { sync } = this;
-    // The next journal records rest on this snapshot, so the history in memory follows at once.
+    // History, tree and journal take the snapshot in one step. If the leader were lost in between,
+    // the next leader would continue a history that the journal does not have.
     this.ctx.history.reset(sync.committed);
     this.ctx.put({ type: 'adoptSnapshot', token, zxid: sync.committed });
     this.wantsSnapshot = false;
-    this.prepare(sync);
-  }
-
-  /** The leader's list of voters is on this medium before the history that rests on it. */
-  private prepare(sync: Synchronization): void {
-    this.phase = 'preparing';
-    this.ctx.members.joins(this.leadersList, () => this.join(sync));
+    this.join(sync);
   }
 
   /** Proposals that are not committed yet are logged behind the epoch; each has its own ACK. */

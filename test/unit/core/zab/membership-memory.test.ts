@@ -77,4 +77,15 @@ describe('a quorum while the lists change', () => {
     members.serves('1:2:3');
     assert.deepEqual(members.remembered, ['1:2:3']);
   });
+
+  it('is waited for under the next leader too, if the first was lost while it was written', () => {
+    const members = memory('1:2:3', ['1:2']);
+    const done: string[] = [];
+    members.joins('1:2:3', () => done.push('first'));
+    members.leaveRole();
+    members.joins('1:2:3', () => done.push('next'));
+    assert.equal(done.length, 0);
+    members.kept(1);
+    assert.deepEqual(done, ['next']);
+  });
 });
