@@ -93,6 +93,9 @@ def program(hosts, path, round_name):
         check_equal(client.get(mine)[0], b"moved", "after the move back")
         close(client)
         reader.sync("/")
+        # Apache's leader can still show the znode after this sync. A Picket peer must not.
+        if "picket" not in reader.command(b"srvr").lower():
+            eventually("Apache to drop the ephemeral", lambda: reader.exists(mine) is None)
         check(reader.exists(mine) is None, "the ephemeral after the close")
 
 
