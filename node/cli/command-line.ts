@@ -20,7 +20,9 @@ import { addStorageCommands } from './storage-commands.ts';
 import { addUpCommand } from './up-options.ts';
 import { wholeNumber } from './whole-number.ts';
 
-/** `name` is the command as it is typed. `end` gets the exit code of the subcommand that has run. */
+/**
+ * `name` is the command as it is typed. `end` gets the exit code of the subcommand that has run.
+ */
 export function commandLine(name: string, end: (exitCode: number) => void): Command {
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
@@ -79,6 +81,15 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .action(async (file: string, options: MembersOptions) => {
       const { runMembers } = await import('./members-command.ts');
       end(await runMembers(file, options));
+    });
+
+  program
+    .command('set-aside')
+    .description("move a stopped server's data aside, so that it joins its ensemble empty")
+    .argument('<file>', 'the configuration, a zoo.cfg')
+    .action(async (file: string) => {
+      const { runSetAside } = await import('./set-aside-command.ts');
+      end(await runSetAside(file));
     });
 
   program

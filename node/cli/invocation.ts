@@ -8,9 +8,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { quoted } from '../config/shell-word.ts';
 
 const SUBCOMMANDS =
-  'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt';
+  'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
+  'set-aside';
 
 export interface Surroundings {
   readonly directory: string;
@@ -44,12 +46,6 @@ export function asTyped(text: string): string {
 export function shown(file: string, directory = process.cwd()): string {
   const relative = path.relative(directory, file);
   return relative !== '' && !relative.startsWith('..') ? relative : file;
-}
-
-/** `text` quoted as one word for a shell. */
-export function quoted(text: string): string {
-  if (process.platform === 'win32') return /^[\w./:\\-]+$/.test(text) ? text : `"${text}"`;
-  return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function surroundings(): Surroundings {

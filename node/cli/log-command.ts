@@ -10,10 +10,10 @@ import { flashDeviceOf } from '../../firmware-host/signals/flash-device.ts';
 import { estimateWear } from '../../firmware-host/signals/flash-wear.ts';
 import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../apache/files.ts';
 import { loadConfigFile } from '../config/load-config.ts';
+import { quoted } from '../config/shell-word.ts';
 import { printable, printableLines } from '../core/printable.ts';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
-import { quoted } from './invocation.ts';
 import { dumpFile, dumpJournal, isDumpable } from './log/dump.ts';
 import { type Fields, lineOf } from './log/fields.ts';
 import { settledReport } from './log/settled-report.ts';
@@ -26,6 +26,8 @@ import { runTool } from './storage/tool-errors.ts';
 export interface LogOptions {
   readonly json?: boolean;
   readonly logDir?: string;
+  /** Of `dump`: only transactions with a higher zxid are printed. */
+  readonly after?: number;
 }
 
 /** Verifying gives up after this time when a running peer changes its files too fast. */
@@ -38,6 +40,9 @@ const TOO_BUSY =
 /** Resolves to the exit code, as do the next two functions. */
 export function runDump(target: string, options: LogOptions): Promise<number> {
   const emit = (place: string, fields: Fields): void => {
+    const { session, zxid } = fields;
+    const isTxn = session !== undefined && zxid !== undefined;
+    if (options.after !== undefined && !(isTxn && Number(zxid) > options.after)) return;
     const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${lineOf(fields)}`;
     process.stdout.write(`${printable(line)}\n`);
   };

@@ -1,5 +1,5 @@
 /** The names and options of the commands that read and write data directories. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { SID_MAX } from '../core/tree/session-id-generator.ts';
 import type { ExportOptions } from './export-command.ts';
 import type { ImportOptions } from './import-command.ts';
@@ -41,6 +41,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .description('print every record')
     .argument('<path>', TARGET)
     .option('--log-dir <directory>', "the peer's dataLogDir, where it is another one")
+    .option('--after <zxid>', 'only the transactions after this zxid, such as 0x200000003', zxid)
     .option('--json', 'one object a line')
     .action(async (target: string, options: LogOptions) => {
       const { runDump } = await import('./log-command.ts');
@@ -66,4 +67,9 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
       const { runWear } = await import('./log-command.ts');
       end(await runWear(target, options));
     });
+}
+
+function zxid(text: string): number {
+  if (/^0x[0-9a-f]+$/i.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError('Write a zxid in hexadecimal, such as 0x200000003.');
 }

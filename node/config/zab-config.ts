@@ -1,13 +1,14 @@
 /** The part of a peer's configuration that concerns the Zab core, in the core's terms. */
 import type { ZabConfig } from '../core/zab/context.ts';
 import { WINDOW } from '../core/zab/history.ts';
+import { ENSEMBLE_ID_DIGITS } from '../core/zab/identity.ts';
 import { configText, quorumVerifierOf } from './config-text.ts';
 import type { PeerConfig } from './peer-config.ts';
 
 /** How long an election with a quorum of equal votes waits for a better vote, as in ZooKeeper. */
 const FINALIZE_WAIT_MS = 200;
 
-/** `boot` names this run of the peer. */
+/** `boot` names this run of the peer, in random hexadecimal digits. */
 export function zabConfigOf(config: PeerConfig, boot: string, historyWindow = WINDOW): ZabConfig {
   return {
     sid: config.sid,
@@ -28,5 +29,6 @@ export function zabConfigOf(config: PeerConfig, boot: string, historyWindow = WI
     historyWindow,
     mayStartEmpty: config.mayStartEmpty,
     isStandalone: config.mode === 'standalone',
+    newEnsembleId: boot.slice(0, ENSEMBLE_ID_DIGITS),
   };
 }

@@ -99,6 +99,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       return packet(writer, PacketType.board, NO_ZXID, encodeBoardBody(message.report));
     case 'boards':
       return packet(writer, PacketType.boards, NO_ZXID, encodeBoardsBody(message));
+    case 'ensemble':
+      return packet(writer, PacketType.ensemble, NO_ZXID, encodeTrailer(message));
     case 'activate': {
       const { txn } = message;
       const type = txn === null ? PacketType.commitAndActivate : PacketType.informAndActivate;
@@ -176,6 +178,8 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
       return { type: 'digest', zxid, digest: decodeDigestBody(dataOf(data, 'the digest')) };
     case PacketType.board:
       return { type: 'board', report: decodeBoardBody(dataOf(data, 'the report of a board')) };
+    case PacketType.ensemble:
+      return decodeEnsemble(data);
     default:
       throw new JuteError(`a learner does not send packets of type ${type}`);
   }
@@ -242,9 +246,17 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
       return { type: 'diverged', zxid, digest: decodeDigestBody(dataOf(data, 'the verdict')) };
     case PacketType.boards:
       return { type: 'boards', ...decodeBoardsBody(dataOf(data, 'the news of boards')) };
+    case PacketType.ensemble:
+      return decodeEnsemble(data);
     default:
       throw new JuteError(`a leader does not send packets of type ${type}`);
   }
+}
+
+function decodeEnsemble(data: Buffer | null): ZabMessage {
+  const { ensemble } = decodeTrailer(dataOf(data, 'the ensemble id'));
+  if (!ensemble) throw new JuteError('a packet of the ensemble id without a valid id');
+  return { type: 'ensemble', ensemble };
 }
 
 interface Packet {

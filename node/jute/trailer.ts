@@ -1,9 +1,10 @@
 /**
- * The bytes that Picket peers add behind the fields of FOLLOWERINFO and LEADERINFO, where Apache
- * ZooKeeper does not look: one CBOR map. Unknown keys are skipped, so a later version may add some;
- * bytes that are no such map count as an empty one.
+ * The bytes that Picket peers add behind the fields of FOLLOWERINFO, LEADERINFO and votes, where
+ * Apache ZooKeeper does not look: one CBOR map. Unknown keys are skipped, so a later version may
+ * add some; bytes that are no such map count as an empty one.
  */
 import { Encoder } from 'cbor-x/encode';
+import { type EnsembleId, isIdText } from '../core/zab/identity.ts';
 import type { Trailer } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
 
@@ -23,6 +24,9 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
     remembers: trailer.remembers,
     keyProof: trailer.keyProof,
     keyDiffers: trailer.keyDiffers,
+    ensemble: trailer.ensemble,
+    history: trailer.history,
+    aheadOf: trailer.aheadOf,
   };
   const said = Object.entries(fields).filter(([, value]) => value !== undefined);
   return said.length === 0 ? NOTHING : codec.encode(Object.fromEntries(said));
@@ -42,6 +46,9 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const remembers = fields.get('remembers');
   const keyProof = fields.get('keyProof');
   const keyDiffers = fields.get('keyDiffers');
+  const ensemble = ensembleIn(fields.get('ensemble'));
+  const history = historyIn(fields.get('history'));
+  const aheadOf = fields.get('aheadOf');
   return {
     ...(isHeartbeat(heartbeatMs) ? { heartbeatMs } : {}),
     ...(typeof boot === 'string' && boot.length <= BOOT_CHARS_MAX ? { boot } : {}),
@@ -55,7 +62,26 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
     ...(isListOfTexts(remembers) ? { remembers } : {}),
     ...(typeof keyProof === 'string' ? { keyProof } : {}),
     ...(typeof keyDiffers === 'boolean' ? { keyDiffers } : {}),
+    ...(ensemble === undefined ? {} : { ensemble }),
+    ...(history === undefined ? {} : { history }),
+    ...(isZxid(aheadOf) ? { aheadOf } : {}),
   };
+}
+
+function ensembleIn(value: unknown): EnsembleId | null | undefined {
+  if (value === null) return null;
+  const fields = fieldsOf(value);
+  const [id, isSettled, epoch] = ['id', 'isSettled', 'epoch'].map((name) => fields.get(name));
+  const isValid = isIdText(id) && typeof isSettled === 'boolean' && isZxid(epoch);
+  return isValid ? { id, isSettled, epoch } : undefined;
+}
+
+function historyIn(value: unknown): Trailer['history'] {
+  const fields = fieldsOf(value);
+  const names = ['currentEpoch', 'lastZxid', 'committed'];
+  const [currentEpoch, lastZxid, committed] = names.map((name) => fields.get(name));
+  const isValid = isZxid(currentEpoch) && isZxid(lastZxid) && isZxid(committed);
+  return isValid ? { currentEpoch, lastZxid, committed } : undefined;
 }
 
 function isHeartbeat(value: unknown): value is number {
@@ -73,12 +99,14 @@ function isZxid(value: unknown): value is Zxid {
 
 function fieldsIn(bytes: Uint8Array): ReadonlyMap<string, unknown> {
   if (bytes.length === 0) return new Map();
-  let item: unknown;
   try {
-    item = codec.decode(bytes);
+    return fieldsOf(codec.decode(bytes));
   } catch {
     return new Map();
   }
+}
+
+function fieldsOf(item: unknown): ReadonlyMap<string, unknown> {
   if (typeof item !== 'object' || item === null) return new Map();
   return new Map(Object.entries(item));
 }

@@ -41,6 +41,8 @@ export const ExitCode = {
   diverged: 27,
   /** The medium has failed since the board was started; somebody has to look after it. */
   cardFailed: 28,
+  /** This server holds acknowledged writes that its ensemble has lost. */
+  lostWrites: 29,
   /** `picket status`: the ensemble works, and some board does not. */
   impaired: 30,
   /** `picket status`: there is no leader. */
@@ -100,7 +102,7 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'badQuorumPacket',
-    'the leader sent something unintelligible, or a truncation failed',
+    'the leader sent something unintelligible',
     'check that all servers run compatible versions; restart',
   ),
   row(
@@ -153,6 +155,11 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     'cardFailed',
     'the medium has failed since this board was started, and the peer does not use it again',
     'put in a new card, or, if it is sound after all: `picket board --clear`',
+  ),
+  row(
+    'lostWrites',
+    'this server holds acknowledged writes that its ensemble has lost; its data is unchanged',
+    'list them with the command in the log, then run `picket set-aside`',
   ),
   row(
     'impaired',

@@ -36,7 +36,7 @@ export class HaltError extends Error {
 
 const CAUSES: Readonly<Record<HaltCause, ExitCode>> = {
   unmatchedCommit: ExitCode.unmatchedCommit,
-  truncateCommitted: ExitCode.badQuorumPacket,
+  lostWrites: ExitCode.lostWrites,
   epochExhausted: ExitCode.unexpected,
 };
 

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Limits } from '../core/limits.ts';
+import type { EnsembleId } from '../core/zab/identity.ts';
 import type { ZabPeer } from '../core/zab/peer.ts';
 import type { QuorumVerifier } from '../core/zab/quorum-verifier.ts';
 import { listed, type VoterList } from '../core/zab/voter-list.ts';
@@ -13,12 +14,13 @@ import { systemNetwork } from '../net/network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeRoom } from '../proposals/tree-room.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
+import { journalName, nameJournal, readEnsembleId } from '../replica/ensemble-file.ts';
 import { Quarantine } from '../replica/quarantine.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type OpenedStore, Store } from '../replica/store.ts';
 import { TransientAges } from '../replica/transient-ages.ts';
 import { readVoters } from '../replica/voters-file.ts';
-import { vouchedFor } from '../replica/vouching.ts';
+import { hasBootstrapMarker, vouchedFor } from '../replica/vouching.ts';
 import type { ClientService } from '../sessions/client-service.ts';
 import { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { ExitCode } from './exit-codes.ts';
@@ -28,6 +30,10 @@ import type { PeerRuntimeOptions } from './peer-options.ts';
 export interface OpenedData extends OpenedStore {
   /** The lists of voters that this peer remembers. */
   readonly voters: readonly VoterList[];
+  readonly ensemble: EnsembleId | null;
+  /** The name by which the file `ensemble` refers to this journal. */
+  readonly journal: string;
+  readonly isBootstrapping: boolean;
   readonly quarantine: Quarantine;
   /** This peer has diverged, and no leader's tree has replaced its own yet. */
   readonly isSuspect: boolean;
@@ -42,14 +48,15 @@ export interface StoreHandlers {
   readonly stop: () => Promise<void>;
 }
 
-/** Recovers from disk; blocks. Throws the errors of recovery. */
+/** Recovers from disk; blocks. Throws the errors of recovery. `boot` is this run's random name. */
 export function openStore(
   options: PeerRuntimeOptions,
+  boot: string,
   metrics: MetricsRegistry,
   handlers: StoreHandlers,
 ): OpenedData {
   try {
-    return recover(options, metrics, handlers);
+    return recover(options, boot, metrics, handlers);
   } catch (error) {
     throw explainDiskError(error, options.config.dataDir);
   }
@@ -57,6 +64,7 @@ export function openStore(
 
 function recover(
   { config, disk, clock, log, newSeed, snapshotLogBytesMin, hooks }: PeerRuntimeOptions,
+  boot: string,
   metrics: MetricsRegistry,
   handlers: StoreHandlers,
 ): OpenedData {
@@ -68,6 +76,7 @@ function recover(
   // Before the journal is opened, which may cut records that are to be kept for examination.
   const quarantine = new Quarantine({ disk, ...config });
   const isSuspect = quarantine.open();
+  const knownName = journalName(disk, config);
   const opened = Store.open({
     disk,
     dataDir: config.dataDir,
@@ -86,8 +95,17 @@ function recover(
     defer: (run) => clock.afterTurn(run),
     timers: clock,
   });
-  const history = vouchedFor(disk, config, opened);
-  return { ...opened, history, quarantine, isSuspect, voters: rememberedVoters(disk, config) };
+  const journal = knownName ?? nameJournal(disk, config, boot);
+  return {
+    ...opened,
+    ensemble: readEnsembleId(disk, config.dataDir, journal, log),
+    journal,
+    isBootstrapping: hasBootstrapMarker(disk, config.dataDir),
+    history: vouchedFor(disk, config, opened),
+    quarantine,
+    isSuspect,
+    voters: rememberedVoters(disk, config),
+  };
 }
 
 /**

@@ -8,6 +8,7 @@
  * then ends with the exit code of the reason.
  */
 
+import path from 'node:path';
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import { zabConfigOf } from '../config/zab-config.ts';
@@ -26,17 +27,21 @@ import type { LinkStats } from '../net/link-stats.ts';
 import { systemNetwork } from '../net/network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
+import { ENSEMBLE_NAME, ensembleText } from '../replica/ensemble-file.ts';
 import { LeaderSnapshot } from '../replica/leader-snapshot.ts';
 import { Replica } from '../replica/replica.ts';
+import { StateFile } from '../replica/state-file.ts';
 import type { Store } from '../replica/store.ts';
 import type { TransientAges } from '../replica/transient-ages.ts';
-import { VotersFile } from '../replica/voters-file.ts';
+import { VOTERS_NAME, votersText } from '../replica/voters-file.ts';
+import { removeBootstrapMarker } from '../replica/vouching.ts';
 import { ClientService } from '../sessions/client-service.ts';
 import { clientOptionsOf } from '../sessions/client-service-options.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
 import type { ReadOnlyMode } from '../sessions/reads/read-only-mode.ts';
 import { BoardDuty } from './board/board-duty.ts';
 import type { FaultCause } from './board/fault-memory.ts';
+import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
 import { exitCodeOfCause, HaltError } from './halt.ts';
@@ -66,7 +71,10 @@ export class PeerRuntime {
   private readonly options: PeerRuntimeOptions;
   private readonly limits: Limits;
   private readonly store: Store;
-  private readonly votersFile: VotersFile;
+  private readonly votersFile: StateFile;
+  private readonly ensembleFile: StateFile;
+  private readonly journalName: string;
+  private hasBootstrapMarker: boolean;
   private readonly zab: ZabPeer;
   private readonly guard: DivergenceGuard;
   private readonly net: EnsembleNet | null;
@@ -97,27 +105,33 @@ export class PeerRuntime {
     this.observer = new PeerMetrics(this.metrics, clock);
     this.config = config;
     this.slowFlushes = new SlowFlushes(config.fsyncWarningMs, clock, log);
-    const opened = openStore(options, this.metrics, {
+    const boot = nameOfRun(options);
+    const opened = openStore(options, boot, this.metrics, {
       onDurable: (token) => this.step({ type: 'durable', token }),
       onFlushed: (flushMs) => this.slowFlushes.flushed(flushMs),
       onFailed: (exitCode, error) => this.storageFailed(exitCode, error),
       stop: () => this.stop(),
     });
-    const { store, tree, history, isSuspect, voters } = opened;
+    const { store, tree, history, isSuspect, voters, ensemble, isBootstrapping } = opened;
     this.store = store;
+    this.journalName = opened.journal;
+    this.hasBootstrapMarker = isBootstrapping;
     this.leaderSnapshot = new LeaderSnapshot(config, store);
     if (config.mode === 'replicated') tree.setConfig(configText(config), config.configVersion);
     this.replica = new Replica(tree, hooks.onChange ?? null, this.metrics, this.limits);
     this.ages = newTransientAges(options, this.replica);
-    const boot = nameOfRun(options);
     const zabConfig = zabConfigOf(config, boot, options.historyWindow);
-    this.zab = new ZabPeer(zabConfig, history, isSuspect, voters);
-    this.votersFile = new VotersFile(
-      options.disk,
-      config.dataDir,
-      (token) => this.step({ type: 'kept', token }),
-      (error) => this.storageFailed(ExitCode.journalIo, error),
-    );
+    const stored = { mustResync: isSuspect, remembered: voters, ensemble, isBootstrapping };
+    this.zab = new ZabPeer(zabConfig, history, stored);
+    const stateFile = (name: string, type: 'kept' | 'idStored'): StateFile =>
+      new StateFile(
+        options.disk,
+        path.join(config.dataDir, name),
+        (token) => this.step({ type, token }),
+        (error) => this.storageFailed(ExitCode.journalIo, error),
+      );
+    this.votersFile = stateFile(VOTERS_NAME, 'kept');
+    this.ensembleFile = stateFile(ENSEMBLE_NAME, 'idStored');
     this.board = new BoardDuty(options, {
       zab: this.zab,
       boot,
@@ -317,6 +331,7 @@ export class PeerRuntime {
     await new Promise<void>((resolve) => this.store.close(resolve));
     await new Promise<void>((resolve) => this.ages.close(resolve));
     this.votersFile.close();
+    this.ensembleFile.close();
   }
 
   // The loop
@@ -336,10 +351,15 @@ export class PeerRuntime {
         this.carryOut(output);
       }
       this.observer.stepped(this.zab.state, nowMs);
-      if (!this.isHalted) this.readOnlyMode?.stepped(this.zab.state === PeerState.looking);
+      if (!this.isHalted) this.readOnlyMode?.stepped(this.mayServeReads);
     }
     this.isStepping = false;
     this.scheduleTick();
+  }
+
+  /** Clients must not read a tree that belongs to another ensemble. */
+  private get mayServeReads(): boolean {
+    return this.zab.state === PeerState.looking && !this.zab.isOutvoted;
   }
 
   private scheduleTick(): void {
@@ -374,7 +394,12 @@ export class PeerRuntime {
       case 'append':
         return this.store.append(output);
       case 'keepLists':
-        return this.votersFile.keep(output);
+        return this.votersFile.store(votersText(output.lists), output.token);
+      case 'storeId':
+        return this.ensembleFile.store(
+          ensembleText(output.ensemble, this.journalName),
+          output.token,
+        );
       case 'installSnapshot':
         return this.installSnapshot(output);
       case 'adoptSnapshot':
@@ -387,6 +412,8 @@ export class PeerRuntime {
         this.guard.fromLearner(output.link, output.sid, output.message);
         this.board.fromLearner(output.link, output.sid, output.message);
         return this.service.fromLearner(output.link, output.sid, output.message);
+      case 'learnerRefused':
+        return this.board.refused(output.sid, output.reason);
       case 'fromLeader':
         this.guard.fromLeader(output.message);
         this.board.fromLeader(output.message);
@@ -402,8 +429,7 @@ export class PeerRuntime {
       case 'log':
         return this.options.log[output.level](output.text, { ...output.facts });
       case 'halt':
-        this.options.log.error(output.text, { ...output.facts });
-        return this.halt(exitCodeOfCause(output.cause), output.text);
+        return this.haltByCore(output);
       default:
         return assertNever(output, 'output');
     }
@@ -442,6 +468,18 @@ export class PeerRuntime {
     this.guard.entered(role);
     this.board.entered(role);
     this.options.hooks.onRole?.(role, leader, epoch);
+    if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
+  }
+
+  /** A marker that stayed would vouch for this peer's data after a later loss. */
+  private removeBootstrapMarker(): void {
+    this.hasBootstrapMarker = false;
+    try {
+      removeBootstrapMarker(this.options.disk, this.config.dataDir);
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      this.storageFailed(ExitCode.journalIo, error);
+    }
   }
 
   private leaveRole(): void {
@@ -481,6 +519,13 @@ export class PeerRuntime {
     if (!(error instanceof DiskFullError)) this.board.remember('card', error.message);
   }
 
+  private haltByCore({ cause, text, facts }: Extract<Output, { readonly type: 'halt' }>): void {
+    const { after } = facts;
+    const advice = cause === 'lostWrites' ? `. ${lostWritesAdvice(this.config, `${after}`)}` : '';
+    this.options.log.error(`${text}${advice}`, { ...facts });
+    this.halt(exitCodeOfCause(cause), `${text}${advice}`);
+  }
+
   /** The last that this peer says. */
   private tellOthers(reason: string): void {
     if (this.isHalted) return;
@@ -496,6 +541,7 @@ export class PeerRuntime {
     this.cancelTick?.();
     this.store.abandon();
     this.votersFile.close();
+    this.ensembleFile.close();
     this.ages.abandon();
     this.readOnlyMode?.leave();
     this.stopWatching();

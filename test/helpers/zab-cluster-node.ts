@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { HistoryEntry, HistoryState } from '../../node/core/zab/history.ts';
+import type { EnsembleId } from '../../node/core/zab/identity.ts';
 import type { JournalRecord } from '../../node/core/zab/journal-record.ts';
 import type { Role } from '../../node/core/zab/outputs.ts';
 import type { ZabPeer } from '../../node/core/zab/peer.ts';
@@ -32,6 +33,11 @@ export class ClusterNode {
   tree: HistoryEntry[] = [];
   /** The lists of voters on its medium. */
   remembered: readonly VoterList[] = [];
+  /** False: it runs a version that knows nothing of ensemble ids, and leaves `ensemble` alone. */
+  usesIds = false;
+  ensemble: EnsembleId | null = null;
+  /** The id that is being written. */
+  storing: EnsembleId | null = null;
   /** The voters in its configuration; null: as the cluster's options say. */
   voters: readonly number[] | null = null;
   /** Its configuration has no line for servers with a higher sid; null: all are there. */
@@ -62,6 +68,7 @@ export class ClusterNode {
     this.inFlight = [];
     this.isFlushing = false;
     this.staged = null;
+    this.storing = null;
   }
 
   /** What a restart finds on the medium; the tree is what is known to be committed of it. */

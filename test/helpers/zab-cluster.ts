@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { Prng } from '../../node/core/prng.ts';
 import type { HistoryEntry } from '../../node/core/zab/history.ts';
+import type { EnsembleId } from '../../node/core/zab/identity.ts';
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { JournalRecord } from '../../node/core/zab/journal-record.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
@@ -23,7 +24,9 @@ export interface ClusterOptions {
   readonly participants: number;
   readonly observers?: number;
   readonly journals?: ReadonlyMap<number, readonly JournalRecord[]>;
-  /** Peers of an earlier version, which neither remember their list of voters nor ask for others'. */
+  /**
+   * Peers of an earlier version, which neither remember their list of voters nor ask for others'.
+   */
   readonly early?: ReadonlySet<number>;
   /** Replaces the majority rule: to show what goes wrong with another. */
   readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
@@ -38,6 +41,7 @@ export class ZabCluster {
   /** Acknowledged to a client: must be in `agreed`, and in every tree in the end. */
   readonly acknowledged = new Set<Zxid>();
   readonly log: string[] = [];
+  onStoreId: ((sid: number, ensemble: EnsembleId) => void) | null = null;
   private readonly network: ClusterNetwork;
   private readonly options: ClusterOptions;
 
@@ -84,8 +88,10 @@ export class ZabCluster {
     const config = {
       ...zabConfig({ ...this.options, sid, ...voters, ...known }),
       ...(isEarly ? { isStandalone: true } : {}),
+      ...(node.usesIds ? { newEnsembleId: `${sid}.${node.incarnation}` } : {}),
     };
-    node.peer = new ZabPeer(config, state, false, node.remembered);
+    const ensemble = node.usesIds ? node.ensemble : null;
+    node.peer = new ZabPeer(config, state, { remembered: node.remembered, ensemble });
     node.role = 'looking';
     node.halted = null;
     this.input(node, { type: 'start' });
@@ -102,6 +108,7 @@ export class ZabCluster {
       kept += count;
       if (count < records.length) break;
     }
+    if (node.storing !== null && this.prng.oneIn(2)) node.ensemble = node.storing;
     node.losePower(kept);
     this.network.breakAllOf(sid);
     for (const other of this.nodes.keys()) this.loseElectionLink(other, sid);
@@ -215,6 +222,16 @@ export class ZabCluster {
         this.network.later(node, 0, 15, () => {
           node.remembered = output.lists;
           this.input(node, { type: 'kept', token: output.token });
+        });
+        return;
+      case 'storeId':
+        node.storing = output.ensemble;
+        this.note(`${node.sid} stores ${JSON.stringify(output.ensemble)}`);
+        this.onStoreId?.(node.sid, output.ensemble);
+        this.network.later(node, 0, 15, () => {
+          if (node.storing !== output.ensemble) return;
+          node.ensemble = output.ensemble;
+          this.input(node, { type: 'idStored', token: output.token });
         });
         return;
       case 'installSnapshot': {

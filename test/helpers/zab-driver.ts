@@ -50,7 +50,8 @@ export class PeerDriver {
     const config = { ...zabConfig({ sid, participants, observers }), ...options.config };
     // It has served before, with the same list of voters.
     const voters = [voterListOf(config.verifier)];
-    this.peer = new ZabPeer(config, stateOf(options), options.mustResync, voters);
+    const stored = { mustResync: options.mustResync ?? false, remembered: voters };
+    this.peer = new ZabPeer(config, stateOf(options), stored);
   }
 
   step(input: Input): string[] {

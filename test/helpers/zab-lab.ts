@@ -87,7 +87,7 @@ export class ZabLab {
     const logged = entriesText(state.entries);
     this.say(`${sid} starts with [${entriesText(node.tree)}] applied, [${logged}] logged`);
     const config = zabConfig({ ...this.options, sid });
-    node.peer = new ZabPeer(config, state, false, [voterListOf(config.verifier)]);
+    node.peer = new ZabPeer(config, state, { remembered: [voterListOf(config.verifier)] });
     node.role = 'looking';
     node.halted = null;
     this.input(node, { type: 'start' });

@@ -156,6 +156,8 @@ export function messageText(message: ZabMessage): string {
       return `BOARD ${message.report.health}`;
     case 'boards':
       return `BOARDS, of which ${message.mayFail} may fail`;
+    case 'ensemble':
+      return `ENSEMBLE ${message.ensemble.id}`;
     case 'activate':
       return `ACTIVATE ${zxidText(message.zxid)}`;
     default:
@@ -205,6 +207,10 @@ export function outputText(output: Output): string {
       return `from the leader: ${messageText(output.message)}`;
     case 'answerPing':
       return `answer on ${output.link}: PING ${zxidText(output.zxid)}`;
+    case 'storeId':
+      return `store the ensemble id ${output.ensemble.id}`;
+    case 'learnerRefused':
+      return `${output.sid} is refused: ${output.reason}`;
     case 'lastProposal':
       return 'no more proposals';
     case 'syncDone':

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { quoted } from '../../node/cli/invocation.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { quoted } from '../../node/config/shell-word.ts';
 import { claimPorts, Program, run } from '../helpers/processes.ts';
 import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
 

@@ -101,12 +101,15 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
       return runtime.board.gauges();
     },
     get boards() {
-      const { members, history } = runtime.peer;
+      const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
+      const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
       const { waitsFor, otherKeySids } = runtime;
       return {
         ...boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
+        ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
+        ...(foreignServers.length === 0 ? {} : { foreignServers }),
       };
     },
   };

@@ -7,6 +7,7 @@ import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts';
+import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
 import type { ServerView } from '../view/view-types.ts';
@@ -24,6 +25,10 @@ export interface BoardsView extends EnsembleView {
   readonly waitsFor?: string;
   /** Its leader or learners, where they have another cluster key; absent when none has. */
   readonly otherKeySids?: readonly number[];
+  /** The settled id of the ensemble that the peer's data belongs to; absent until there is one. */
+  readonly ensembleId?: string;
+  /** The reachable servers whose data belongs to another ensemble; absent when there is none. */
+  readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */

@@ -1,7 +1,9 @@
 /** The options of `picket lab run`: which go together, and the command line that repeats a run. */
+
+import { quoted } from '../../config/shell-word.ts';
 import type { Ask, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
 import { OWN_ZNODE } from '../../lab/run/own-tree.ts';
-import { ownCommand, quoted } from '../invocation.ts';
+import { ownCommand } from '../invocation.ts';
 
 export interface LabRunOptions {
   readonly all: boolean;

@@ -3,9 +3,10 @@ import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { MQTT_PASSWORD, readSecret } from '../../config/secret-file.ts';
+import { quoted } from '../../config/shell-word.ts';
 import { CursorClient } from '../../mqtt/cursor-client.ts';
 import { ENSEMBLE_ID_PATH, ensembleIdOf } from '../../mqtt/ensemble-id.ts';
-import { ownCommand, quoted, shown } from '../invocation.ts';
+import { ownCommand, shown } from '../invocation.ts';
 
 const TIMEOUT_MS = 5000;
 

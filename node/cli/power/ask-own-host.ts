@@ -10,9 +10,9 @@ import {
   SILENCE_MS,
 } from '../../../firmware-host/host/power/orders.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { quoted } from '../../config/shell-word.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { LocalLink, localAddress } from '../../net/local-link.ts';
-import { quoted } from '../invocation.ts';
 import { NotAllowedError } from './own-config.ts';
 
 type Place = Pick<PeerConfig, 'dataDir' | 'file'>;

@@ -1,7 +1,7 @@
 /** The command that a refusal prints: the same order again, with the number that overrides it. */
 import process from 'node:process';
 import type { Order } from '../../../firmware-host/host/power/orders.ts';
-import { quoted } from '../invocation.ts';
+import { quoted } from '../../config/shell-word.ts';
 
 export interface Typed {
   /** Undefined where the default was meant. */

@@ -7,6 +7,7 @@ import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts'
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { LethalDomain } from '../../core/boards/domains.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/session-id-generator.ts';
+import { isIdText } from '../../core/zab/identity.ts';
 import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
 
 const TEXT_MAX = 300;
@@ -18,6 +19,7 @@ const PORT_MAX = 65_535;
 export function decodeBoards(text: string): BoardsAnswer | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids } = view;
+  const { ensembleId, foreignServers } = view;
   const { lethal, shared } = objectOf(domains);
   const sid = countOf(askedSid, 0, MEMBER_SID_MAX);
   const atMs = countOf(timeMs);
@@ -42,7 +44,15 @@ export function decodeBoards(text: string): BoardsAnswer | null {
     ...(otherKeySids === undefined
       ? {}
       : { otherKeySids: listOf(otherKeySids, (other) => countOf(other, 0, MEMBER_SID_MAX)) }),
+    ...(isIdText(ensembleId) ? { ensembleId } : {}),
+    ...(foreignServers === undefined ? {} : { foreignServers: listOf(foreignServers, foreignOf) }),
   };
+}
+
+function foreignOf(value: unknown): { sid: number; ensembleId: string } | null {
+  const { sid, ensembleId } = objectOf(value);
+  const number = countOf(sid, 0, MEMBER_SID_MAX);
+  return number === null || !isIdText(ensembleId) ? null : { sid: number, ensembleId };
 }
 
 /** Without characters that control a terminal or change the direction of what follows. */

@@ -16,7 +16,8 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
   readonly forMs: number | null;
 }
 
-export interface EnsembleStatus extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids'> {
+export interface EnsembleStatus
+  extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids' | 'ensembleId' | 'foreignServers'> {
   /** impaired: it works, but some board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
   /** The server that was asked, or one that has a leader where it has none. */
@@ -55,6 +56,8 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids } = first;
+  // An observer hears no votes once it has a leader, but the servers that it has no news of answer.
+  const { ensembleId, foreignServers = foreignAmong(views, ensembleId) } = view;
   // The others' zoo.cfg may not name the server that was asked.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlisted = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
@@ -77,7 +80,19 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
     voters: votersOf(first.voters, views),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
+    ...(ensembleId === undefined ? {} : { ensembleId }),
+    ...(foreignServers.length === 0 ? {} : { foreignServers }),
   };
+}
+
+function foreignAmong(
+  views: readonly BoardsAnswer[],
+  own: string | undefined,
+): NonNullable<BoardsAnswer['foreignServers']> {
+  return views.flatMap(({ askedSid: sid, ensembleId }) => {
+    const isForeign = own !== undefined && ensembleId !== undefined && ensembleId !== own;
+    return isForeign ? [{ sid, ensembleId }] : [];
+  });
 }
 
 /** A server's own word on its list replaces what the server that was asked has heard of it. */

@@ -37,6 +37,9 @@ function summaryOf(status: EnsembleStatus): string {
   if (leaderSid === null && others.length > 0) {
     return 'This server has no leader, and not all servers have the same voters in their zoo.cfg.';
   }
+  if (leaderSid === null && status.foreignServers !== undefined) {
+    return 'There is no leader, and the servers hold the data of different ensembles.';
+  }
   if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
   const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
   const leads = `server ${leaderSid} leads${spares}.`;
@@ -121,6 +124,14 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   if (otherKeySids !== undefined) {
     const between = `between server ${askedSid} and ${serversText(otherKeySids)}`;
     yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
+  }
+  for (const { sid, ensembleId } of status.foreignServers ?? []) {
+    // The server that was asked has given its own reason.
+    if (sid === askedSid || status.leaderSid === null) continue;
+    const ids = `${ensembleId}, not ${status.ensembleId}`;
+    const problem = `server ${sid} is ignored, because it holds the data of ensemble ${ids}`;
+    const remedy = 'To keep that data and let it join empty, stop it and run there';
+    yield `Warning: ${problem}. ${remedy}: picket set-aside ZOO.CFG`;
   }
   yield* notesOnVoters(status, askedSid);
   for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;

@@ -1,7 +1,8 @@
 /** The messages of `picket up`. */
 import path from 'node:path';
+import { quoted } from '../../config/shell-word.ts';
 import { exitCodeTable } from '../../runtime/exit-codes.ts';
-import { asTyped, ownCommand, quoted, shown } from '../invocation.ts';
+import { asTyped, ownCommand, shown } from '../invocation.ts';
 import type { Login } from './login.ts';
 import type { PeerProcess, ProcessEnd } from './peer-process.ts';
 import { DIR_DEFAULT, majorityOf, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';

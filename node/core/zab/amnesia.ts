@@ -103,10 +103,30 @@ export function hasLost(ctx: ZabContext, acknowledged: Zxid): boolean {
   const { history } = ctx;
   if (!history.hasVote) return false;
   const hasJoined = history.currentEpoch >= epochOf(acknowledged);
-  if (hasJoined && (counterOf(acknowledged) === 0 || history.last >= acknowledged)) return false;
-  ctx.log('error', 'this medium has lost what was acknowledged: replace it; the vote is given up', {
-    acknowledged: formatZxid(acknowledged),
-    found: formatZxid(history.last),
-  });
-  return true;
+  return !hasJoined || (counterOf(acknowledged) !== 0 && history.last < acknowledged);
+}
+
+/**
+ * This peer has lost what it acknowledged to `leader`, so it gives up its vote. Returns why it
+ * leaves that leader.
+ *
+ * The exception is a peer with the file `initialize` that the leader needs for its quorum. Without
+ * its vote the ensemble could never go on, so it waits for the leader to restart and forget.
+ */
+export function answerLoss(
+  ctx: ZabContext,
+  leader: number,
+  acknowledged: Zxid,
+  isNeeded: boolean,
+): string {
+  if (ctx.isBootstrapping && isNeeded) {
+    const problem = `server ${leader} remembers data that this server had before it was emptied`;
+    ctx.refusal = `${problem}; restart server ${leader} for the file "initialize" to take effect`;
+    return ctx.refusal;
+  }
+  const facts = { acknowledged: formatZxid(acknowledged), found: formatZxid(ctx.history.last) };
+  const text = 'this medium has lost what was acknowledged: replace it; the vote is given up';
+  if (!ctx.isBootstrapping) ctx.log('error', text, facts);
+  ctx.giveUpVote();
+  return 'this peer has given up the vote with which it introduced itself';
 }

@@ -4,10 +4,13 @@
  */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
+import { Affiliations } from './election/affiliations.ts';
 import type { History, WindowLimits } from './history.ts';
+import { type EnsembleId, Identity } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { Successor } from './learner/succession.ts';
 import type { LinkAhead } from './link-ahead.ts';
+import { AheadOfLeader } from './lost-writes.ts';
 import { MembershipMemory } from './membership-memory.ts';
 import type { LeaderInfoMessage, LearnerInfoMessage, Trailer, ZabMessage } from './messages.ts';
 import type { HaltCause, Output } from './outputs.ts';
@@ -42,6 +45,20 @@ export interface ZabConfig {
   readonly mayStartEmpty: boolean;
   /** The peer is alone by its configuration: it needs nobody, whomever it remembers. */
   readonly isStandalone: boolean;
+  /** The random id to propose if the ensemble has none; absent: this peer does not use ids. */
+  readonly newEnsembleId?: string;
+}
+
+/** What a peer finds in its data directory beside the journal. */
+export interface StoredState {
+  /** The tree is suspect; the history is not. */
+  readonly mustResync?: boolean;
+  /** The lists of the last `keepLists`. */
+  readonly remembered?: readonly VoterList[];
+  /** The id of the last `storeId`. */
+  readonly ensemble?: EnsembleId | null;
+  /** The operator has declared this peer's data complete, with the file `initialize`. */
+  readonly isBootstrapping?: boolean;
 }
 
 /** The version that learners and leaders state since ZooKeeper 3.4. */
@@ -66,16 +83,20 @@ export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
   };
 }
 
-/** How a learner introduces itself. */
-export function learnerInfoOf({ config, history, members }: ZabContext): LearnerInfoMessage {
+/** How a learner introduces itself to `leader`. */
+export function learnerInfoOf(ctx: ZabContext, leader: number): LearnerInfoMessage {
+  const { config, history, members, identity } = ctx;
+  const { currentEpoch, last: lastZxid, confirmed: committed } = history;
+  const data = { ensemble: identity.current, history: { currentEpoch, lastZxid, committed } };
   return {
     type: 'learnerInfo',
     isObserver: config.isObserver,
     acceptedEpoch: history.acceptedEpoch,
     sid: config.sid,
     protocolVersion: PROTOCOL_VERSION,
-    configVersion: config.verifier.version,
+    configVersion: members.versionFor(leader),
     ...trailerOf(config),
+    ...(config.newEnsembleId === undefined ? {} : data),
     voters: members.own,
     remembers: members.remembered,
     ...(history.hasVote ? {} : { hasVote: false }),
@@ -117,6 +138,13 @@ export class ZabContext {
   mustResync: boolean;
   /** Which servers this peer has to ask before it follows or leads. */
   readonly members: MembershipMemory;
+  readonly identity: Identity;
+  readonly affiliations = new Affiliations(this);
+  readonly aheadOfLeader = new AheadOfLeader(this);
+  /** See StoredState; false once this peer has served. */
+  isBootstrapping: boolean;
+  /** Why the last leader did not take this peer, if an operator has to act; null otherwise. */
+  refusal: string | null = null;
   /** This peer has no transactions and has met no peer that has some: see amnesia.ts. */
   believesNew: boolean;
   /** By sid: the last committed zxid that a voter has acknowledged to this peer as its leader. */
@@ -126,14 +154,11 @@ export class ZabContext {
   /** What the present role does when an append is durable, oldest first. */
   private readonly awaited: { readonly token: number; readonly onDurable: () => void }[] = [];
 
-  /** `remembered`: what the last `keepLists` of an earlier run has kept. */
-  constructor(
-    config: ZabConfig,
-    history: History,
-    mustResync: boolean,
-    remembered: readonly VoterList[],
-  ) {
+  constructor(config: ZabConfig, history: History, stored: StoredState) {
+    const { mustResync = false, remembered = [], ensemble = null } = stored;
     this.mustResync = mustResync;
+    this.identity = new Identity(this, ensemble);
+    this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
     const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.keep(lists);
     this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
@@ -194,10 +219,18 @@ export class ZabContext {
     }
   }
 
+  /** What only holds until a peer serves is over. */
+  hasServed(): void {
+    this.isBootstrapping = false;
+    this.refusal = null;
+    this.affiliations.served();
+  }
+
   /** This peer leaves its role: what the role was to do after a write is void. */
   leaveRole(): void {
     this.awaited.length = 0;
     this.members.leaveRole();
+    this.identity.leaveRole();
   }
 
   /** Since when the oldest append waits for the medium; null when none does. */

@@ -193,6 +193,11 @@ export class History {
     if (this.ancestry.length > ANCESTORS_MAX) this.ancestry.shift();
   }
 
+  /** The epochs that this peer has joined, oldest first. */
+  get ancestors(): readonly Ancestor[] {
+    return this.ancestry;
+  }
+
   /** Where the history of `epoch` began, if this peer has joined that epoch. */
   baseOfEpoch(epoch: number): Zxid | undefined {
     return this.ancestry.find((ancestor) => ancestor.epoch === epoch)?.base;

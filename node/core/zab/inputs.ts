@@ -31,6 +31,8 @@ export type Input =
   | { readonly type: 'durable'; readonly token: number }
   /** The lists of `keepLists` with this token, or later ones, are on the medium. */
   | { readonly type: 'kept'; readonly token: number }
+  /** The id of `storeId` with this token is durable. */
+  | { readonly type: 'idStored'; readonly token: number }
   /** The snapshot of `installSnapshot` is on the medium. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }
   /**

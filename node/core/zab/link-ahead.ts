@@ -32,7 +32,7 @@ export class LinkAhead {
   linkUp(attempt: number, link: number): boolean {
     if (attempt !== this.attempt) return false;
     this.link = link;
-    this.ctx.send(link, learnerInfoOf(this.ctx));
+    this.ctx.send(link, learnerInfoOf(this.ctx, this.leader));
     this.onTried();
     return true;
   }

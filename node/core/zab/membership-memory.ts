@@ -18,7 +18,7 @@
  * (amnesia.ts).
  */
 import type { QuorumVerifier } from './quorum-verifier.ts';
-import { type VoterList, verifierOf, voterListIn, voterListOf } from './voter-list.ts';
+import { type VoterList, verifierOf, versionIn, voterListIn, voterListOf } from './voter-list.ts';
 
 /** What peers remember, by sid. */
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
@@ -39,6 +39,8 @@ export class MembershipMemory {
   private readonly verifiers = new Map<VoterList, QuorumVerifier | null>();
   /** What others have last said to be their list. */
   private readonly heard = new Map<number, VoterList>();
+  /** The version of the configuration that each of them has. */
+  private readonly versions = new Map<number, number>();
 
   /**
    * `keep` has the lists written to the medium, and returns the token that says when. Null for a
@@ -183,9 +185,25 @@ export class MembershipMemory {
   /** The list in the text that `from` has sent, if it is news that it differs from this peer's. */
   hears(from: number, configText: string): VoterList | null {
     const list = voterListIn(configText);
-    if (list === null || this.heard.get(from) === list) return null;
+    if (list === null) return null;
+    this.versions.set(from, versionIn(configText));
+    if (this.heard.get(from) === list) return null;
     this.heard.set(from, list);
     return list === this.own ? null : list;
+  }
+
+  /** Whether the server's last vote named the same voters as this peer's configuration. */
+  hasOwnList(sid: number): boolean {
+    return this.heard.get(sid) === this.own;
+  }
+
+  /**
+   * The version of this peer's configuration, as stated to a leader. A leader may refuse a higher
+   * version than its own, but Apache servers raise theirs without any change of members.
+   */
+  versionFor(leader: number): number {
+    const { version } = this.configured;
+    return this.hasOwnList(leader) ? Math.min(version, this.versions.get(leader) ?? 0) : version;
   }
 
   /** By sid, the lists of those that have another one than this peer. */

@@ -7,6 +7,8 @@ import type { BoardNews, BoardReport } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Id } from '../tree/acl.ts';
 import type { Zxid } from '../zxid.ts';
+import type { HistorySummary } from './election/vote.ts';
+import type { EnsembleId } from './identity.ts';
 import type { TxnRecord } from './journal-record.ts';
 import type { VoterList } from './voter-list.ts';
 
@@ -40,6 +42,8 @@ export const PacketType = {
   board: 0x5005,
   /** To learners that have sent `board`. */
   boards: 0x5006,
+  /** Between a leader and a learner that has named its ensemble id, or its lack of one. */
+  ensemble: 0x5010,
 } as const;
 
 export interface SessionTouch {
@@ -73,6 +77,14 @@ export interface Trailer {
   readonly voters?: VoterList;
   /** Of a learner: the lists that it remembers (see membership-memory.ts). */
   readonly remembers?: readonly VoterList[];
+  /** Of a learner: its ensemble id; null if it has none yet; absent if it does not know of ids. */
+  readonly ensemble?: EnsembleId | null;
+  /** Of a learner: how far its history goes, and the last zxid that it knows to be committed. */
+  readonly history?: HistorySummary & { readonly committed: Zxid };
+  /**
+   * Of a leader: the learner's history is ahead of the leader's, whose epoch began at this zxid.
+   */
+  readonly aheadOf?: Zxid;
 }
 
 /** FOLLOWERINFO, or OBSERVERINFO when `isObserver`: the first packet of a learner. */
@@ -227,6 +239,12 @@ export interface BoardsMessage {
   readonly mayGo: readonly number[];
 }
 
+/** From the leader: the id to store. From a learner: it has stored this provisional id. */
+export interface EnsembleMessage {
+  readonly type: 'ensemble';
+  readonly ensemble: EnsembleId;
+}
+
 export type ZabMessage =
   | LearnerInfoMessage
   | LeaderInfoMessage
@@ -251,4 +269,5 @@ export type ZabMessage =
   | SuccessorMessage
   | SucceedMessage
   | BoardMessage
-  | BoardsMessage;
+  | BoardsMessage
+  | EnsembleMessage;

@@ -7,6 +7,7 @@ import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import type { Notification } from './election/vote.ts';
 import type { HistoryEntry } from './history.ts';
+import type { EnsembleId } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { ZabMessage } from './messages.ts';
 import type { VoterList } from './voter-list.ts';
@@ -14,7 +15,7 @@ import type { VoterList } from './voter-list.ts';
 export type Role = 'looking' | 'leading' | 'following' | 'observing';
 
 /** Why a peer must stop; runtime/halt.ts has the exit codes. */
-export type HaltCause = 'unmatchedCommit' | 'truncateCommitted' | 'epochExhausted';
+export type HaltCause = 'unmatchedCommit' | 'lostWrites' | 'epochExhausted';
 
 export type Output =
   /** To the peer's election port. A newer notification to the same peer replaces an older one. */
@@ -40,6 +41,8 @@ export type Output =
    * Answered by `kept` with `token`.
    */
   | { readonly type: 'keepLists'; readonly lists: readonly VoterList[]; readonly token: number }
+  /** Replace the stored ensemble id. Answered by `idStored` with `token`. */
+  | { readonly type: 'storeId'; readonly ensemble: EnsembleId; readonly token: number }
   /**
    * Build a tree from the leader's image, apply `replay` to it, write it as the snapshot of `zxid`.
    * The image may already hold effects of `replay` (a leader may dump its tree while it changes).
@@ -72,6 +75,8 @@ export type Output =
       readonly sid: number;
       readonly message: ZabMessage;
     }
+  /** Leader: this learner cannot join, for a reason that an operator has to resolve. */
+  | { readonly type: 'learnerRefused'; readonly sid: number; readonly reason: string }
   /** Learner: an answer from the leader (revalidated, sync). */
   | { readonly type: 'fromLeader'; readonly message: ZabMessage }
   /** Learner: answer this ping with the sessions touched since the last one. */

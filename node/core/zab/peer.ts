@@ -11,9 +11,10 @@
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { FORGETFUL_ZXID, showsMemory, WITHOUT_VOTE } from './amnesia.ts';
-import { isAlone, type ZabConfig, ZabContext } from './context.ts';
+import { isAlone, type StoredState, type ZabConfig, ZabContext } from './context.ts';
 import { DialPause } from './dial-pause.ts';
 import { EarlyLinks } from './early-links.ts';
+import type { ForeignServer } from './election/affiliations.ts';
 import { Candidacy } from './election/candidacy.ts';
 import { EarlyVotes } from './election/early-votes.ts';
 import {
@@ -25,8 +26,9 @@ import {
 } from './election/election.ts';
 import { Onlooker } from './election/onlooker.ts';
 import { Supporters } from './election/supporters.ts';
-import { type Notification, PeerState, type Vote } from './election/vote.ts';
+import { NO_VOTE, type Notification, PeerState, type Vote } from './election/vote.ts';
 import { History, type HistoryState } from './history.ts';
+import type { EnsembleId } from './identity.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
 import { Learner } from './learner/learner.ts';
@@ -67,18 +69,9 @@ export class ZabPeer {
   private lastServedMs = 0;
   private isStopped = false;
 
-  /**
-   * `mustResync`: the tree that belongs to `state` is suspect; the history in `state` is not.
-   * `remembered`: the lists that the last `keepLists` has kept.
-   */
-  constructor(
-    config: ZabConfig,
-    state: HistoryState,
-    mustResync = false,
-    remembered: readonly VoterList[] = [],
-  ) {
+  constructor(config: ZabConfig, state: HistoryState, stored: StoredState = {}) {
     const history = new History(state, config.historyWindow);
-    this.ctx = new ZabContext(config, history, mustResync, remembered);
+    this.ctx = new ZabContext(config, history, stored);
     this.vote = this.ownVote();
     this.candidacy = new Candidacy(this.ctx, this.lost);
     this.runs = new Runs(config);
@@ -88,7 +81,8 @@ export class ZabPeer {
 
   /** Whom to follow is decided by all lists that this peer remembers. */
   private get electionConfig(): ElectionConfig {
-    return { ...this.ctx.config, verifier: this.ctx.members.verifier };
+    const { config, members, affiliations } = this.ctx;
+    return { ...config, verifier: members.verifier, mayElect: (sid) => affiliations.mayElect(sid) };
   }
 
   get history(): History {
@@ -101,6 +95,25 @@ export class ZabPeer {
 
   get members(): MembershipMemory {
     return this.ctx.members;
+  }
+
+  get ensembleId(): EnsembleId | null {
+    return this.ctx.identity.current;
+  }
+
+  /** The reachable servers whose data belongs to another ensemble. */
+  get foreignServers(): readonly ForeignServer[] {
+    return this.ctx.affiliations.foreign;
+  }
+
+  /** The ensemble around this peer is not the one that its data belongs to. */
+  get isOutvoted(): boolean {
+    return this.ctx.affiliations.isOutvoted;
+  }
+
+  /** Why the last leader did not take this peer, if an operator has to act; null otherwise. */
+  get refusal(): string | null {
+    return this.ctx.refusal;
   }
 
   /** This peer is empty, and knows of no other that is not: see amnesia.ts. */
@@ -164,7 +177,9 @@ export class ZabPeer {
   get deadlineMs(): number {
     if (this.isStopped) return Number.POSITIVE_INFINITY;
     const role = this.leader ?? this.learner ?? this.election ?? this.onlooker;
-    return Math.min(role?.deadlineMs ?? Number.POSITIVE_INFINITY, this.candidacy.dueMs);
+    const roleMs = role?.deadlineMs ?? Number.POSITIVE_INFINITY;
+    const candidatesMs = this.election === null ? roleMs : this.ctx.affiliations.dueMs;
+    return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
   }
 
   /** The tree is suspect, and no leader's tree has replaced it yet. */
@@ -197,6 +212,7 @@ export class ZabPeer {
       case 'start':
         this.onlooker = null;
         this.lastServedMs = this.ctx.nowMs;
+        this.ctx.affiliations.started();
         return this.look('started');
       case 'lookOn':
         return this.lookOn();
@@ -236,6 +252,8 @@ export class ZabPeer {
         return;
       case 'kept':
         return this.ctx.members.kept(input.token);
+      case 'idStored':
+        return this.ctx.identity.stored(input.token);
       case 'snapshotInstalled':
         return this.learner?.snapshotInstalled(input.token);
       case 'propose':
@@ -268,6 +286,7 @@ export class ZabPeer {
     this.leader?.tick();
     this.learner?.tick();
     this.mayLeadAgain();
+    this.reviewCandidates();
     if (this.election === null) return;
     this.noteObstacle();
     this.settle(this.election.tick(this.ctx.nowMs));
@@ -275,8 +294,21 @@ export class ZabPeer {
 
   private electionLink(sid: number, isUp: boolean): void {
     if (isUp) this.lost.delete(sid);
-    else this.lost.add(sid);
-    if (this.election !== null) this.settle(this.election.reachabilityChanged(this.ctx.nowMs));
+    else this.lose(sid);
+    this.reviewCandidates();
+  }
+
+  private lose(sid: number): void {
+    this.lost.add(sid);
+    this.ctx.affiliations.disconnected(sid);
+  }
+
+  /** Who may be elected, or who can be reached, may have changed. */
+  private reviewCandidates(): void {
+    const { election, ctx } = this;
+    if (election === null) return;
+    if (ctx.affiliations.mayElect(election.candidate)) this.settle(election.reconsider(ctx.nowMs));
+    else this.look(`peer ${election.candidate} does not have the id of this ensemble`);
   }
 
   /**
@@ -289,16 +321,18 @@ export class ZabPeer {
       this.ctx.log('debug', `peer ${sid} announces the end of a run that is not known here`);
       return;
     }
-    this.lost.add(sid);
+    this.lose(sid);
     if (this.learner?.leader === sid) return this.look(`leader ${sid} stops: ${reason}`);
     this.ctx.log('info', `peer ${sid} stops: ${reason}`);
     this.leader?.failStop(sid, `it stops: ${reason}`);
-    if (this.election !== null) this.settle(this.election.reachabilityChanged(this.ctx.nowMs));
+    this.reviewCandidates();
   }
 
   private notification(from: number, notification: Notification): void {
+    if (this.ctx.affiliations.receive(from, notification)) return this.foreign(from, notification);
     if (this.onlooker !== null) return this.onlooker.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
+    this.reviewCandidates();
     this.noteMemory(from, notification);
     this.noteList(from, notification);
     // A vote for this peer from before it lost its vote, or before its tree was suspect: it must
@@ -327,8 +361,23 @@ export class ZabPeer {
       return this.look(`peer ${from} looks for another leader`);
     }
     if (!config.verifier.isParticipant(config.sid)) return;
-    this.ctx.put({ type: 'notify', to: from, notification: this.settledNotification() });
+    this.notify(from, this.settledNotification());
   }
+
+  /** The answer only shows this peer's ensemble id. It is not LOOKING, so it gets no answer. */
+  private foreign(from: number, { state }: Notification): void {
+    this.lost.add(from);
+    this.reviewCandidates();
+    if (state !== PeerState.looking) return;
+    const noVote = this.isServing ? {} : { ...NO_VOTE, state: PeerState.observing };
+    this.notify(from, { ...this.settledNotification(), ...noVote });
+  }
+
+  private readonly notify = (to: number, vote: Notification): void => {
+    const ensemble = this.ctx.identity.current;
+    const notification = ensemble === null ? vote : { ...vote, ensemble };
+    this.ctx.put({ type: 'notify', to, notification });
+  };
 
   private noteMemory(from: number, notification: Notification): void {
     const { ctx, forgetful } = this;
@@ -407,8 +456,9 @@ export class ZabPeer {
       electionEpoch: elected.electionEpoch,
     });
     this.supporters = new Supporters(this.electionConfig, elected);
+    const others = new Set([...elected.supporters].filter((sid) => sid !== config.sid));
     if (isLeader) this.lead();
-    else this.follow(elected.vote.leader);
+    else this.follow(elected.vote.leader, !config.verifier.containsQuorum(others));
   }
 
   /** The leader has handed over to the successor it had named, so no election is needed. */
@@ -434,10 +484,10 @@ export class ZabPeer {
     if (epoch === null) this.leader.tryEpoch();
   }
 
-  private follow(leader: number): void {
+  private follow(leader: number, isNeeded = false): void {
     for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'this peer does not lead');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
-    this.learner = new Learner(this.ctx, leader, wantsSnapshot);
+    this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
     const { ahead } = this.ctx;
     this.ctx.ahead = null;
     if (ahead !== null && ahead.link !== -1) this.learner.beginOver(ahead);
@@ -445,10 +495,7 @@ export class ZabPeer {
   }
 
   private lookOn(): void {
-    const notify = (to: number, notification: Notification): void => {
-      this.ctx.put({ type: 'notify', to, notification });
-    };
-    this.onlooker = new Onlooker(this.electionConfig, this.ownVote(), notify);
+    this.onlooker = new Onlooker(this.electionConfig, this.ownVote(), this.notify);
     this.onlooker.tick(this.ctx.nowMs);
   }
 
@@ -461,16 +508,14 @@ export class ZabPeer {
     this.round += 1;
     this.vote = this.ownVote();
     this.candidacy.begin();
-    const notify = (to: number, notification: Notification): void => {
-      this.ctx.put({ type: 'notify', to, notification });
-    };
     this.ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
     this.forgetful.clear();
     if (!config.isObserver && !this.ctx.mayVote) this.ctx.log('warn', WITHOUT_VOTE);
     const isRefusing = this.candidacy.isRefusing && this.ctx.mayVote;
     const own = initialVote(!config.isObserver && !isRefusing, this.vote);
     const { nowMs } = this.ctx;
-    this.election = new Election(this.electionConfig, this.round, own, nowMs, this.lost, notify);
+    const { electionConfig, round, lost, notify } = this;
+    this.election = new Election(electionConfig, round, own, nowMs, lost, notify);
     this.settle(this.election.begin(nowMs, this.earlyVotes.take(nowMs)));
   }
 
@@ -478,11 +523,12 @@ export class ZabPeer {
     if (this.isServing) {
       this.candidacy.settled();
       this.lastServedMs = this.ctx.nowMs;
+      this.ctx.hasServed();
     }
     this.leader?.close(reason);
     if (this.learner !== null) {
       // A silent peer does not vote, so the election does not wait for it until it is heard again.
-      if (this.learner.watch.foundSilent) this.lost.add(this.learner.leader);
+      if (this.learner.watch.foundSilent) this.lose(this.learner.leader);
       this.learner.close(reason);
       this.wantsSnapshot = this.learner.wantsSnapshot;
       const { leader, isServing } = this.learner;

@@ -11,6 +11,7 @@ const LIST = /^\d{1,3}(\*\d{1,7})?([:|]\d{1,3}(\*\d{1,7})?)*$/;
 const SERVER_LINE = /^server\.(\d+)=([^;]*)/;
 const GROUP_LINE = /^group\.(\d+)=(.*)$/;
 const WEIGHT_LINE = /^weight\.(\d+)=(\d+)$/;
+const VERSION_LINE = /^version=([0-9a-f]{1,13})$/m;
 
 /** As people read it. */
 export function listed(list: VoterList): string {
@@ -62,6 +63,14 @@ export function voterListIn(configText: string): VoterList | null {
   }
   const verifier = verifierFrom({ participants, groups, weights });
   return verifier === null ? null : voterListOf(verifier);
+}
+
+export function versionIn(configText: string): number {
+  return Number.parseInt(VERSION_LINE.exec(configText)?.[1] ?? '0', 16);
+}
+
+export function withVersion(configText: string, version: number): string {
+  return configText.replace(VERSION_LINE, `version=${version.toString(16)}`);
 }
 
 /** Null for what is no ensemble: the text may come from anybody. */

@@ -148,6 +148,12 @@ export class BoardDuty {
     this.boards.fromLearner(link, sid, message);
   }
 
+  /** As leader: the server cannot join, and status has to show why. */
+  refused(sid: number, reason: string): void {
+    if (this.boards.refused(sid, reason))
+      this.options.log.error(`server ${sid} cannot join: ${reason}`);
+  }
+
   fromLeader(message: ZabMessage): void {
     this.boards.fromLeader(message);
   }

@@ -219,6 +219,15 @@ export class Boards {
     this.refresh();
   }
 
+  /** As leader: the reason is reported until the server joins. Returns whether it is new. */
+  refused(sid: number, reason: string): boolean {
+    if (this.lastWords.get(sid)?.reason === reason) return false;
+    this.lastWords.set(sid, { reason, atMs: this.nowMs, link: undefined });
+    this.looking.delete(sid);
+    this.refresh();
+    return true;
+  }
+
   notified(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
     // What it said before its last words may arrive after them.

@@ -5,29 +5,42 @@ import { AWAITS_ALL, FORGETFUL_ZXID } from '../../core/zab/amnesia.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import { listed, verifierOf } from '../../core/zab/voter-list.ts';
+import { foreignDataReason } from '../data-advice.ts';
 
 export type WaitingPeer = Pick<
   ZabPeer,
-  'verifier' | 'members' | 'leaderSid' | 'believesNew' | 'mayVote'
+  | 'verifier'
+  | 'members'
+  | 'leaderSid'
+  | 'believesNew'
+  | 'mayVote'
+  | 'refusal'
+  | 'ensembleId'
+  | 'foreignServers'
+  | 'isOutvoted'
 >;
 /** The last notification of each other server that can be reached. */
 type Heard = ReadonlyMap<number, Pick<Notification, 'zxid'>>;
 
 export function waitReason(
-  { sid, servers }: Pick<PeerConfig, 'sid' | 'servers'>,
+  config: Pick<PeerConfig, 'sid' | 'servers' | 'file'>,
   peer: WaitingPeer,
   heard: Heard,
 ): string {
+  const { sid, servers } = config;
   const { participants } = peer.verifier;
   const present = [...participants].filter((voter) => voter === sid || heard.has(voter));
   const missing = servers
     .filter((server) => participants.has(server.sid) && !present.includes(server.sid))
     .map((server) => `server ${server.sid} (${server.host})`);
+  const foreign = foreignDataReason(config, peer);
   const kind = servers.length > participants.size ? 'voting servers' : 'servers';
   return [
     `${present.length} of ${participants.size} ${kind} reachable`,
-    obstacle(sid, peer, heard, present),
+    // A reason that ends in a command comes last, so that the command can be pasted.
+    ...(foreign === null ? [peer.refusal ?? obstacle(sid, peer, heard, present)] : []),
     ...(missing.length === 0 ? [] : [`missing: ${missing.join(', ')}`]),
+    ...(foreign === null ? [] : [foreign]),
   ].join('; ');
 }
 

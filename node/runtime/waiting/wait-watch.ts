@@ -12,7 +12,7 @@ import { type WaitingPeer, waitReason } from './wait-reason.ts';
 export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'log'> {
   readonly config: Pick<
     PeerConfig,
-    'sid' | 'servers' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
+    'sid' | 'servers' | 'file' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
   >;
   readonly peer: WaitingPeer;
   /** What keeps the peer out of elections: its address, its board. */

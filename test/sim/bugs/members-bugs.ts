@@ -30,7 +30,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
     name: 'list-of-voters-forgotten',
     what: 'a peer forgets with whom it has served',
     file: 'replica/voters-file',
-    from: 'if (!disk.listSync(dataDir).includes(VOTERS_NAME))',
+    from: 'if (lists === null)',
     to: '',
     narrow: twoOldFiles,
     seedsMax: 5,

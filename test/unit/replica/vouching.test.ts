@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
-import { vouchedFor } from '../../../node/replica/vouching.ts';
+import { removeBootstrapMarker, vouchedFor } from '../../../node/replica/vouching.ts';
 import { SimDisk } from '../../helpers/sim-disk.ts';
 import { stateOf } from '../../helpers/zab-driver.ts';
 
@@ -41,12 +41,14 @@ test('a peer for itself that is alone', () => {
   }
 });
 
-test('the file initialize, once', () => {
+test('the file initialize, until it is removed', () => {
   for (const hasVote of [false, true]) {
     const disk = new SimDisk();
     disk.makeDirectorySync('/data');
     disk.openSync('/data/initialize', 'create').closeSync();
     assert.equal(vouch(THREE, disk, hasVote).hasVote, true);
+    assert.equal(vouch(THREE, disk).hasVote, true);
+    removeBootstrapMarker(disk, '/data');
     assert.deepEqual(disk.listSync('/data'), []);
     assert.equal(vouch(THREE, disk).hasVote, false);
   }

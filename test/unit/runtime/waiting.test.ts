@@ -18,6 +18,8 @@ const servers = [1, 2, 3].map((sid): ServerSpec => {
   return { sid, host: `pi${sid}`, quorumPort: 1, electionPort: 2, role: 'participant' };
 });
 
+const NO_CONFLICT = { ensembleId: null, foreignServers: [], isOutvoted: false, refusal: null };
+
 /** Server 1 of three, which has just begun to wait. */
 function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
@@ -25,6 +27,7 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
   const watch = new WaitWatch({
     config: {
       sid: 1,
+      file: 'zoo.cfg',
       servers,
       maxNotificationIntervalMs: 60_000,
       initLimitTicks: 10,
@@ -32,7 +35,15 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
     },
     clock,
     log,
-    peer: { verifier, members, leaderSid: -1, believesNew: false, mayVote: true, ...more },
+    peer: {
+      verifier,
+      members,
+      leaderSid: -1,
+      believesNew: false,
+      mayVote: true,
+      ...NO_CONFLICT,
+      ...more,
+    },
     heldBackBy: () => obstacle ?? null,
     redial: () => counts.redials++,
     onLooked: () => undefined,

@@ -11,7 +11,7 @@ from . import places, system
 
 ASIDE = 'set-aside'
 # `voters` comes first, because it is what says that the peer has served.
-NAMES = ('voters', 'journal', 'snapshots', 'ages', 'diverged*', 'initialize', 'myid',
+NAMES = ('voters', 'ensemble', 'journal', 'snapshots', 'ages', 'diverged*', 'initialize', 'myid',
          'picket.*lock', 'picket.unfinished', 'picket-*.sock', 'picket-power.json')
 
 

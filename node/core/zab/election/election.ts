@@ -20,6 +20,8 @@ export interface ElectionConfig {
   /** The first and the longest interval between repetitions of the vote. */
   readonly notificationMinMs: number;
   readonly notificationMaxMs: number;
+  /** False for a candidate that this peer must not vote for now; all may be elected without it. */
+  readonly mayElect?: (sid: number) => boolean;
 }
 
 export interface Elected {
@@ -87,6 +89,11 @@ export class Election {
     return this.round;
   }
 
+  /** Whom this peer votes for. */
+  get candidate(): number {
+    return this.proposal.leader;
+  }
+
   get deadlineMs(): number {
     return Math.min(this.repeatAtMs, this.finalAtMs);
   }
@@ -113,8 +120,14 @@ export class Election {
     return null;
   }
 
-  /** `lost` has changed: perhaps there is nobody left to wait for. */
-  reachabilityChanged(nowMs: number): Elected | null {
+  /**
+   * `lost` or `mayElect` may have changed: perhaps nobody is left to wait for, or a candidate is
+   * allowed that was not when its vote came.
+   */
+  reconsider(nowMs: number): Elected | null {
+    for (const vote of [...this.received.values()]) {
+      if (vote.state === PeerState.looking && this.beats(vote, this.proposal)) this.propose(vote);
+    }
     return this.decide(nowMs);
   }
 
@@ -145,7 +158,8 @@ export class Election {
       // This peer has no candidate, so the others ignore its notifications and never learn its
       // round. Its vote for the sender brings the sender into that round. (An onlooker, which would
       // not lead, asks in round 0.)
-      if (this.hasNoVote && n.leader === from && n.electionEpoch > 0) this.propose(n);
+      const isCandidate = n.leader === from && n.electionEpoch > 0 && this.mayElect(from);
+      if (this.hasNoVote && isCandidate) this.propose(n);
       else this.answer(from);
       return null;
     }
@@ -260,7 +274,12 @@ export class Election {
   }
 
   private beats(vote: Vote, current: Vote): boolean {
-    return this.config.verifier.weightOf(vote.leader) > 0 && isGreaterVote(vote, current);
+    const hasWeight = this.config.verifier.weightOf(vote.leader) > 0;
+    return hasWeight && isGreaterVote(vote, current) && this.mayElect(vote.leader);
+  }
+
+  private mayElect(sid: number): boolean {
+    return this.config.mayElect?.(sid) ?? true;
   }
 
   private recordOwn(): void {

@@ -2,6 +2,7 @@
  * Votes and the notifications that carry them on the election port (fast leader election).
  */
 import { counterOf, type Zxid } from '../../zxid.ts';
+import type { EnsembleId } from '../identity.ts';
 
 export const PeerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
 export type PeerState = (typeof PeerState)[keyof typeof PeerState];
@@ -25,6 +26,8 @@ export interface Notification extends Vote {
   readonly version: number;
   /** The sender's quorum configuration with its `version=` line; empty where it sent none. */
   readonly config: string;
+  /** The sender's ensemble id, if it has one. */
+  readonly ensemble?: EnsembleId;
 }
 
 /** What a peer that is no participant (an observer) proposes: Long.MIN_VALUE in every field. */

@@ -15,11 +15,13 @@ import { isAlone, leaderInfoOf, type ZabContext } from '../context.ts';
 import { isMoreRecent } from '../election/vote.ts';
 import { txnOf } from '../journal-record.ts';
 import type { Successor } from '../learner/succession.ts';
+import { lastBeforeLoss, lostWritesText } from '../lost-writes.ts';
 import type { AckEpochMessage, LearnerInfoMessage, Proposal, ZabMessage } from '../messages.ts';
 import { TxnsInFlight } from '../txns-in-flight.ts';
 import { AckCount } from './ack-count.ts';
 import { chooseEpoch, foundEpoch } from './epoch-choice.ts';
 import { HandOver } from './hand-over.ts';
+import { IdAgreement } from './id-agreement.ts';
 import { LeaderPulse } from './leader-pulse.ts';
 import { LearnerHandler, refusalOf, sendCommits } from './learner-handler.ts';
 import { PendingSyncs } from './pending-syncs.ts';
@@ -44,6 +46,9 @@ export class Leader {
   private handingOver: HandOver | null = null;
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
+  private readonly ids: IdAgreement;
+  /** A quorum with this peer's ensemble id has elected it, so no other history matters. */
+  private readonly isElectedByMembers: boolean;
   /** Why this peer must look for a leader again; null while it may go on. */
   abandoned: string | null = null;
 
@@ -55,6 +60,8 @@ export class Leader {
     this.acks = new AckCount(ctx.config, this.handlers);
     this.pulse = new LeaderPulse(ctx);
     this.syncs = new PendingSyncs(ctx);
+    this.ids = new IdAgreement(ctx, this.handlers);
+    this.isElectedByMembers = ctx.affiliations.haveQuorum;
   }
 
   get isServing(): boolean {
@@ -106,6 +113,7 @@ export class Leader {
     const handler = this.handlers.get(link);
     if (handler?.phase !== 'informed' || handler.acceptedEpoch !== this.epoch) return;
     handler.takenAlong(this.ctx.history.last);
+    this.ids.promisedBy(handler);
     this.synchronize(handler);
     this.upToDate(handler);
   }
@@ -134,6 +142,8 @@ export class Leader {
         return this.ackEpoch(handler, message);
       case 'ack':
         return this.ack(handler, message.zxid);
+      case 'ensemble':
+        return this.ids.acknowledged(handler, message.ensemble);
       case 'ping':
       case 'digest':
       case 'board':
@@ -193,6 +203,7 @@ export class Leader {
     }
     this.tryHandOver();
     if (this.abandoned !== null || !this.pulse.isDue) return;
+    this.agreeOnId();
     for (const handler of this.handlers.values()) {
       const fault = this.pulse.faultOf(handler);
       if (fault !== null) this.drop(handler, fault);
@@ -244,19 +255,40 @@ export class Leader {
 
   private learnerInfo(handler: LearnerHandler, info: LearnerInfoMessage): void {
     if (handler.phase !== 'connected') return this.drop(handler, 'a second FOLLOWERINFO');
-    const refusal = refusalOf(info, this.ctx.config, this.handlers.values());
+    const refusal = refusalOf(info, this.ctx, this.handlers.values());
     handler.sid = info.sid;
     if (refusal !== null) return this.drop(handler, refusal);
+    if (this.ids.excludes(info.ensemble)) {
+      return this.drop(handler, `its data belongs to another ensemble, ${info.ensemble?.id}`);
+    }
     for (const other of this.handlers.values()) {
       if (other !== handler && other.sid === info.sid) this.drop(other, 'it has connected again');
     }
     handler.introduced(info, this.ctx.members);
+    handler.isAhead = this.isAhead(info);
     if (this.epoch === 0) this.tryEpoch();
-    else if (!handler.isObserver && info.acceptedEpoch > this.epoch) {
+    else if (!handler.isObserver && info.acceptedEpoch > this.epoch && !handler.isAhead) {
       // The learner has promised a later epoch to a leader that failed, and follows no leader of an
       // earlier one. Without a new epoch it would be lost to the ensemble.
       this.abandoned = `peer ${info.sid} has promised epoch ${info.acceptedEpoch}`;
     } else this.inform(handler);
+  }
+
+  /**
+   * A learner that has promised a later epoch needs a new one. But if it has also joined a later
+   * epoch while this leader kept its quorum, its history is not this ensemble's, and it would win
+   * the election.
+   */
+  private isAhead({ sid, acceptedEpoch, history, ensemble }: LearnerInfoMessage): boolean {
+    if (this.epoch === 0 || acceptedEpoch <= this.epoch) return false;
+    if (!this.isServing && !this.outranks(ensemble)) return false;
+    const shown = history ?? this.ctx.affiliations.historyOf(sid);
+    const own = { currentEpoch: this.epoch, lastZxid: this.ctx.history.last };
+    return shown !== undefined && isMoreRecent(shown, own);
+  }
+
+  private outranks(ensemble: LearnerHandler['ensemble']): boolean {
+    return this.isElectedByMembers && !this.ctx.identity.isSharedBy(ensemble);
   }
 
   tryEpoch(): void {
@@ -276,25 +308,34 @@ export class Leader {
     if (!this.isPromiseDurable || handler.phase !== 'known') return;
     handler.phase = 'informed';
     const acknowledged = this.ctx.acknowledged.get(handler.sid);
-    this.ctx.send(handler.link, leaderInfoOf(this.ctx.config, this.epoch, acknowledged));
+    const info = leaderInfoOf(this.ctx.config, this.epoch, acknowledged);
+    if (!handler.isAhead || !this.isServing) return this.ctx.send(handler.link, info);
+    // Any learner leaves a leader whose epoch is before the one it has promised.
+    const aheadOf = this.ctx.history.baseOfEpoch(this.epoch) ?? 0;
+    this.ctx.send(handler.link, { ...info, aheadOf });
+    const reason =
+      'its history is ahead of a leader that has a quorum: its data belongs to another ensemble, ' +
+      'or holds writes that this one has lost';
+    this.ctx.put({ type: 'learnerRefused', sid: handler.sid, reason });
   }
 
   private ackEpoch(handler: LearnerHandler, ack: AckEpochMessage): void {
     if (handler.isTakenAlong) return;
     if (handler.phase !== 'informed') return this.drop(handler, 'ACKEPOCH out of turn');
     handler.epochAcked(ack);
-    if (this.phase !== 'discovery') return this.synchronize(handler);
+    if (this.phase !== 'discovery') return this.admit([handler]);
     // An observer may have joined an epoch that no quorum joined. In every quorum some voter has
     // what is committed, so only voters are compared and counted.
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (!isCounted || ack.currentEpoch === -1 || ack.lastZxid === -1) return;
     if (isMoreRecent(ack, this.initial)) {
       // It cannot lead in this peer's place.
-      if (handler.isObserver) return;
+      if (handler.isObserver || this.outranks(handler.ensemble)) return;
       this.abandoned = `peer ${handler.sid} has a more recent history`;
       return;
     }
     this.epochAcks.add(handler.sid, handler.hasVote, handler.remembers);
+    this.ids.promisedBy(handler);
     this.tryFinishDiscovery();
   }
 
@@ -303,14 +344,40 @@ export class Leader {
     if (!this.epochAcks.isEnough) return;
     this.phase = 'synchronization';
     this.phaseDeadlineMs = this.ctx.nowMs + this.ctx.initLimitMs;
-    const { members } = this.ctx;
-    foundEpoch(this.ctx, this.epoch, () => members.joins(members.own, () => this.epochDurable()));
-    for (const handler of this.handlers.values()) {
-      if (handler.phase === 'epochAcked') this.synchronize(handler);
-    }
+    const { members, identity } = this.ctx;
+    foundEpoch(this.ctx, this.epoch, () => {
+      members.joins(members.own, () => identity.whenStored(() => this.epochDurable()));
+    });
+    this.admit([...this.handlers.values()].filter(({ phase }) => phase === 'epochAcked'));
   }
 
   // Synchronisation
+
+  /** These learners have promised the epoch. */
+  private admit(handlers: readonly LearnerHandler[]): void {
+    const admitted = handlers.filter((handler) => !this.refuseLostWrites(handler));
+    for (const handler of admitted) {
+      // On the first start the learner gets its vote as it joins (see amnesia.ts).
+      if (this.ctx.history.last === 0 && handler.hasPromised) handler.hasVote = true;
+      this.ids.promisedBy(handler);
+    }
+    this.agreeOnId();
+    for (const handler of admitted) this.synchronize(handler);
+  }
+
+  /** A snapshot would silently replace such writes. The TRUNC makes the learner halt instead. */
+  private refuseLostWrites({ link, sid, committedZxid }: LearnerHandler): boolean {
+    const zxid = lastBeforeLoss(this.ctx.history, committedZxid);
+    if (zxid === null) return false;
+    this.ctx.send(link, { type: 'trunc', zxid });
+    this.ctx.put({ type: 'learnerRefused', sid, reason: lostWritesText(zxid, committedZxid) });
+    return true;
+  }
+
+  /** Not during a leadership transfer: followers have reported their ids to the successor. */
+  private agreeOnId(): void {
+    if (this.phase !== 'discovery' && this.handingOver === null) this.ids.advance(this.epoch);
+  }
 
   /**
    * Sends what the learner lacks and begins to forward to it, in one step: nothing that is
@@ -318,8 +385,7 @@ export class Leader {
    */
   private synchronize(handler: LearnerHandler): void {
     const { history } = this.ctx;
-    // On the first start the learner gets its vote as it joins (see amnesia.ts).
-    if (history.last === 0 && handler.hasPromised) handler.hasVote = true;
+    this.ids.send(handler);
     const syncPoint = this.phase === 'broadcast' ? history.committed : history.last;
     sendDifference(this.ctx, handler, this.epoch, syncPoint);
     handler.phase = 'syncing';

@@ -5,8 +5,9 @@
  */
 import { MEMBER_SID_MAX } from '../../tree/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
-import type { ZabConfig, ZabContext } from '../context.ts';
+import type { ZabContext } from '../context.ts';
 import type { HistoryEntry } from '../history.ts';
+import type { EnsembleId } from '../identity.ts';
 import type { MembershipMemory } from '../membership-memory.ts';
 import type { AckEpochMessage, LearnerInfoMessage } from '../messages.ts';
 import type { VoterList } from '../voter-list.ts';
@@ -54,6 +55,13 @@ export class LearnerHandler {
   voters: VoterList | null = null;
   /** The lists of voters that it remembers. */
   remembers: readonly VoterList[] = [];
+  /** Its ensemble id when it connected; undefined if it does not know of ids. */
+  ensemble: EnsembleId | null | undefined;
+  /** The last zxid that it knows to be committed; 0 if it does not say. */
+  committedZxid: Zxid = 0;
+  configVersion = 0;
+  /** Its history is ahead of this leader's, so it cannot join. */
+  isAhead = false;
   /** The learner follows the successor by now, and closes the link by itself. */
   isReleased = false;
   nextPingMs = 0;
@@ -79,6 +87,9 @@ export class LearnerHandler {
     this.followsSuccessor = info.followsSuccessor ?? false;
     this.voters = info.voters ?? null;
     this.remembers = info.remembers ?? [];
+    this.ensemble = info.ensemble;
+    this.committedZxid = info.history?.committed ?? 0;
+    this.configVersion = info.configVersion;
     this.phase = 'known';
   }
 
@@ -165,7 +176,7 @@ const GUESTS_MAX = 32;
 /** Why a leader refuses the learner that says this of itself, or null. */
 export function refusalOf(
   info: LearnerInfoMessage,
-  config: ZabConfig,
+  { config, members }: ZabContext,
   learners: Iterable<LearnerHandler>,
 ): string | null {
   const { verifier, sid } = config;
@@ -183,7 +194,11 @@ export function refusalOf(
       return `${GUESTS_MAX} observers without a server line have joined; add one for it to zoo.cfg`;
     }
   }
-  if (info.configVersion > verifier.version)
-    return 'its configuration is newer than the leader has';
+  // Apache servers with reconfigEnabled raise the version without any change of members.
+  const hasOwnList =
+    info.voters === undefined ? members.hasOwnList(info.sid) : info.voters === members.own;
+  if (info.configVersion > verifier.version && !hasOwnList) {
+    return 'its configuration is newer than the leader has, and names other voters';
+  }
   return null;
 }

@@ -4,6 +4,7 @@
  */
 import { formatZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
+import { withVersion } from '../voter-list.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 import { planSync } from './sync-plan.ts';
 
@@ -28,7 +29,11 @@ export function sendDifference(
       handler.proposed(zxid, ctx.nowMs);
     }
   }
-  ctx.send(handler.link, { type: 'newLeader', epoch, config: ctx.config.configText });
+  // An Apache learner with a higher version of the same configuration would store this one as
+  // stale.
+  const version = Math.max(ctx.config.verifier.version, handler.configVersion);
+  const config = withVersion(ctx.config.configText, version);
+  ctx.send(handler.link, { type: 'newLeader', epoch, config });
   ctx.log('info', `synchronising peer ${handler.sid} by ${plan.type.toUpperCase()}`, {
     lastZxid: formatZxid(handler.lastZxid),
     syncPoint: formatZxid(syncPoint),

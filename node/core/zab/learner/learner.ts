@@ -10,11 +10,13 @@
 
 import { invariant } from '../../invariant.ts';
 import { formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
-import { hasLost } from '../amnesia.ts';
+import { answerLoss, hasLost } from '../amnesia.ts';
 import { learnerInfoOf, type ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
+import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, txnOf } from '../journal-record.ts';
 import type { LinkAhead } from '../link-ahead.ts';
+import { haltsAtCut } from '../lost-writes.ts';
 import type { LeaderInfoMessage, ZabMessage } from '../messages.ts';
 import { type VoterList, voterListIn } from '../voter-list.ts';
 import { LeaderDial } from './leader-dial.ts';
@@ -23,7 +25,6 @@ import { LearnerAcks } from './learner-acks.ts';
 import { Succession, type Successor } from './succession.ts';
 import {
   type DifferenceMessage,
-  haltsAtCut,
   join,
   type Synchronization,
   synchronizationFrom,
@@ -58,6 +59,10 @@ export class Learner {
   private isUpToDate = false;
   /** The voters in the leader's configuration. */
   private leadersList: VoterList;
+  /** The leader's ensemble id, until this peer knows that it can take the leader's history. */
+  private offeredId: EnsembleId | null = null;
+  /** The voters that elected the leader are no quorum without this peer. */
+  private readonly isNeeded: boolean;
   /** The difference did not fit: ask for a snapshot on the next link that needs no promise. */
   wantsSnapshot: boolean;
   /** A snapshot was asked for on the present link. */
@@ -67,7 +72,8 @@ export class Learner {
   /** The next leader, where the present one has handed over to it. */
   successor: Successor | null = null;
 
-  constructor(ctx: ZabContext, leader: number, wantsSnapshot: boolean) {
+  constructor(ctx: ZabContext, leader: number, wantsSnapshot: boolean, isNeeded: boolean) {
+    this.isNeeded = isNeeded;
     this.ctx = ctx;
     this.leader = leader;
     this.dial = new LeaderDial(ctx, leader);
@@ -111,7 +117,7 @@ export class Learner {
     this.link = link;
     this.phase = 'discovery';
     this.watch.heard();
-    this.ctx.send(link, learnerInfoOf(this.ctx));
+    this.ctx.send(link, learnerInfoOf(this.ctx, this.leader));
   }
 
   dialFailed(attempt: number, reason: string): void {
@@ -162,6 +168,8 @@ export class Learner {
       case 'leaderInfo':
         this.watch.introduced(message);
         return this.leaderInfo(message);
+      case 'ensemble':
+        return this.offered(message.ensemble);
       case 'diff':
       case 'trunc':
       case 'snap':
@@ -211,7 +219,7 @@ export class Learner {
 
   // Discovery
 
-  private leaderInfo({ epoch, acknowledged }: LeaderInfoMessage): void {
+  private leaderInfo({ epoch, acknowledged, aheadOf }: LeaderInfoMessage): void {
     const { acceptedEpoch } = this.ctx.history;
     if (this.phase !== 'discovery' || this.epoch !== 0) {
       this.abandoned = 'LEADERINFO out of turn';
@@ -219,11 +227,12 @@ export class Learner {
     }
     if (epoch < acceptedEpoch) {
       this.abandoned = `the leader's epoch ${epoch} is before ${acceptedEpoch}, promised here`;
-      return;
+      if (aheadOf === undefined) return;
+      this.ctx.refusal = `its history is ahead of leader ${this.leader}, which has a quorum`;
+      return this.ctx.aheadOfLeader.refused(epoch, aheadOf);
     }
     if (acknowledged !== undefined && hasLost(this.ctx, acknowledged)) {
-      this.ctx.giveUpVote();
-      this.abandoned = 'this peer has given up the vote with which it introduced itself';
+      this.abandoned = answerLoss(this.ctx, this.leader, acknowledged, this.isNeeded);
       return;
     }
     this.epoch = epoch;
@@ -245,6 +254,25 @@ export class Learner {
 
   // Synchronisation
 
+  private offered(ensemble: EnsembleId): void {
+    const { current } = this.ctx.identity;
+    if (this.phase === 'discovery') this.abandoned = 'the ensemble id out of turn';
+    else if (current?.isSettled === true && current.id !== ensemble.id) {
+      this.abandoned = `leader ${this.leader} belongs to another ensemble, ${ensemble.id}`;
+    } else if (this.phase === 'synchronization') this.offeredId = ensemble;
+    else this.storeId(ensemble);
+  }
+
+  private storeId(ensemble: EnsembleId): void {
+    const { link } = this;
+    this.offeredId = null;
+    this.ctx.identity.adopt(ensemble);
+    if (ensemble.isSettled) return;
+    this.ctx.identity.whenStored(() => {
+      if (link === this.link) this.ctx.send(link, { type: 'ensemble', ensemble });
+    });
+  }
+
   private beginSync(message: DifferenceMessage): void {
     if (this.phase !== 'synchronization' || this.sync !== null) {
       this.abandoned = `${message.type.toUpperCase()} out of turn`;
@@ -254,12 +282,11 @@ export class Learner {
       this.abandoned = 'DIFF where a snapshot was asked for';
       return;
     }
+    if (message.type === 'trunc' && haltsAtCut(this.ctx, message.zxid)) return;
     if (message.type !== 'snap' && this.ctx.mustResync)
       return this.askForSnapshot('its tree is suspect');
     this.sync = synchronizationFrom(this.ctx.history, message);
     if (this.sync !== null) return;
-    const text = 'the leader asks to truncate what was committed here';
-    if (haltsAtCut(this.ctx, message.zxid, text)) return;
     this.askForSnapshot(`TRUNC to ${formatZxid(message.zxid)}, a point that is not in this log`);
   }
 
@@ -279,6 +306,7 @@ export class Learner {
     this.phase = 'connecting';
     this.epoch = 0;
     this.sync = null;
+    this.offeredId = null;
     this.installToken = -1;
     this.commitZxid = 0;
     this.isTakenAlong = false;
@@ -347,19 +375,21 @@ export class Learner {
     }
   }
 
-  /** The leader's list of voters is on this medium before the history that rests on it. */
+  /** The leader's voters and ensemble id are durable before the history that rests on them. */
   private prepare(sync: Synchronization): void {
+    const { members, identity } = this.ctx;
+    if (sync.mode === 'snap' && haltsAtCut(this.ctx, sync.committed)) return;
     this.phase = 'preparing';
-    this.ctx.members.joins(this.leadersList, () => {
+    if (this.offeredId !== null) this.storeId(this.offeredId);
+    const goOn = (): void => {
       if (sync !== this.sync) return;
       if (sync.mode === 'snap') this.installSnapshot(sync);
       else this.join(sync);
-    });
+    };
+    members.joins(this.leadersList, () => identity.whenStored(goOn));
   }
 
   private installSnapshot(sync: Synchronization): void {
-    const text = "the leader's snapshot lacks what was committed here";
-    if (haltsAtCut(this.ctx, sync.committed, text)) return;
     this.installToken = this.ctx.nextToken();
     this.ctx.put({
       type: 'installSnapshot',

@@ -2,7 +2,7 @@
  * The learner's end of synchronisation: `Synchronization` is what its leader has sent, and `join`
  * turns that into one append: history, then currentEpoch.
  */
-import { counterOf, epochOf, formatZxid, type Zxid } from '../../zxid.ts';
+import { counterOf, epochOf, type Zxid } from '../../zxid.ts';
 import { recordsOfFirstStart } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import { type History, isNext } from '../history.ts';
@@ -75,19 +75,6 @@ export class Synchronization {
   pendingEntries(): TxnRecord[] {
     return this.entries.filter((entry) => entry.zxid > this.committedZxid);
   }
-}
-
-/**
- * Halts this peer, and returns true, when the leader would cut off what is known to be committed:
- * that proves a fault somewhere. A snapshot whose leader failed before UPTODATE is not known to be
- * committed.
- */
-export function haltsAtCut(ctx: ZabContext, zxid: Zxid, text: string): boolean {
-  const { confirmed } = ctx.history;
-  if (zxid >= confirmed) return false;
-  const facts = { zxid: formatZxid(zxid), committed: formatZxid(confirmed) };
-  ctx.halt('truncateCommitted', text, facts);
-  return true;
 }
 
 /** The synchronisation that `message` begins; null for a TRUNC that cannot be carried out. */

@@ -82,8 +82,15 @@ describe('a learner is refused', () => {
     const driver = elected();
     driver.step({ type: 'linkAccepted', link: 20 });
     const message = { ...learnerInfo(2, 1), configVersion: 5 };
-    const reason = 'its configuration is newer than the leader has';
+    const reason = 'its configuration is newer than the leader has, and names other voters';
     assert.deepEqual(driver.message(20, message), close(20, reason));
+  });
+
+  it('but not one that has only a higher version of the same voters', () => {
+    const driver = elected();
+    driver.step({ type: 'linkAccepted', link: 20 });
+    const message = { ...learnerInfo(2, 1), configVersion: 5, voters: '1:2:3' };
+    assert.match(driver.message(20, message).join(), /^append .*promise/);
   });
 
   it('that says FOLLOWERINFO twice', () => {

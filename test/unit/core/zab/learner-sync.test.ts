@@ -115,7 +115,7 @@ describe('TRUNC', () => {
 
   it('below what is known to be committed stops the peer', () => {
     assert.deepEqual(promised().said(say('TRUNC 1.3')), [
-      'HALT truncateCommitted: the leader asks to truncate what was committed here',
+      'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
 
@@ -305,7 +305,7 @@ describe('SNAP', () => {
     const driver = promised();
     driver.said(say('SNAP 1.2'), say('PROPOSAL 1.3'), say('COMMIT 1.3'));
     assert.deepEqual(driver.said(newLeader(2)), [
-      "HALT truncateCommitted: the leader's snapshot lacks what was committed here",
+      'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
 });

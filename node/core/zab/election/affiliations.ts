@@ -1,0 +1,142 @@
+/**
+ * Which ensemble each of the other servers belongs to, as their votes show, and whom this server
+ * may therefore elect.
+ *
+ * A server with another settled id is foreign, and is ignored. A server without the id (Apache's,
+ * an earlier version, imported data) may be a member or not. It is elected only when it is needed:
+ * voters that share the id and form a quorum have every committed write between them.
+ */
+import { FORGETFUL_ZXID } from '../amnesia.ts';
+import type { ZabContext } from '../context.ts';
+import { areForeign, type EnsembleId } from '../identity.ts';
+import { type HistorySummary, type Notification, PeerState } from './vote.ts';
+
+/**
+ * How long a vote shows that its sender is present. A server that has just started also waits this
+ * long for the voters that share its id, because boards do not boot at the same instant.
+ */
+const PRESENT_MS = 5000;
+
+export interface ForeignServer {
+  readonly sid: number;
+  readonly ensembleId: string;
+  /** It leads, or has a leader. */
+  readonly hasLeader: boolean;
+}
+
+interface Heard {
+  readonly notification: Notification;
+  readonly atMs: number;
+}
+
+export class Affiliations {
+  private readonly ctx: ZabContext;
+  private readonly heard = new Map<number, Heard>();
+  private startedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(ctx: ZabContext) {
+    this.ctx = ctx;
+  }
+
+  started(): void {
+    this.startedAtMs = this.ctx.nowMs;
+  }
+
+  served(): void {
+    this.startedAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns whether the sender is foreign. */
+  receive(from: number, notification: Notification): boolean {
+    const { identity, config, nowMs } = this.ctx;
+    const isForeign = areForeign(identity.current, notification.ensemble);
+    if (!config.verifier.isParticipant(from) && !config.verifier.observers.has(from)) {
+      return isForeign;
+    }
+    if (isForeign && !this.isForeign(from)) {
+      const ids = `${notification.ensemble?.id}, not ${identity.current?.id}`;
+      this.ctx.log('warn', `ignoring server ${from}: its data belongs to ensemble ${ids}`);
+    }
+    this.heard.set(from, { notification, atMs: nowMs });
+    return isForeign;
+  }
+
+  /** The server may come back with other data. */
+  disconnected(sid: number): void {
+    const heard = this.heard.get(sid);
+    if (heard === undefined) return;
+    // Others may still forward votes for it, so a server without the id stays known as such.
+    if (this.isForeign(sid)) this.heard.delete(sid);
+    else this.heard.set(sid, { ...heard, atMs: Number.NEGATIVE_INFINITY });
+  }
+
+  get foreign(): readonly ForeignServer[] {
+    const sids = [...this.heard.keys()].filter((sid) => this.isForeign(sid));
+    return sids
+      .sort((a, b) => a - b)
+      .map((sid) => {
+        const state = this.heard.get(sid)?.notification.state;
+        const hasLeader = state === PeerState.leading || state === PeerState.following;
+        return { sid, ensembleId: this.idOf(sid)?.id ?? '', hasLeader };
+      });
+  }
+
+  /** Whether the ensemble is another one: it has a leader, or its servers are a quorum. */
+  get isOutvoted(): boolean {
+    const { foreign } = this;
+    return foreign.some(({ ensembleId, hasLeader }) => {
+      const sids = foreign.filter((other) => other.ensembleId === ensembleId).map(({ sid }) => sid);
+      return hasLeader || this.ctx.config.verifier.containsQuorum(new Set(sids));
+    });
+  }
+
+  mayElect(sid: number): boolean {
+    const { identity, nowMs } = this.ctx;
+    if (identity.current?.isSettled !== true || !this.heard.has(sid)) return true;
+    if (identity.isSharedBy(this.idOf(sid))) return true;
+    return !this.isForeign(sid) && !this.haveQuorum && nowMs >= this.startedAtMs + PRESENT_MS;
+  }
+
+  /** Whether the present voters that share this server's settled id are a quorum. */
+  get haveQuorum(): boolean {
+    const { identity, config, members, nowMs } = this.ctx;
+    const present = new Set([config.sid]);
+    for (const [sid, { notification, atMs }] of this.heard) {
+      const isVoting = notification.zxid !== FORGETFUL_ZXID && !isProbe(notification);
+      const isPresent = nowMs < atMs + PRESENT_MS;
+      if (isVoting && isPresent && identity.isSharedBy(notification.ensemble)) present.add(sid);
+    }
+    return identity.current?.isSettled === true && members.isQuorum(present);
+  }
+
+  /** When `mayElect` may next change by time alone. */
+  get dueMs(): number {
+    const { identity, nowMs } = this.ctx;
+    const heard = [...this.heard.values()];
+    const areAllKnown = heard.every(({ notification }) =>
+      identity.isSharedBy(notification.ensemble),
+    );
+    if (areAllKnown || identity.current?.isSettled !== true) return Number.POSITIVE_INFINITY;
+    const ends = [this.startedAtMs, ...heard.map(({ atMs }) => atMs)].map((ms) => ms + PRESENT_MS);
+    return Math.min(...ends.filter((ms) => ms > nowMs));
+  }
+
+  /** The history that the server's last vote showed. */
+  historyOf(sid: number): HistorySummary | undefined {
+    const vote = this.heard.get(sid)?.notification;
+    return vote === undefined ? undefined : { currentEpoch: vote.peerEpoch, lastZxid: vote.zxid };
+  }
+
+  private isForeign(sid: number): boolean {
+    return areForeign(this.ctx.identity.current, this.idOf(sid));
+  }
+
+  private idOf(sid: number): EnsembleId | undefined {
+    return this.heard.get(sid)?.notification.ensemble;
+  }
+}
+
+/** A server that waits for its board asks in round 0, and does not vote (onlooker.ts). */
+function isProbe({ state, electionEpoch }: Notification): boolean {
+  return state === PeerState.looking && electionEpoch === 0;
+}

@@ -1,0 +1,79 @@
+/**
+ * The ensemble id: which ensemble a server's data belongs to. Epochs and zxids of two ensembles
+ * look alike, so without it the data with the higher epoch would replace the other.
+ *
+ * The id is provisional until a quorum has stored it, and settled from then on. A provisional id
+ * gives way to the leader's. Only a settled id excludes other servers, and it never changes.
+ * leader/id-agreement.ts explains why all members settle on the same one.
+ */
+import type { ZabContext } from './context.ts';
+
+export interface EnsembleId {
+  /** Sixteen hexadecimal digits. */
+  readonly id: string;
+  readonly isSettled: boolean;
+  /** The epoch of the leader that proposed it. */
+  readonly epoch: number;
+}
+
+export const ENSEMBLE_ID_DIGITS = 16;
+
+export function isIdText(text: unknown): text is string {
+  return typeof text === 'string' && text.length === ENSEMBLE_ID_DIGITS && /^[0-9a-f]+$/.test(text);
+}
+
+/** Whether two servers provably hold the data of different ensembles. */
+export function areForeign(
+  one: EnsembleId | null | undefined,
+  other: EnsembleId | null | undefined,
+): boolean {
+  return one?.isSettled === true && other?.isSettled === true && one.id !== other.id;
+}
+
+/** This server's ensemble id, and the write that makes it durable. */
+export class Identity {
+  private readonly ctx: Pick<ZabContext, 'nextToken' | 'put'>;
+  private value: EnsembleId | null;
+  /** The last write that is not durable yet. */
+  private pendingToken: number | null = null;
+  private waiting: (() => void)[] = [];
+
+  constructor(ctx: Pick<ZabContext, 'nextToken' | 'put'>, stored: EnsembleId | null) {
+    this.ctx = ctx;
+    this.value = stored;
+  }
+
+  /** Null until a leader has proposed one. Its write may still be in progress. */
+  get current(): EnsembleId | null {
+    return this.value;
+  }
+
+  /** Whether this server's id is settled, and `other` is the same id. */
+  isSharedBy(other: EnsembleId | null | undefined): boolean {
+    return this.value?.isSettled === true && this.value.id === other?.id;
+  }
+
+  /** Replaces a provisional id. A settled one stays. */
+  adopt(ensemble: EnsembleId): void {
+    if (this.value?.isSettled === true) return;
+    this.value = ensemble;
+    this.pendingToken = this.ctx.nextToken();
+    this.ctx.put({ type: 'storeId', ensemble, token: this.pendingToken });
+  }
+
+  /** Calls `then` when `current` is durable, unless this server has left its role by then. */
+  whenStored(then: () => void): void {
+    if (this.pendingToken === null) then();
+    else this.waiting.push(then);
+  }
+
+  stored(token: number): void {
+    if (token !== this.pendingToken) return;
+    this.pendingToken = null;
+    for (const then of this.waiting.splice(0)) then();
+  }
+
+  leaveRole(): void {
+    this.waiting = [];
+  }
+}

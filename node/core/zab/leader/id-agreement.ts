@@ -1,0 +1,108 @@
+/**
+ * How a leader gives its ensemble an id: single-decree Paxos, with epochs as ballots.
+ *
+ * A voter reports its id in FOLLOWERINFO, and its ACKEPOCH promises to accept none from an earlier
+ * leader. Once a quorum has reported, the leader proposes the id of the latest epoch among the
+ * reports, or a new one if there is none. Once a quorum has stored the proposal, it is settled. Any
+ * two quorums overlap, so every later leader proposes the same id.
+ *
+ * Apache servers and earlier versions do not count: one that was rolled back may have an id that it
+ * cannot report. Nor does a voter that has lost its data (amnesia.ts). An ensemble serves without
+ * an id until enough others are there.
+ *
+ * A learner receives the id before its synchronisation and stores it before it joins the epoch. So
+ * the id follows the history through replaced cards and changes of membership.
+ */
+import type { ZabContext } from '../context.ts';
+import { areForeign, type EnsembleId } from '../identity.ts';
+import type { LearnerHandler } from './learner-handler.ts';
+
+export class IdAgreement {
+  private readonly ctx: ZabContext;
+  private readonly handlers: ReadonlyMap<number, LearnerHandler>;
+  /** By sid, the voters that have promised this epoch. A promise outlasts its connection. */
+  private readonly promised = new Map<number, LearnerHandler>();
+  private readonly storedBy = new Set<number>();
+  private readonly sent = new WeakMap<LearnerHandler, EnsembleId>();
+  private hasProposed = false;
+
+  constructor(ctx: ZabContext, handlers: ReadonlyMap<number, LearnerHandler>) {
+    this.ctx = ctx;
+    this.handlers = handlers;
+  }
+
+  /** Whether a learner with this id belongs to another ensemble than this leader or its voters. */
+  excludes(ensemble: EnsembleId | null | undefined): boolean {
+    if (ensemble?.isSettled !== true) return false;
+    if (this.offer !== null) return this.offer.id !== ensemble.id;
+    const voters = [...this.handlers.values()].filter(({ isObserver }) => !isObserver);
+    return voters.some((voter) => areForeign(voter.ensemble, ensemble));
+  }
+
+  /** The learner has promised this epoch. */
+  promisedBy(handler: LearnerHandler): void {
+    const isVoter = !handler.isObserver || handler.wasVoter;
+    if (isVoter && handler.ensemble !== undefined) this.promised.set(handler.sid, handler);
+  }
+
+  /** The learner has stored this id. */
+  acknowledged(handler: LearnerHandler, { id }: EnsembleId): void {
+    if (this.promised.get(handler.sid) === handler && id === this.offer?.id)
+      this.stored(handler.sid);
+  }
+
+  /** Call it only after discovery, which ensures that no other leader has this epoch. */
+  advance(epoch: number): void {
+    const { identity, config } = this.ctx;
+    if (config.newEnsembleId === undefined || identity.current?.isSettled === true) return;
+    const reports = [...this.promised.values()].flatMap(({ ensemble }) => ensemble ?? []);
+    const settled = reports.find((report) => report.isSettled && !this.excludes(report));
+    if (settled !== undefined) return this.publish(settled);
+    if (this.hasProposed) return this.trySettle();
+    if (!this.isQuorum([config.sid, ...this.promised.keys()])) return;
+    if (identity.current !== null) reports.push(identity.current);
+    const [latest] = reports.sort((a, b) => b.epoch - a.epoch);
+    this.hasProposed = true;
+    this.publish({ id: latest?.id ?? config.newEnsembleId, isSettled: false, epoch });
+    identity.whenStored(() => this.stored(config.sid));
+  }
+
+  /** Sends the id to a learner that understands it and does not have it yet. */
+  send(handler: LearnerHandler): void {
+    const { offer } = this;
+    if (offer === null || handler.ensemble === undefined || this.sent.get(handler) === offer)
+      return;
+    if (handler.ensemble?.isSettled === true && handler.ensemble.id === offer.id) return;
+    this.sent.set(handler, offer);
+    this.ctx.send(handler.link, { type: 'ensemble', ensemble: offer });
+  }
+
+  /** A provisional id of an earlier epoch is only a report: it may have lost to another. */
+  private get offer(): EnsembleId | null {
+    const { current } = this.ctx.identity;
+    return this.hasProposed || current?.isSettled === true ? current : null;
+  }
+
+  private stored(sid: number): void {
+    this.storedBy.add(sid);
+    this.trySettle();
+  }
+
+  private trySettle(): void {
+    const { offer } = this;
+    if (offer === null || offer.isSettled || !this.isQuorum(this.storedBy)) return;
+    this.publish({ ...offer, isSettled: true });
+  }
+
+  private publish(ensemble: EnsembleId): void {
+    this.ctx.identity.adopt(ensemble);
+    if (ensemble.isSettled) this.ctx.log('info', `the ensemble id is ${ensemble.id}`);
+    for (const handler of this.handlers.values()) if (handler.isForwarding) this.send(handler);
+  }
+
+  private isQuorum(sids: Iterable<number>): boolean {
+    const { sid: own, verifier } = this.ctx.config;
+    const counted = [...sids].filter((sid) => sid === own || this.promised.get(sid)?.hasVote);
+    return verifier.containsQuorum(new Set(counted));
+  }
+}

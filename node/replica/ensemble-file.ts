@@ -1,0 +1,79 @@
+/**
+ * The file `ensemble` in dataDir: this server's ensemble id (core/zab/identity.ts). It is not a
+ * journal record, because earlier versions take an unknown record for a torn tail.
+ *
+ * The id describes one journal. An empty file `NAME.id` in the journal's directory names the
+ * journal, and `ensemble` repeats that name. So the id is void once the journal has been removed,
+ * imported anew, or replaced by that of another server.
+ */
+import path from 'node:path';
+import type { Log } from '../core/log-sink.ts';
+import { type EnsembleId, isIdText } from '../core/zab/identity.ts';
+import type { DataDirs } from '../log/data-dir.ts';
+import type { Disk } from '../log/disk.ts';
+import { segmentSeq } from '../log/journal/segment-header.ts';
+import { readStateLines } from './state-file.ts';
+
+export const ENSEMBLE_NAME = 'ensemble';
+
+const MARKER = /^[0-9a-f]{32}\.id$/;
+
+/**
+ * Blocks. The name of the journal; null if it has none. Call it before recovery, which starts a new
+ * journal if there is none: that one must not inherit the name.
+ */
+export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null {
+  const directory = path.join(dataLogDir, 'journal');
+  const names = disk.listSync(directory);
+  const markers = names.filter((name) => MARKER.test(name));
+  const hasJournal = names.some((name) => segmentSeq(name) !== null);
+  // Two markers mean that one journal was copied over another.
+  if (hasJournal && markers.length === 1) return path.basename(markers[0] ?? '', '.id');
+  for (const marker of markers) disk.removeSync(path.join(directory, marker));
+  if (markers.length > 0) disk.syncDirectorySync(directory);
+  return null;
+}
+
+/** Blocks. `name` is 32 random hexadecimal digits. */
+export function nameJournal(disk: Disk, { dataLogDir }: DataDirs, name: string): string {
+  const directory = path.join(dataLogDir, 'journal');
+  disk.openSync(path.join(directory, `${name}.id`), 'create').closeSync();
+  disk.syncDirectorySync(directory);
+  return name;
+}
+
+/** Blocks. Null if there is no id for this journal; the next leader then supplies one. */
+export function readEnsembleId(
+  disk: Disk,
+  dataDir: string,
+  journal: string,
+  log: Log,
+): EnsembleId | null {
+  const lines = readStateLines(disk, dataDir, ENSEMBLE_NAME);
+  if (lines === null) return null;
+  const value = (key: string): string =>
+    lines.find((line) => line.startsWith(`${key}=`))?.slice(key.length + 1) ?? '';
+  const [id, state, epoch] = [value('id'), value('state'), value('epoch')];
+  const file = path.join(dataDir, ENSEMBLE_NAME);
+  if (!isIdText(id) || !/^(settled|provisional)$/.test(state) || !/^\d{1,9}$/.test(epoch)) {
+    log.warn(`ignoring ${file}, which is damaged; this server takes the id of its next leader`);
+    return null;
+  }
+  if (value('journal') !== journal) {
+    log.info(`ignoring ${file}, which belongs to another journal`);
+    return null;
+  }
+  // A process that was killed may have renamed the file without flushing the directory.
+  disk.syncDirectorySync(dataDir);
+  return { id, isSettled: state === 'settled', epoch: Number(epoch) };
+}
+
+export function ensembleText({ id, isSettled, epoch }: EnsembleId, journal: string): string {
+  return [
+    '# The ensemble to which this data belongs. To join another one: picket set-aside',
+    `id=${id}`,
+    `state=${isSettled ? 'settled' : 'provisional'}`,
+    `epoch=${epoch}`,
+    `journal=${journal}\n`,
+  ].join('\n');
+}

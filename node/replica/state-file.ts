@@ -1,0 +1,71 @@
+/**
+ * A small text file in dataDir that the core replaces as a whole: `voters` or `ensemble`. Lines
+ * that begin with # are comments. If several writes wait, only the last one is carried out.
+ */
+import path from 'node:path';
+import type { Disk } from '../log/disk.ts';
+import { TEMPORARY_SUFFIX } from '../log/journal/segment-pool.ts';
+import { replaceFile } from '../log/replace-file.ts';
+
+/** Blocks. The lines without comments; null if the file does not exist. */
+export function readStateLines(disk: Disk, dataDir: string, name: string): string[] | null {
+  if (!disk.listSync(dataDir).includes(name)) return null;
+  const lines = new TextDecoder().decode(disk.readFileSync(path.join(dataDir, name))).split('\n');
+  return lines.map((line) => line.trim()).filter((line) => !/^(#|$)/.test(line));
+}
+
+export class StateFile {
+  private readonly disk: Disk;
+  private readonly file: string;
+  private readonly onStored: (token: number) => void;
+  private readonly onFailed: (error: Error) => void;
+  private isWriting = false;
+  private next: { readonly text: string; readonly token: number } | null = null;
+  private isClosed = false;
+
+  /** Blocks: creates the directory, and removes the temporary file that a power cut has left. */
+  constructor(
+    disk: Disk,
+    file: string,
+    onStored: (token: number) => void,
+    onFailed: (error: Error) => void,
+  ) {
+    this.disk = disk;
+    this.file = file;
+    this.onStored = onStored;
+    this.onFailed = onFailed;
+    disk.makeDirectorySync(path.dirname(file));
+    const left = `${file}${TEMPORARY_SUFFIX}`;
+    if (disk.listSync(path.dirname(file)).includes(path.basename(left))) disk.removeSync(left);
+  }
+
+  store(text: string, token: number): void {
+    this.next = { text, token };
+    if (!this.isWriting) this.write();
+  }
+
+  /** Nothing more is written. */
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private write(): void {
+    const { next } = this;
+    this.next = null;
+    if (next === null || this.isClosed) return;
+    this.isWriting = true;
+    replaceFile(
+      this.disk,
+      this.file,
+      [new TextEncoder().encode(next.text)],
+      () => this.isClosed,
+      (error) => {
+        this.isWriting = false;
+        if (error !== null) return this.onFailed(error);
+        this.onStored(next.token);
+        // `onStored` may have begun the next write.
+        if (!this.isWriting) this.write();
+      },
+    );
+  }
+}

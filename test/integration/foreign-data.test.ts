@@ -1,0 +1,146 @@
+/**
+ * Real servers on data that is foreign or that the ensemble has lost, and the commands they name.
+ */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { clientOf } from '../helpers/client-tree.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
+import { Program, until } from '../helpers/processes.ts';
+import { picketStatus, statusJson } from '../helpers/status-command.ts';
+
+const WAIT_MS = 60_000;
+
+function dataDir(ensemble: PicketEnsemble, sid: number): string {
+  return path.join(ensemble.server(sid).dir, 'data');
+}
+
+function copyData(from: string, to: string): void {
+  fs.rmSync(to, { recursive: true, force: true });
+  fs.cpSync(from, to, { recursive: true, filter: (file) => !file.endsWith('.sock') });
+}
+
+async function create(ensemble: PicketEnsemble, sid: number, znode: string): Promise<void> {
+  const client = await clientOf(ensemble, [sid]);
+  await client.create(znode, 'value');
+  await client.close();
+}
+
+async function children(ensemble: PicketEnsemble, sid: number): Promise<string[]> {
+  const client = await clientOf(ensemble, [sid]);
+  const names = await client.getChildren('/');
+  await client.close();
+  return [...names].filter((name) => name !== 'zookeeper').sort();
+}
+
+function settledId(ensemble: PicketEnsemble, sid: number): Promise<string> {
+  const file = path.join(dataDir(ensemble, sid), 'ensemble');
+  return until(`the id of server ${sid}`, WAIT_MS, () => {
+    const text = fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
+    return /^id=(\w+)\nstate=settled$/m.exec(text)?.[1];
+  });
+}
+
+async function picket(...args: string[]): Promise<{ code: number | null; text: string }> {
+  const program = new Program(process.execPath, [`${REPO_DIR}/dist/node/cli/main.js`, ...args]);
+  const { code } = await program.ended;
+  return { code, text: program.output };
+}
+
+/** The arguments of the first such command that the server's log names. */
+function advised(ensemble: PicketEnsemble, sid: number, command: RegExp): Promise<string[]> {
+  return until(`server ${sid} to advise ${command}`, WAIT_MS, () => {
+    return command.exec(ensemble.log(sid, 200))?.[1]?.split(' ');
+  });
+}
+
+test('a card from another ensemble is refused, and joins once it is set aside', async (context) => {
+  const [other, own] = await Promise.all([PicketEnsemble.start(3), PicketEnsemble.start(3)]);
+  context.after(() => Promise.all([other.stop(), own.stop()]));
+  for (let round = 0; round < 2; round += 1) {
+    for (const sid of [1, 2, 3]) await other.kill(sid);
+    for (const sid of [1, 2, 3]) await other.restart(sid, false);
+    await other.serving();
+  }
+  await create(other, 3, '/foreign');
+  await create(own, 1, '/own');
+  const [foreignId, ownId] = [await settledId(other, 3), await settledId(own, 1)];
+  await settledId(own, 2);
+  await Promise.all([other.kill(3), own.kill(3)]);
+  copyData(dataDir(other, 3), dataDir(own, 3));
+  await own.restart(3, false);
+
+  const command = await advised(own, 3, /another ensemble.*: picket (set-aside \S+zoo\.cfg)/);
+  const status = await statusJson(own.server(1).clientPort);
+  assert.deepEqual([status.code, status.ensembleId], [30, ownId]);
+  assert.deepEqual(status.foreignServers, [{ sid: 3, ensembleId: foreignId }]);
+  for (const sid of [1, 3]) {
+    const { text } = await picketStatus(own.server(sid).clientPort);
+    assert.match(text, new RegExp(`ensemble,?\\s${foreignId}[^]*picket\\sset-aside`));
+  }
+  assert.equal((await picket(...command)).code, 22, 'not while the server runs');
+
+  await own.kill(3, 'SIGTERM');
+  assert.equal((await picket(...command)).code, 0);
+  assert.match((await picket(...command)).text, /no data to set aside/);
+  await own.restart(3);
+  assert.deepEqual(await children(own, 3), ['own']);
+  assert.equal(await settledId(own, 3), ownId);
+  const kept = await picket('log', 'dump', path.join(dataDir(own, 3), 'set-aside.1'));
+  assert.match(kept.text, /\/foreign/);
+});
+
+test('the only holder of lost writes exits with code 29 and can list them', async (context) => {
+  const ensemble = await PicketEnsemble.start(3);
+  context.after(() => ensemble.stop());
+  await create(ensemble, 3, '/kept');
+  await ensemble.kill(3);
+  await ensemble.kill(2);
+  const copy = path.join(ensemble.server(2).dir, 'copy');
+  copyData(dataDir(ensemble, 2), copy);
+  await ensemble.restart(2);
+  await ensemble.serving([1]);
+  await create(ensemble, 1, '/lost');
+  await Promise.all([ensemble.kill(1), ensemble.kill(2)]);
+  copyData(copy, dataDir(ensemble, 2));
+  // Twice, so that they do not write in the epoch of the lost write.
+  for (let round = 0; round < 2; round += 1) {
+    for (const sid of [2, 3]) await ensemble.kill(sid);
+    for (const sid of [2, 3]) await ensemble.restart(sid, false);
+    await ensemble.serving([2, 3]);
+  }
+  await create(ensemble, 2, '/new');
+
+  await ensemble.restart(1, false);
+  await until('server 1 to exit', WAIT_MS, () => ensemble.pid(1) === undefined);
+  assert.equal(ensemble.exitCode(1), 29);
+  for (const sid of [2, 3]) {
+    await until(`the status of server ${sid} to name the loss`, WAIT_MS, async () => {
+      const { boards } = await statusJson(ensemble.server(sid).clientPort);
+      return /acknowledged writes .* picket log dump/.test(boards[0]?.reason ?? '');
+    });
+  }
+  const list = await advised(ensemble, 1, /picket (log dump \S+ --after 0x\w+)/);
+  assert.deepEqual((await picket(...list)).text.match(/\/(kept|lost|new)/g), ['/lost']);
+  assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
+});
+
+test('set-aside leaves a journal on another disk there', async (context) => {
+  const ensemble = await PicketEnsemble.start(1);
+  context.after(() => ensemble.stop());
+  await create(ensemble, 1, '/old');
+  const id = await settledId(ensemble, 1);
+  await ensemble.kill(1);
+  const { dir } = ensemble.server(1);
+  const [link, disk] = [path.join(dataDir(ensemble, 1), 'journal'), path.join(dir, 'disk')];
+  fs.renameSync(link, disk);
+  fs.symlinkSync(disk, link);
+  const names = fs.readdirSync(disk);
+  assert.equal((await picket('set-aside', path.join(dir, 'zoo.cfg'))).code, 0);
+  assert.deepEqual(fs.readdirSync(path.join(disk, 'set-aside.1')), names);
+  await ensemble.restart(1);
+  assert.deepEqual(await children(ensemble, 1), []);
+  assert.ok(fs.lstatSync(link).isSymbolicLink());
+  assert.notEqual(await settledId(ensemble, 1), id);
+});

@@ -1,0 +1,35 @@
+/** Apache servers with reconfigEnabled raise their configuration's version when they first lead. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { apacheMissing } from '../helpers/apache.ts';
+import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
+import { awaitEqualZxids, awaitLeader } from '../helpers/ensemble.ts';
+import { fourLetter } from '../helpers/four-letter.ts';
+import { MixedEnsemble } from '../helpers/mixed.ts';
+
+const skip = apacheMissing() ?? false;
+
+test('Picket leads Apache servers with a higher version of its list', { skip }, async (context) => {
+  const ensemble = await MixedEnsemble.start({
+    apache: 2,
+    picket: 1,
+    first: 'apache',
+    apacheConfig: ['reconfigEnabled=true'],
+  });
+  context.after(() => ensemble.stop());
+  const first = await awaitLeader(ensemble);
+  assert.match(await fourLetter(ensemble.server(first).clientPort, 'conf'), /version=[1-9]0{8}/);
+  const client = await clientOf(ensemble, [3]);
+  context.after(() => client.close());
+  await client.create('/before', '');
+  await awaitEqualZxids(ensemble);
+
+  await ensemble.kill(first);
+  assert.equal(await awaitLeader(ensemble, first), 3);
+  await client.create('/after', '');
+  await ensemble.restart(first);
+  await ensemble.kill(3);
+  await ensemble.restart(3);
+  await ensemble.serving();
+  await assertEqualTrees(ensemble);
+});

@@ -1,0 +1,86 @@
+/**
+ * The agreement on an ensemble id, under crashes, partitions and rollbacks at each of its steps.
+ */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { History } from '../../../../node/core/zab/history.ts';
+import { lastBeforeLoss } from '../../../../node/core/zab/lost-writes.ts';
+import { ZabCluster } from '../../../helpers/zab-cluster.ts';
+import { type DriverOptions, stateOf } from '../../../helpers/zab-driver.ts';
+import { parseZxid, zxidText } from '../../../helpers/zab-text.ts';
+
+const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;
+
+/** Returns the ids that were ever proposed. */
+function agree(seed: number, participants: number, hasRollbacks: boolean): Set<string> {
+  const cluster = new ZabCluster({ seed, participants, observers: seed % 2 });
+  const { prng, time, nodes } = cluster;
+  const [proposed, settled] = [new Set<string>(), new Set<string>()];
+  let isCalm = false;
+  const anyone = (): number => 1 + prng.below(nodes.size);
+  const restart = (sid: number): void => {
+    cluster.crash(sid);
+    time.at(time.nowMs + prng.below(2500), () => {
+      if (cluster.node(sid).peer !== null) return;
+      cluster.node(sid).usesIds = isCalm || !hasRollbacks || !prng.oneIn(3);
+      cluster.start(sid);
+    });
+  };
+  const strike = (sid: number): void => {
+    if (isCalm) return;
+    if (prng.oneIn(8)) for (const each of nodes.keys()) restart(each);
+    else if (!prng.oneIn(3)) restart(sid);
+    else {
+      for (const other of nodes.keys()) if (other !== sid) cluster.partition(sid, other);
+      time.at(time.nowMs + prng.below(2500), () => cluster.heal());
+    }
+  };
+  cluster.onStoreId = (sid, { id, isSettled }) => {
+    (isSettled ? settled : proposed).add(id);
+    if (settled.size > 1) cluster.fail(`${sid} settles on a second id`);
+    if (prng.oneIn(4)) return;
+    const victim = prng.oneIn(3) ? anyone() : sid;
+    time.at(time.nowMs + prng.below(25), () => strike(victim));
+  };
+  for (const node of nodes.values()) node.usesIds = true;
+  cluster.startAll();
+  for (let round = 0; round < 8; round += 1) {
+    cluster.runFor(1000);
+    cluster.propose('write');
+    if (hasRollbacks) strike(anyone());
+  }
+  isCalm = true;
+  cluster.heal();
+  for (const node of nodes.values()) if (!node.usesIds) restart(node.sid);
+  const isDone = (): boolean =>
+    cluster.isSettled() && [...nodes.values()].every(({ ensemble }) => ensemble?.isSettled);
+  cluster.runUntil(isDone, 60_000, 'every member serves with the settled id');
+  return proposed;
+}
+
+for (const hasRollbacks of [false, true]) {
+  it(`all members settle on one id${hasRollbacks ? ', also across rollbacks' : ''}`, () => {
+    let contested = 0;
+    for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
+      if (agree(seed, seed % 5 === 0 ? 5 : 3, hasRollbacks).size > 1) contested += 1;
+    }
+    assert.ok(contested > Number(SEEDS) / 20, `leaders competed in only ${contested} runs`);
+  });
+}
+
+it('a leader proves a loss only from its transactions and from epochs that have some', () => {
+  const loss = (committed: string, options: DriverOptions): string | null => {
+    const zxid = lastBeforeLoss(new History(stateOf(options)), parseZxid(committed));
+    return zxid === null ? null : zxidText(zxid);
+  };
+  const epoch = (number: number, base: string) => ({ epoch: number, base: parseZxid(base) });
+  assert.equal(loss('1.3', { log: '1.1-3 3.1' }), null);
+  assert.equal(loss('1.4', { log: '1.1-3 3.1' }), '1.3');
+  assert.equal(loss('2.1', { log: '1.1-3 3.1' }), '1.3');
+  assert.equal(loss('2.0', { log: '1.1-3 3.1' }), null);
+  const purged = { base: '3.9', committed: '3.9', log: '3.10' };
+  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(3, '1.3')] }), '1.3');
+  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '2.5')] }), '1.3');
+  assert.equal(loss('1.3', { ...purged, ancestry: [epoch(3, '1.3')] }), null);
+  assert.equal(loss('1.4', { ...purged, ancestry: [epoch(2, '1.3'), epoch(3, '1.4')] }), null);
+});
