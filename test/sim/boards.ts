@@ -1,11 +1,14 @@
 /** Simulated boards without any plan of faults: what happens to them is up to the test. */
+import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
+import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { planOf } from './plan.ts';
 import { SimClient } from './world/sim-client.ts';
 
 export interface Traits {
+  readonly seed?: number;
   /** The peers have no key for announcements. */
   readonly isWithoutKey?: boolean;
   /** Each board has a host; `ensemble.hosts` has to be started. */
@@ -22,6 +25,7 @@ export class Boards {
     this.ensemble = new SimEnsemble({
       plan: {
         ...planOf(1),
+        seed: traits.seed ?? 1,
         participants,
         observers: 0,
         tickTimeMs: 2000,
@@ -58,6 +62,24 @@ export class Boards {
     });
     client.start();
     return client;
+  }
+
+  /** Creates a znode through the server `sid`, which has to succeed. */
+  async create(sid: number, path: string): Promise<void> {
+    const client = this.client(sid);
+    await this.runFor(500);
+    const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+    const operation = client.request({
+      type: OpCode.create,
+      path,
+      data: null,
+      acl,
+      flags: 0,
+      ttlMs: 0,
+    });
+    await this.runFor(500);
+    client.stop();
+    assert.equal(operation?.outcome.type, 'ok');
   }
 
   async runFor(ms: number): Promise<void> {

@@ -12,6 +12,7 @@ import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
 import { unseen } from './campaign/unseen.ts';
 import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
+import { identityPlanOf, withForeignData } from './foreign-data.ts';
 import { hostPlanOf, lastWordsPlanOf } from './host-plans.ts';
 import {
   boardPlanOf,
@@ -44,6 +45,7 @@ const HELP = `usage: npm run soak -- [options]
   --relapses      one voter forgets at the worst moment
   --corrupted     the memory of one board lies
   --members       voters come and go, and boards come back with old files
+  --identity      faults while the ensemble id is agreed on, and foreign cards
   --hosts         peers, their hosts and the supervisor fail
   --words         last words that are forged, recorded, late, repeated or lost
   --cards         besides all other faults, cards of voters are replaced by empty ones
@@ -71,6 +73,7 @@ const { values } = parseArgs({
     words: { type: 'boolean', default: false },
     hosts: { type: 'boolean', default: false },
     cards: { type: 'boolean', default: false },
+    identity: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -97,8 +100,14 @@ const SUBJECTS = [
   ['hosts', hostPlanOf],
   ['cards', forgetfulPlanOf],
   ['members', membersPlanOf],
+  ['identity', identityPlanOf],
 ] as const;
-const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', planOf];
+const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', mixedPlanOf];
+
+function mixedPlanOf(seed: number, durationMs: number): Plan {
+  const plan = planOf(seed, durationMs);
+  return seed % 3 === 0 ? withForeignData(plan) : plan;
+}
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);

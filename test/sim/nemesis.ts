@@ -1,4 +1,7 @@
 /** Carries the faults of a plan out, and takes each back when its time is over. */
+import type { Input } from '../../node/core/zab/inputs.ts';
+import type { Output } from '../../node/core/zab/outputs.ts';
+import type { SimDisk } from '../helpers/sim-disk.ts';
 import type { SimEnsemble } from './ensemble.ts';
 import { nameOf, type Plan, type Target, type TimedFault } from './plan.ts';
 import { relapse } from './relapse.ts';
@@ -12,6 +15,9 @@ const SLOW = { delayMaxMs: 300, lateOneIn: 10, lateMaxMs: 3000 };
 export class Nemesis {
   /** How often each kind was carried out. */
   readonly counts = new Map<string, number>();
+  /** By sid - 1; empty unless the plan needs them. */
+  foreignCards: readonly SimDisk[] = [];
+  private idSteps = 0;
   private readonly ensemble: SimEnsemble;
   private readonly plan: Plan;
   private readonly clients: readonly SimClient[];
@@ -22,7 +28,18 @@ export class Nemesis {
     this.plan = plan;
     this.clients = clients;
     for (const fault of plan.faults) {
-      ensemble.time.at(fault.atMs, () => this.begin(fault));
+      if (fault.afterIdStep === undefined) ensemble.time.at(fault.atMs, () => this.begin(fault));
+    }
+  }
+
+  /** Counts the steps of the agreement on the ensemble id: each write's beginning and end. */
+  zabStepped(_board: SimBoard, input: Input, outputs: readonly Output[]): void {
+    if (input.type !== 'idStored' && !outputs.some(({ type }) => type === 'storeId')) return;
+    const { time } = this.ensemble;
+    this.idSteps += 1;
+    for (const fault of this.plan.faults) {
+      if (fault.afterIdStep === this.idSteps)
+        time.at(time.nowMs + fault.atMs, () => this.begin(fault));
     }
   }
 
@@ -35,6 +52,7 @@ export class Nemesis {
     network.healAll();
     falseWords.end();
     for (const board of boards) {
+      board.returnOwnCard();
       board.heat(ROOM_CELSIUS);
       board.sag(false);
       board.medium.calm();
@@ -111,6 +129,8 @@ export class Nemesis {
   ): (() => void) | null {
     const { network, log } = this.ensemble;
     const start = (): void => board.start();
+    // The checkers know nothing of a foreign card, so nothing else happens to it.
+    if (board.hasForeignCard) return null;
     switch (fault.kind) {
       case 'kill':
         board.kill();
@@ -163,6 +183,8 @@ export class Nemesis {
         return this.bitRot(fault, board);
       case 'newCard':
         return this.newCard(board);
+      case 'foreignCard':
+        return this.foreignCard(board);
       case 'lastWords':
         log.note(board.sid, `has last words that are ${fault.how}`);
         return this.ensemble.falseWords.begin(fault.how, board);
@@ -249,11 +271,12 @@ export class Nemesis {
   private observerAway(index: number, returnsEmpty: boolean): (() => void) | null {
     const observers = this.ensemble.boards.slice(this.plan.participants);
     const board = observers[index % observers.length];
-    if (board === undefined) return null;
+    if (board === undefined || board.hasForeignCard) return null;
     if (returnsEmpty) board.cutPower();
     else board.stop();
     return () => {
       // Somebody else may have started it meanwhile; the card is changed all the same.
+      board.returnOwnCard();
       if (returnsEmpty) board.cutPower();
       if (returnsEmpty) board.changeCard(null);
       board.start();
@@ -271,6 +294,21 @@ export class Nemesis {
     board.cutPower();
     board.changeCard(null);
     return () => board.start();
+  }
+
+  /** One at a time, and only among settled ids: a provisional one excludes nobody. */
+  private foreignCard(board: SimBoard): (() => void) | null {
+    const card = this.foreignCards[board.sid - 1];
+    const isReady = ({ hasSettledId, hasForeignCard }: SimBoard) => hasSettledId && !hasForeignCard;
+    if (card === undefined || this.voters.length < 3 || !this.ensemble.boards.every(isReady)) {
+      return null;
+    }
+    board.insertForeignCard(card);
+    board.start();
+    return () => {
+      board.returnOwnCard();
+      board.start();
+    };
   }
 
   private isolate(board: SimBoard, from: readonly (SimBoard | SimClient)[]): () => void {

@@ -81,6 +81,8 @@ export type Fault =
   | { readonly kind: 'observerAway'; readonly index: number; readonly returnsEmpty: boolean }
   /** The board of a voter is without power for `forMs`, and has an empty card afterwards. */
   | { readonly kind: 'newCard'; readonly target: Target }
+  /** For `forMs` the board runs with the card of another ensemble: see foreign-data.ts. */
+  | { readonly kind: 'foreignCard'; readonly target: Target }
   /** A voter comes back with less than it had acknowledged, and its leader goes: see relapse.ts. */
   | { readonly kind: 'relapse'; readonly how: 'empty card' | 'earlier card' }
   /** The processor is so hot for `forMs`. */
@@ -107,7 +109,12 @@ export type Fault =
   /** Every client hangs up and goes elsewhere. */
   | { readonly kind: 'moveClients' };
 
-export type TimedFault = Fault & { readonly atMs: number; readonly forMs: number };
+export type TimedFault = Fault & {
+  readonly atMs: number;
+  readonly forMs: number;
+  /** `atMs` counts from this step of the agreement on the ensemble id, not from the start. */
+  readonly afterIdStep?: number;
+};
 
 export interface Plan {
   readonly seed: number;

@@ -15,6 +15,7 @@ import { Announced } from './checkers/announced.ts';
 import type { Checker, Scene } from './checkers/checker.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
+import { Identity } from './checkers/identity.ts';
 import { Linearizable } from './checkers/linearizable.ts';
 import { Outlive } from './checkers/outlive.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
@@ -28,6 +29,7 @@ import { Silence } from './checkers/silence.ts';
 import { SoftFaults } from './checkers/soft-faults.ts';
 import { Transients } from './checkers/transients.ts';
 import { addressOf, SimEnsemble } from './ensemble.ts';
+import { foreignCards } from './foreign-data.ts';
 import { Nemesis } from './nemesis.ts';
 import type { Plan } from './plan.ts';
 import { CREDENTIALS } from './regions.ts';
@@ -71,6 +73,7 @@ class Run {
   private readonly hearing: readonly Checker[];
   private readonly sightings: Sightings;
   private readonly agreement: Agreement;
+  private readonly identity: Identity;
   private readonly clients: readonly SimClient[];
   private readonly workload: Workload;
   private readonly nemesis: Nemesis;
@@ -81,7 +84,9 @@ class Run {
       plan,
       linesMax: options.linesMax ?? 0,
       echo: options.echo ?? null,
-      onStarted: (board) => attach(board, this.checkers),
+      onStarted: (board) => {
+        attach(board, board.hasForeignCard ? [this.identity] : [...this.checkers, this.nemesis]);
+      },
       onHalted: (board) => this.tell((checker) => checker.halted?.(board)),
       hooks: (board) => ({
         onTreeReplaced: () => this.tell((checker) => checker.replaced?.(board)),
@@ -92,6 +97,7 @@ class Run {
     const { ensemble, history, clients } = this;
     const scene: Scene = { plan, ensemble, history, clients };
     this.agreement = new Agreement(scene);
+    this.identity = new Identity(scene);
     const results = new Results(scene, this.agreement);
     const published = new Published(scene, results);
     this.sightings = new Sightings(scene, this.agreement, published);
@@ -107,6 +113,7 @@ class Run {
       new Relief(scene),
       new Announced(),
       new Amnesia(),
+      this.identity,
       new Sessions(scene),
       results,
       new Watches(scene, results),
@@ -134,6 +141,9 @@ class Run {
 
   async execute(): Promise<RunResult> {
     let violation: Violation | null = null;
+    if (this.plan.faults.some(({ kind }) => kind === 'foreignCard')) {
+      this.nemesis.foreignCards = await foreignCards(this.ensemble.boards.length);
+    }
     try {
       for (const board of this.ensemble.boards) board.start();
       this.ensemble.hosts?.start();

@@ -9,6 +9,7 @@ import { DIVERGENCE_BUGS } from './divergence-bugs.ts';
 import { ELECTION_BUGS } from './election-bugs.ts';
 import { HAND_OVER_BUGS } from './hand-over-bugs.ts';
 import { HOST_BUGS } from './host-bugs.ts';
+import { IDENTITY_BUGS } from './identity-bugs.ts';
 import { LAST_WORDS_BUGS } from './last-words-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
@@ -28,6 +29,7 @@ export const BUGS: readonly Bug[] = [
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
   ...MEMBERS_BUGS,
+  ...IDENTITY_BUGS,
   ...TRANSIENT_BUGS,
   ...ACCESS_BUGS,
   ...RETURN_BUGS,

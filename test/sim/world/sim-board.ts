@@ -91,6 +91,8 @@ export class SimBoard {
   onPower: ((isOn: boolean) => void) | null = null;
   private readonly options: BoardOptions;
   private readonly crystal: Crystal;
+  /** Its own card, while it runs with a foreign one. */
+  private ownMedium: SimMedium | null = null;
   private wallOffsetMs = 0;
   private isStopping = false;
   private startsAgain = false;
@@ -283,7 +285,37 @@ export class SimBoard {
 
   /** Whether a quorum may count on it, as far as it knows itself. */
   get hasVote(): boolean {
-    return this.peer?.peer.history.hasVote === true;
+    return this.peer?.peer.history.hasVote === true && !this.hasForeignCard;
+  }
+
+  get hasForeignCard(): boolean {
+    return this.ownMedium !== null;
+  }
+
+  /** Whether its settled ensemble id would survive a power cut. */
+  get hasSettledId(): boolean {
+    const disk = this.medium.disk.durable();
+    if (!disk.listSync('/data').includes('ensemble')) return false;
+    return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
+  }
+
+  /** The board is without power afterwards, as after `returnOwnCard`. */
+  insertForeignCard(image: SimDisk): void {
+    this.cutPower();
+    this.options.log.note(this.sid, 'gets the card of another ensemble');
+    this.ownMedium = this.medium;
+    this.lostMedia.push(this.medium);
+    this.medium = this.newMedium();
+    this.medium.disk.restore(image);
+  }
+
+  returnOwnCard(): void {
+    if (this.ownMedium === null) return;
+    this.cutPower();
+    this.options.log.note(this.sid, 'gets its own card back');
+    this.lostMedia.pop();
+    this.medium = this.ownMedium;
+    this.ownMedium = null;
   }
 
   /** Another card: everything is forgotten, or all that has come since `image` was taken. */

@@ -1,0 +1,83 @@
+/** Bugs in how servers tell their ensemble's data from foreign or outdated data. */
+import { identityPlanOf } from '../foreign-data.ts';
+import type { Plan } from '../plan.ts';
+import type { Bug } from './bug.ts';
+
+const narrow = ({ seed }: Plan): Plan => identityPlanOf(seed);
+
+export const IDENTITY_BUGS: readonly Bug[] = [
+  {
+    name: 'foreign-card-admitted',
+    what: 'a server votes with servers of another ensemble',
+    file: 'core/zab/identity',
+    from: '&& one.id !== other.id',
+    to: '&& false',
+    also: { file: 'core/zab/election/affiliations', from: '!this.heard.has(sid)', to: 'true' },
+    narrow,
+    seedsMax: 10,
+    isQuick: true,
+  },
+  {
+    name: 'id-settled-without-quorum',
+    what: 'a leader settles the ensemble id as soon as it has stored it itself',
+    file: 'core/zab/leader/id-agreement',
+    from: ' || !this.isQuorum(this.storedBy)',
+    to: '',
+    narrow,
+    seedsMax: 300,
+  },
+  {
+    name: 'provisional-id-ignored',
+    what: 'a leader proposes a new id although a voter reports a provisional one',
+    file: 'core/zab/leader/id-agreement',
+    from: 'latest?.id ?? config.newEnsembleId',
+    to: 'config.newEnsembleId',
+    test: 'unit/core/zab/identity',
+    seedsMax: 0,
+  },
+  {
+    name: 'oldest-provisional-id-wins',
+    what: 'a leader proposes the provisional id of the earliest epoch',
+    file: 'core/zab/leader/id-agreement',
+    from: 'b.epoch - a.epoch',
+    to: 'a.epoch - b.epoch',
+    test: 'unit/core/zab/identity',
+    seedsMax: 0,
+  },
+  {
+    name: 'rolled-back-server-counts-for-the-id',
+    what: 'a leader takes a server that cannot report an id for one that has none',
+    file: 'core/zab/leader/id-agreement',
+    from: 'isVoter && handler.ensemble !== undefined',
+    to: 'isVoter',
+    test: 'unit/core/zab/identity',
+    seedsMax: 0,
+  },
+  {
+    name: 'newcomer-deposes-leader',
+    what: 'data without an id and with a later epoch deposes a leader that has a quorum',
+    file: 'core/zab/leader/leader',
+    from: 'handler.isAhead = this.isAhead(info);',
+    to: '',
+    test: 'sim/foreign-data',
+    seedsMax: 0,
+  },
+  {
+    name: 'members-elect-an-outsider',
+    what: 'a quorum that shares an id elects a server without one',
+    file: 'core/zab/election/affiliations',
+    from: ' && !this.haveQuorum',
+    to: ' || !this.isForeign(sid)',
+    test: 'sim/foreign-data',
+    seedsMax: 0,
+  },
+  {
+    name: 'lost-writes-overwritten',
+    what: 'a snapshot replaces acknowledged writes that a quorum with a stale card has lost',
+    file: 'core/zab/leader/leader',
+    from: '!this.refuseLostWrites(handler)',
+    to: 'true',
+    test: 'sim/foreign-data',
+    seedsMax: 0,
+  },
+];

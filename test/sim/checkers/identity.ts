@@ -1,0 +1,49 @@
+/**
+ * All members settle on one ensemble id, and none is ever told that its writes are lost. A server
+ * with a foreign card neither serves nor changes its data.
+ */
+import type { Input } from '../../../node/core/zab/inputs.ts';
+import type { Output } from '../../../node/core/zab/outputs.ts';
+import { Violation } from '../../../node/lab/checkers/violation.ts';
+import type { SimBoard } from '../world/sim-board.ts';
+import type { Checker, Scene } from './checker.ts';
+
+const RULE = 'ensemble identity';
+
+export class Identity implements Checker {
+  private readonly scene: Scene;
+  private settled: string | null = null;
+
+  constructor(scene: Scene) {
+    this.scene = scene;
+  }
+
+  zabStepped(board: SimBoard, _input: Input, outputs: readonly Output[]): void {
+    for (const output of outputs) {
+      if (board.hasForeignCard) checkForeign(board, output);
+      else if (output.type === 'halt' && output.cause === 'lostWrites') {
+        throw new Violation(RULE, `board ${board.sid} is told that its writes are lost`);
+      } else if (output.type === 'storeId' && output.ensemble.isSettled) {
+        this.settled ??= output.ensemble.id;
+        if (output.ensemble.id === this.settled) continue;
+        const ids = `${output.ensemble.id} after ${this.settled}`;
+        throw new Violation(RULE, `board ${board.sid} settles on a second id, ${ids}`);
+      }
+    }
+  }
+
+  finished(): void {
+    for (const { sid, peer } of this.scene.ensemble.boards) {
+      const ensemble = peer?.peer.ensembleId;
+      if (ensemble?.isSettled === true && ensemble.id === this.settled) continue;
+      throw new Violation(RULE, `board ${sid} ends with the id ${JSON.stringify(ensemble)}`);
+    }
+  }
+}
+
+function checkForeign({ sid }: SimBoard, output: Output): void {
+  const serves = output.type === 'role' && output.role !== 'looking';
+  if (serves || ['append', 'installSnapshot', 'storeId'].includes(output.type)) {
+    throw new Violation(RULE, `board ${sid} takes part with a foreign card: ${output.type}`);
+  }
+}

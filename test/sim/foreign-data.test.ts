@@ -1,0 +1,231 @@
+/** Whole servers with data that is foreign, stale or gone. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import type { SimDisk } from '../helpers/sim-disk.ts';
+import { Boards } from './boards.ts';
+import { foreignCards, identityPlanOf } from './foreign-data.ts';
+import { run } from './run.ts';
+import type { SimBoard } from './world/sim-board.ts';
+
+/** Three servers that have written /own and are switched off. */
+async function stopped(config: readonly string[] = []) {
+  const boards = new Boards(3, config);
+  const [one, two, three] = boards.ensemble.boards;
+  assert.ok(one && two && three);
+  for (const board of [one, two, three]) board.start();
+  await boards.runFor(1000);
+  await boards.create(1, '/own');
+  const id = one.peer?.peer.ensembleId?.id ?? '';
+  for (const board of [one, two, three]) board.kill();
+  return { boards, one, two, three, id };
+}
+
+async function foreignCard(sid: number, hasId = true): Promise<SimDisk> {
+  const card = (await foreignCards(3))[sid - 1]?.clone();
+  assert.ok(card);
+  if (!hasId) card.removeSync('/data/ensemble');
+  return card;
+}
+
+function has({ peer }: SimBoard, path: string): boolean {
+  return peer?.replica.tree.get(path) !== undefined;
+}
+
+function assertOwnTree(...boards: SimBoard[]): void {
+  for (const board of boards) {
+    const state = [board.isServing, has(board, '/own'), has(board, '/foreign')];
+    assert.deepEqual(state, [true, true, false], `server ${board.sid}`);
+  }
+}
+
+function reasonFor({ sid }: SimBoard, asked: SimBoard): string {
+  return asked.peer?.board.view.boards.find((board) => board.sid === sid)?.reason ?? '';
+}
+
+describe('a card from another ensemble', () => {
+  for (const order of ['123', '132', '213', '231', '312', '321']) {
+    it(`stays out when the servers start in the order ${order}`, async () => {
+      const { boards, one, two, three, id } = await stopped();
+      three.changeCard(await foreignCard(3));
+      for (const sid of order) {
+        boards.ensemble.board(Number(sid)).start();
+        await boards.runFor(1000);
+      }
+      assertOwnTree(one, two);
+      assert.deepEqual([three.isServing, has(three, '/foreign')], [false, true]);
+      const advice = `belongs to another ensemble, .* to ${id}; .*: picket set-aside `;
+      assert.match(three.peer?.waitsFor ?? '', new RegExp(advice));
+      assert.deepEqual(
+        one.peer?.peer.foreignServers.map(({ sid }) => sid),
+        [3],
+      );
+    });
+  }
+
+  it('is not blamed while it is one against one', async () => {
+    const { boards, one, three } = await stopped();
+    three.changeCard(await foreignCard(3));
+    for (const board of [one, three]) board.start();
+    await boards.runFor(2000);
+    for (const { peer } of [one, three]) {
+      assert.match(peer?.waitsFor ?? '', /start the other servers to see which data is misplaced/);
+    }
+  });
+
+  it('is not served to read-only clients', async () => {
+    const { boards, one, two, three } = await stopped(['readonlymode.enabled=true']);
+    three.changeCard(await foreignCard(3));
+    three.start();
+    await boards.runFor(4000);
+    assert.equal(three.peer?.clients.isReadOnly, true);
+    for (const board of [one, two]) board.start();
+    await boards.runFor(4000);
+    assert.equal(three.peer?.clients.isReadOnly, false);
+  });
+
+  it('stays out among power cuts at every step of the id agreement', async () => {
+    let cards = 0;
+    for (let seed = 1; seed <= 3; seed += 1) {
+      const { violation, faults, trace } = await run(identityPlanOf(seed), { linesMax: 60 });
+      assert.equal(violation, null, `seed ${seed}: ${violation?.message}\n${trace.join('\n')}`);
+      cards += faults.get('foreignCard') ?? 0;
+    }
+    assert.ok(cards > 0);
+  });
+});
+
+describe('foreign data without an id', () => {
+  it('does not depose a leader that has a quorum, and halts', async () => {
+    const { boards, one, two, three } = await stopped();
+    for (const board of [one, two]) board.start();
+    await boards.runFor(2000);
+    const epoch = two.peer?.peer.epoch;
+    three.changeCard(await foreignCard(3, false));
+    three.start();
+    await boards.runFor(5000);
+    assert.match(three.peer?.waitsFor ?? '', /its history is ahead of leader 2/);
+    assert.match(reasonFor(three, one), /its history is ahead of a leader that has a quorum/);
+    await boards.runFor(15_000);
+    assert.equal(three.halts[0]?.exitCode, ExitCode.lostWrites);
+    assert.equal(two.peer?.peer.epoch, epoch);
+    assertOwnTree(one, two);
+  });
+
+  for (const order of ['312', '132', '123']) {
+    it(`loses the election when the boards boot in the order ${order}`, async () => {
+      const { boards, one, two, three } = await stopped();
+      three.changeCard(await foreignCard(3, false));
+      for (const sid of order) {
+        boards.ensemble.board(Number(sid)).start();
+        await boards.runFor(1500);
+      }
+      await boards.runFor(15_000);
+      assertOwnTree(one, two);
+      assert.equal(three.halts[0]?.exitCode, ExitCode.lostWrites);
+    });
+  }
+
+  it("has none even where the member's file `ensemble` has stayed", async () => {
+    const { one, three } = await stopped();
+    const card = await foreignCard(3);
+    card.poke('/data/ensemble', three.medium.disk.peek('/data/ensemble'));
+    three.changeCard(card);
+    for (const board of [one, three]) board.start();
+    assert.equal(one.peer?.peer.ensembleId?.isSettled, true);
+    assert.equal(three.peer?.peer.ensembleId, null);
+  });
+});
+
+describe('a member without an id', () => {
+  it('is elected when it is needed, and the ensemble keeps its id', async () => {
+    const { boards, one, three, id } = await stopped();
+    three.medium.disk.poke('/data/ensemble', Buffer.from('damaged'));
+    for (const board of [one, three]) board.start();
+    await boards.runFor(7000);
+    assertOwnTree(one, three);
+    assert.equal(boards.ensemble.leader, three);
+    assert.equal(three.peer?.peer.ensembleId?.id, id);
+  });
+});
+
+describe('writes that a quorum with a stale card has lost', () => {
+  for (const elections of [0, 1, 6]) {
+    it(`are kept by their only holder, which has seen ${elections} more elections`, async () => {
+      const { boards, one, two, three } = await stopped();
+      const stale = two.medium.disk.clone();
+      for (let round = 0; round <= elections; round += 1) {
+        for (const board of [one, two]) board.kill();
+        for (const board of [one, two]) board.start();
+        await boards.runFor(1000);
+        // The first round founds the epoch that the others will use again.
+        if (round === 0) stale.restore(two.medium.disk);
+      }
+      await boards.create(1, '/lost');
+      await boards.create(1, '/after');
+      for (const board of [one, two]) board.cutPower();
+      two.changeCard(stale);
+      for (let round = 0; round < 2; round += 1) {
+        for (const board of [two, three]) board.kill();
+        for (const board of [two, three]) board.start();
+        await boards.runFor(1000);
+      }
+      await boards.create(2, '/new');
+      one.start();
+      await boards.runFor(20_000);
+      assert.equal(one.halts[0]?.exitCode, ExitCode.lostWrites);
+      assert.match(
+        one.halts[0]?.reason ?? '',
+        /picket log dump \/data --after 0x.*picket set-aside/,
+      );
+      for (const asked of [two, three]) assert.match(reasonFor(one, asked), /writes that .* lost/);
+      for (const board of [one, two, three]) board.kill();
+      one.start();
+      assert.ok(has(one, '/lost'));
+    });
+  }
+});
+
+describe('the file initialize', () => {
+  function wipe(board: SimBoard, isMarked: boolean): void {
+    board.cutPower();
+    board.changeCard(null);
+    if (!isMarked) return;
+    board.medium.disk.makeDirectorySync('/data');
+    board.medium.disk.openSync('/data/initialize', 'create').closeSync();
+  }
+  const isMarked = ({ medium }: SimBoard) => medium.disk.listSync('/data').includes('initialize');
+
+  async function serving() {
+    const all = await stopped();
+    for (const board of all.boards.ensemble.boards) board.start();
+    await all.boards.runFor(1000);
+    assert.equal(all.boards.ensemble.leader, all.three);
+    return all;
+  }
+
+  it('stays until the server has served, and the server names the leader to restart', async () => {
+    const { boards, one, two, three, id } = await serving();
+    wipe(one, true);
+    wipe(two, false);
+    for (const board of [one, two]) board.start();
+    await boards.runFor(20_000);
+    assert.match(one.peer?.waitsFor ?? '', /restart server 3/);
+    assert.ok(isMarked(one));
+    three.kill();
+    three.start();
+    await boards.runFor(10_000);
+    assertOwnTree(one, two, three);
+    assert.deepEqual([isMarked(one), two.peer?.peer.ensembleId?.id], [false, id]);
+  });
+
+  it('does not keep a server out whose ensemble can do without its vote', async () => {
+    const { boards, one } = await serving();
+    wipe(one, true);
+    await boards.runFor(3000);
+    one.start();
+    await boards.runFor(5000);
+    assertOwnTree(one);
+    assert.ok(!isMarked(one));
+  });
+});
