@@ -40,6 +40,20 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
     .take();
 }
 
+/**
+ * Asks which incarnation listens here. To Apache servers and earlier versions this is an observer
+ * without an id or an address, which displaces no connection.
+ */
+export function encodeProbe(): Buffer {
+  const message = encodeInitialMessage(0, '0.0.0.0:0');
+  message.writeBigInt64BE(2n ** 63n - 1n, 8);
+  return message;
+}
+
+export function isProbe({ sid, addresses }: InitialMessage): boolean {
+  return sid === null && addresses[0]?.port === 0;
+}
+
 /** The message at the start of `bytes`, or null while more bytes are needed. */
 export function readInitialMessage(bytes: Buffer): InitialMessage | null {
   if (bytes.length < 8) return null;

@@ -6,11 +6,13 @@
  *   int state · long leader · long zxid · long electionEpoch         28 bytes: before 3.4
  *   long peerEpoch · 4 bytes                                         40 bytes: before 3.4.6
  *   long peerEpoch · int version · int length · config               44 + n bytes: today
+ *   the same with version 3 · CBOR trailer                           Picket since 0.3.0
  */
 import { type Notification, PeerState } from '../core/zab/election/vote.ts';
 import { epochOf } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
 import { JuteReader } from './reader.ts';
+import { decodeTrailer, encodeTrailer } from './trailer.ts';
 import { JuteWriter } from './writer.ts';
 import { readVoteZxid } from './zxid-field.ts';
 
@@ -22,18 +24,22 @@ const BODY_BYTES_OLD = 40;
 const BODY_BYTES_MIN = 44;
 /** The version whose config field this code knows to be the last field. */
 const VERSION = 2;
+/** Apache servers and earlier versions of Picket skip what follows the config in this version. */
+const VERSION_WITH_TRAILER = 3;
 
-/** The body of a notification; always as version 2, whatever `notification.version` says. */
+/** The body of a notification; `notification.version` is ignored. */
 export function encodeNotification(notification: Notification): Buffer {
   const config = Buffer.from(notification.config, 'utf8');
+  const trailer = encodeTrailer(notification);
   return new JuteWriter(BODY_BYTES_MIN + config.length)
     .int(notification.state)
     .long(notification.leader)
     .long(notification.zxid)
     .long(notification.electionEpoch)
     .long(notification.peerEpoch)
-    .int(VERSION)
+    .int(trailer.length === 0 ? VERSION : VERSION_WITH_TRAILER)
     .buffer(config)
+    .raw(trailer)
     .take();
 }
 
@@ -56,7 +62,8 @@ export function decodeNotification(body: Buffer): Notification {
   const version = size === BODY_BYTES_OLD ? 0 : reader.int();
   const config = version >= VERSION ? reader.string() : '';
   if (version === VERSION) reader.finish('notification');
-  return { state, leader, zxid, electionEpoch, peerEpoch, version, config };
+  const trailer = version === VERSION_WITH_TRAILER ? decodeTrailer(reader.rest()) : {};
+  return { ...trailer, state, leader, zxid, electionEpoch, peerEpoch, version, config };
 }
 
 function stateOf(value: number): PeerState {

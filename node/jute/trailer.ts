@@ -17,6 +17,7 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
   const known = { heartbeatMs, boot, digests, hasVote, acknowledged, followsSuccessor };
   const fields = {
     ...known,
+    earlyHeartbeats: trailer.earlyHeartbeats,
     cumulative: trailer.isCumulative,
     boards: trailer.hearsOfBoards,
     voters: trailer.voters,
@@ -31,6 +32,7 @@ export function encodeTrailer(trailer: Trailer): Uint8Array {
 export function decodeTrailer(bytes: Uint8Array): Trailer {
   const fields = fieldsIn(bytes);
   const heartbeatMs = fields.get('heartbeatMs');
+  const earlyHeartbeats = fields.get('earlyHeartbeats');
   const boot = fields.get('boot');
   const digests = fields.get('digests');
   const isCumulative = fields.get('cumulative');
@@ -44,6 +46,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer {
   const keyDiffers = fields.get('keyDiffers');
   return {
     ...(isHeartbeat(heartbeatMs) ? { heartbeatMs } : {}),
+    ...(typeof earlyHeartbeats === 'boolean' ? { earlyHeartbeats } : {}),
     ...(typeof boot === 'string' && boot.length <= BOOT_CHARS_MAX ? { boot } : {}),
     ...(typeof digests === 'number' && Number.isInteger(digests) ? { digests } : {}),
     ...(typeof isCumulative === 'boolean' ? { isCumulative } : {}),

@@ -2,6 +2,9 @@
  * One established connection of the election port: length-prefixed notifications both ways. Only
  * the newest notification waits to be sent, because an older one would tell the peer an outdated
  * vote.
+ *
+ * Peers whose votes state a heartbeat interval also exchange pings: frames of a single byte. Apache
+ * servers and earlier versions would reject those, and never get one.
  */
 import type { Notification } from '../core/zab/election/vote.ts';
 import { JuteError } from '../jute/errors.ts';
@@ -15,14 +18,23 @@ export interface ElectionLinkHandlers {
   onDown(link: ElectionLink, reason: string): void;
 }
 
+const PING = 0;
+const PONG = 1;
+
 export class ElectionLink {
   readonly sid: number;
+  /** Replaced when a connection that had to be checked first is put to use. */
+  handlers: ElectionLinkHandlers;
+  /** The last notification that has arrived over this connection. */
+  lastVote: Notification | null = null;
+  /** Calls of `check` since anything arrived. */
+  private silentChecks = 0;
+  private hasAnswered = false;
   private readonly socket: Socket;
-  private readonly handlers: ElectionLinkHandlers;
   private readonly parser = new FrameParser(NOTIFICATION_BYTES_MAX);
   private waiting: Buffer | null = null;
   private isWriting = false;
-  private isOpen = true;
+  isOpen = true;
 
   constructor(sid: number, socket: Socket, handlers: ElectionLinkHandlers) {
     this.sid = sid;
@@ -54,6 +66,24 @@ export class ElectionLink {
     else this.write(body);
   }
 
+  /** From now on the peer is expected to send something. */
+  expectAnswer(): void {
+    this.silentChecks = 0;
+    this.hasAnswered = false;
+  }
+
+  /**
+   * Pings the peer if it takes pings, and returns how many checks in a row have found it silent.
+   * Checks are counted instead of time, so a pause of this process is not held against the peer.
+   * A peer that takes no pings may stay idle once it has answered.
+   */
+  check(mayPing: boolean): number {
+    if (mayPing && this.lastVote?.heartbeatMs !== undefined) this.signal(PING);
+    else if (this.hasAnswered && this.lastVote !== null) return 0;
+    this.silentChecks += 1;
+    return this.silentChecks;
+  }
+
   /** Nothing is delivered and nothing is called any more. */
   close(): void {
     this.isOpen = false;
@@ -61,12 +91,13 @@ export class ElectionLink {
     this.socket.destroy();
   }
 
+  private signal(kind: number): void {
+    if (this.socket.writableLength === 0) this.socket.write(frameOf(Buffer.of(kind)));
+  }
+
   private write(body: Buffer): void {
-    const frame = Buffer.allocUnsafe(4 + body.length);
-    frame.writeInt32BE(body.length, 0);
-    body.copy(frame, 4);
     this.isWriting = true;
-    this.socket.write(frame, () => {
+    this.socket.write(frameOf(body), () => {
       this.isWriting = false;
       const { waiting } = this;
       this.waiting = null;
@@ -76,17 +107,23 @@ export class ElectionLink {
 
   private read(chunk: Buffer): void {
     if (!this.isOpen) return;
+    this.silentChecks = 0;
+    this.hasAnswered = true;
     this.parser.push(chunk);
     while (this.isOpen) {
       const notification = this.parse();
       if (notification === null) return;
+      this.lastVote = notification;
       this.handlers.onNotification(this, notification);
     }
   }
 
   private parse(): Notification | null {
     try {
-      const frame = this.parser.next();
+      let frame = this.parser.next();
+      for (; frame?.length === 1; frame = this.parser.next()) {
+        if (frame[0] === PING) this.signal(PONG);
+      }
       return frame === null ? null : decodeNotification(frame);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
@@ -100,4 +137,11 @@ export class ElectionLink {
     this.close();
     this.handlers.onDown(this, reason);
   }
+}
+
+export function frameOf(body: Buffer): Buffer {
+  const frame = Buffer.allocUnsafe(4 + body.length);
+  frame.writeInt32BE(body.length, 0);
+  body.copy(frame, 4);
+  return frame;
 }

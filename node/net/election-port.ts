@@ -9,20 +9,25 @@
  * notification for each peer and sends it again over every new connection; notifications are
  * idempotent.
  *
+ * While this peer does not serve, it watches its connections to the voters: it replaces one that is
+ * silent, and dials a missing voter every second. While it serves, the port is idle.
+ *
  * A guest is a server without a line in this zoo.cfg. It is let in, because it may be an observer.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import { MEMBER_SID_MAX } from '../core/tree/session-id-generator.ts';
-import type { Notification } from '../core/zab/election/vote.ts';
-import { encodeInitialMessage, type InitialMessage } from '../jute/initial-message.ts';
+import { NO_VOTE, type Notification } from '../core/zab/election/vote.ts';
+import { encodeInitialMessage, type InitialMessage, isProbe } from '../jute/initial-message.ts';
 import { encodeNotification } from '../jute/notification.ts';
+import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { ElectionLink } from './election-link.ts';
+import { answerProbe, ElectionIdentity, type IdConflict } from './election-identity.ts';
+import { ElectionLink, type ElectionLinkHandlers, frameOf } from './election-link.ts';
 import { plainAddress } from './java-address.ts';
 import { Listener, type ListenPolicy } from './listener.ts';
 import { LogBurst } from './log-burst.ts';
-import { isLoopback } from './names.ts';
+import { isLoopback, LOOK_AGAIN_MS } from './names.ts';
 import { type Network, type Socket, systemNetwork } from './network.ts';
 import { formatAddress, type HostPort, remoteOf, tune } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
@@ -34,8 +39,21 @@ export interface ElectionHandlers {
   onLinkDown?(sid: number): void;
 }
 
+export interface ElectionLimits {
+  /** The interval of this peer's heartbeats as a leader; 0: it pings nobody. */
+  readonly heartbeatMs: number;
+  /** How long a peer may leave pings unanswered. */
+  readonly silenceMs: number;
+  /** How long a peer that takes no pings may leave this peer's votes unanswered. */
+  readonly syncLimitMs: number;
+}
+
 export interface ElectionPortOptions {
   readonly sid: number;
+  /** This peer's incarnation. Without it, ids are not checked. */
+  readonly boot?: string;
+  /** Without them, connections are not watched. */
+  readonly limits?: ElectionLimits;
   readonly listenHost: string;
   readonly listenPort: number;
   readonly listenPolicy?: ListenPolicy;
@@ -53,6 +71,7 @@ export interface ElectionPortOptions {
 
 const DIAL_PAUSE_MIN_MS = 100;
 const DIAL_PAUSE_MAX_MS = 1000;
+const PINGS_PER_LIMIT = 3;
 const ANONYMOUS_MAX = 64;
 const GUESTS_MAX = 64;
 const NOTHING = Buffer.alloc(0);
@@ -63,8 +82,15 @@ interface Lane {
   /** Where a guest is dialled back. */
   guestAddress?: HostPort | undefined;
   link: ElectionLink | null;
-  /** A dial that is not connected yet. */
-  dialing: Socket | null;
+  /** Dials that are not connected yet. The first that connects ends the others. */
+  readonly dials: Set<Socket>;
+  dialledAtMs: number;
+  /** The peer's last vote stated no heartbeats. */
+  takesNoPings: boolean;
+  /** A connection was silent, and none has delivered a vote since. */
+  isSilent: boolean;
+  /** Set while the peer at the other end of `link` does not answer at its configured address. */
+  cancelRecheck: Cancel | null;
   last: Buffer | null;
   pauseMs: number;
   nextDialAtMs: number;
@@ -81,11 +107,14 @@ export class ElectionPort {
   private readonly network: Network;
   private readonly bursts: LogBurst;
   private readonly gate: ElectionGate;
+  private readonly identity: ElectionIdentity;
+  private readonly claims: ElectionClaims;
   private readonly lanes = new Map<number, Lane>();
   /** Dials that have delivered their initial message and wait for the peer to hang up. */
   private readonly farewells = new Set<Socket>();
   private nextAnonymousSid = -1;
   private anonymous = 0;
+  private cancelWatch: Cancel | null = null;
   private isClosed = false;
 
   constructor(options: ElectionPortOptions) {
@@ -93,6 +122,12 @@ export class ElectionPort {
     this.timers = options.timers ?? systemTimers;
     this.network = options.network ?? systemNetwork;
     this.bursts = new LogBurst(this.timers);
+    this.identity = new ElectionIdentity({
+      ...options,
+      network: this.network,
+      timers: this.timers,
+    });
+    this.claims = new ElectionClaims(this.identity, this.timers, options.cnxTimeoutMs);
     this.gate = new ElectionGate(options.cnxTimeoutMs, this.timers, {
       onInitialMessage: (message, socket, rest) => this.admit(message, socket, rest),
       onRefused: (socket, reason) => this.warnRefused(socket, reason),
@@ -115,6 +150,11 @@ export class ElectionPort {
   /** The port listened on. */
   get port(): number {
     return this.listener.port;
+  }
+
+  /** Ids that are claimed from another address than the configured one. */
+  get idConflicts(): readonly IdConflict[] {
+    return this.identity.conflicts;
   }
 
   /** See `Listener.start`. */
@@ -140,7 +180,14 @@ export class ElectionPort {
       );
       return;
     }
-    lane.last = encodeNotification(notification);
+    const { boot, limits } = this.options;
+    lane.last = encodeNotification({
+      ...notification,
+      ...(boot === undefined ? {} : { boot }),
+      ...(limits === undefined || limits.heartbeatMs === 0
+        ? {}
+        : { heartbeatMs: limits.heartbeatMs }),
+    });
     if (lane.link !== null) lane.link.send(lane.last);
     else if (this.options.peers.has(sid)) this.dialSoon(lane);
   }
@@ -157,6 +204,45 @@ export class ElectionPort {
     }
   }
 
+  /** This peer does not serve, and needs the servers `sids`. */
+  watch(sids: ReadonlySet<number>): void {
+    const { limits } = this.options;
+    if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
+    for (const lane of this.lanes.values()) lane.link?.expectAnswer();
+    const intervalMs = Math.min(limits.silenceMs / PINGS_PER_LIMIT, DIAL_PAUSE_MAX_MS);
+    const later = (): void => {
+      this.cancelWatch = this.timers.after(intervalMs, () => {
+        later();
+        for (const sid of sids) {
+          const lane = this.lanes.get(sid);
+          // The handler of a lost link may end the election, and with it this watch.
+          if (lane !== undefined && this.cancelWatch !== null) this.check(lane, limits, intervalMs);
+        }
+      });
+    };
+    later();
+  }
+
+  unwatch(): void {
+    this.cancelWatch?.();
+    this.cancelWatch = null;
+  }
+
+  /**
+   * Whether a learner that calls itself `sid` is a copy of that server: it comes from an unexpected
+   * address, and another incarnation is connected here as the real one.
+   */
+  isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
+    const lane = this.lanes.get(sid);
+    const real = lane?.cancelRecheck === null ? lane.link?.lastVote?.boot : undefined;
+    if (real === undefined || boot === undefined || boot === real) return false;
+    const port = this.options.peers.get(sid)?.port;
+    if (port === undefined || this.identity.isExpected(sid, remoteAddress)) return false;
+    const from = formatAddress(plainAddress(remoteAddress), port);
+    this.identity.note({ sid, from }, 'duplicate');
+    return true;
+  }
+
   hangUp(sid: number): void {
     const lane = this.lanes.get(sid);
     if (lane !== undefined) this.dropLink(lane);
@@ -165,15 +251,31 @@ export class ElectionPort {
   /** Closes every connection at once, calls no handler any more; resolves when the port is free. */
   async close(): Promise<void> {
     this.isClosed = true;
+    this.unwatch();
     this.gate.close();
+    this.claims.close();
     for (const lane of this.lanes.values()) {
-      lane.link?.close();
-      lane.dialing?.destroy();
+      closeLink(lane);
+      endDials(lane);
       lane.cancelRetry?.();
     }
     this.lanes.clear();
     for (const socket of this.farewells) socket.destroy();
     await this.listener.close();
+  }
+
+  private check(lane: Lane, limits: ElectionLimits, intervalMs: number): void {
+    if (lane.link !== null) {
+      const mayPing = limits.heartbeatMs > 0 && !lane.takesNoPings;
+      const limitMs = mayPing ? limits.silenceMs : limits.syncLimitMs;
+      if (lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
+      const text = `election connection to server ${lane.sid} was silent for ${limitMs} ms`;
+      this.options.log[lane.isSilent ? 'debug' : 'info'](`${text}; dialling again`);
+      lane.isSilent = true;
+      this.dropLink(lane);
+    }
+    // The kernel repeats a lost SYN ever more rarely. Earlier dials go on, as they may be just slow.
+    if (this.timers.nowMs() - lane.dialledAtMs >= DIAL_PAUSE_MAX_MS) this.dial(lane);
   }
 
   private async replaceIfStranded(lane: Lane): Promise<void> {
@@ -186,8 +288,13 @@ export class ElectionPort {
   }
 
   /** A peer has dialled and sent its initial message. */
-  private admit({ sid, addresses }: InitialMessage, socket: Socket, rest: Buffer): void {
-    const self = this.options.sid;
+  private admit(message: InitialMessage, socket: Socket, rest: Buffer): void {
+    const { sid, addresses } = message;
+    const { sid: self, boot, peers } = this.options;
+    if (boot !== undefined && isProbe(message)) {
+      answerProbe(socket, boot);
+      return;
+    }
     if (sid === null) {
       this.admitAnonymous(socket, rest);
       return;
@@ -200,15 +307,79 @@ export class ElectionPort {
       ? this.laneOf(sid)
       : this.admitGuest(sid, addresses[0], socket);
     if (lane === null) return;
+    const address = peers.get(sid);
+    if (boot !== undefined && address !== undefined) {
+      const { remoteAddress = '' } = socket;
+      const port = addresses[0]?.port ?? address.port;
+      if (port !== address.port || !this.identity.isExpected(sid, remoteAddress)) {
+        const from = formatAddress(plainAddress(remoteAddress), port);
+        this.admitClaimant(lane, { from, address, socket, rest });
+        return;
+      }
+    }
     if (sid > self) {
       this.adopt(lane, socket, rest);
       return;
     }
-    // The smaller sid asks to be dialled. The present connection may be dead at its end.
     socket.destroy();
-    this.options.log.debug(`server ${sid} asks to be dialled`);
+    this.dialBack(lane);
+  }
+
+  private admitClaimant(
+    lane: Lane,
+    claimant: Pick<Claimant, 'from' | 'address' | 'socket' | 'rest'>,
+  ): void {
+    const { sid } = lane;
+    const asksToBeDialled = sid < this.options.sid;
+    const before = lane.link;
+    this.claims.add({
+      ...claimant,
+      sid,
+      lastVote: () => (asksToBeDialled ? null : lane.last),
+      onEnded: () => {
+        if (asksToBeDialled) this.dialBack(lane);
+      },
+      onChecked: (link, vote, verdict) => {
+        // A probe that fails takes long: meanwhile the real server may have connected.
+        const isOvertaken = verdict !== 'genuine' && lane.link !== null && lane.link !== before;
+        if (asksToBeDialled || verdict === 'duplicate' || isOvertaken || !link.isOpen) {
+          link.close();
+          if (asksToBeDialled && verdict === 'genuine') this.dialBack(lane);
+          return;
+        }
+        link.handlers = this.handlersOf(lane);
+        this.use(lane, link);
+        if (verdict === 'unreachable') this.recheckLater(lane, link, claimant);
+        link.handlers.onNotification(link, vote);
+      },
+    });
+  }
+
+  /** A name may come to lead to a server that has moved, or the real server may come back. */
+  private recheckLater(
+    lane: Lane,
+    link: ElectionLink,
+    claimant: Pick<Claimant, 'from' | 'address'>,
+    pauseMs = DIAL_PAUSE_MAX_MS,
+  ): void {
+    lane.cancelRecheck = this.timers.after(pauseMs, () => {
+      const claim = { sid: lane.sid, from: claimant.from, boot: link.lastVote?.boot };
+      lane.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
+        lane.cancelRecheck = null;
+        // Whoever answers there now connects anew, and its vote then counts in full.
+        if (verdict !== 'unreachable') this.dropLink(lane);
+        else this.recheckLater(lane, link, claimant, Math.min(2 * pauseMs, LOOK_AGAIN_MS));
+      });
+    });
+  }
+
+  /** The smaller sid asks to be dialled. The present connection may be dead at its end. */
+  private dialBack(lane: Lane): void {
+    this.options.log.debug(`server ${lane.sid} asks to be dialled`);
     if (lane.link !== null) lane.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
     this.dropLink(lane);
+    // A dial under way may have begun when the peer was off, and would never be answered.
+    endDials(lane);
     this.dial(lane);
   }
 
@@ -217,7 +388,7 @@ export class ElectionPort {
     let guests = 0;
     for (const lane of this.lanes.values()) {
       if (!this.isGuest(lane.sid)) continue;
-      if (lane.link === null && lane.dialing === null) this.lanes.delete(lane.sid);
+      if (lane.link === null && lane.dials.size === 0) this.lanes.delete(lane.sid);
       else if (lane.sid !== sid) guests += 1;
     }
     if (sid < 0 || sid > MEMBER_SID_MAX) {
@@ -257,7 +428,7 @@ export class ElectionPort {
   }
 
   private dialSoon(lane: Lane): void {
-    if (lane.dialing !== null || lane.cancelRetry !== null) return;
+    if (lane.dials.size > 0 || lane.cancelRetry !== null) return;
     const waitMs = lane.nextDialAtMs - this.timers.nowMs();
     if (waitMs <= 0) {
       this.dial(lane);
@@ -274,30 +445,32 @@ export class ElectionPort {
     if (address === undefined) return;
     lane.cancelRetry?.();
     lane.cancelRetry = null;
-    // A dial under way may have begun when the peer was off, and would never be answered.
-    lane.dialing?.destroy();
+    lane.dialledAtMs = this.timers.nowMs();
     lane.nextDialAtMs = this.timers.nowMs() + lane.pauseMs;
     lane.pauseMs = Math.min(lane.pauseMs * 2, DIAL_PAUSE_MAX_MS);
     const socket = this.network.connect({ host: address.host, port: address.port });
-    lane.dialing = socket;
+    lane.dials.add(socket);
     const cancelDeadline = this.timers.after(this.options.cnxTimeoutMs, () => {
       socket.destroy(new Error(`no answer within ${this.options.cnxTimeoutMs} ms`));
     });
     const onError = (error: Error): void => {
-      if (lane.dialing === socket) this.noteFailedDial(lane, address, error);
+      if (lane.dials.has(socket)) this.noteFailedDial(lane, address, error);
     };
     socket.on('error', onError);
     socket.on('close', () => {
       cancelDeadline();
-      if (lane.dialing === socket) lane.dialing = null;
+      lane.dials.delete(socket);
     });
     socket.once('connect', () => {
-      if (lane.dialing !== socket) return;
-      lane.dialing = null;
+      if (!lane.dials.delete(socket)) return;
+      endDials(lane);
       lane.hasFailed = false;
+      this.identity.noteReached(lane.sid, socket);
       tune(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
       if (lane.sid > this.options.sid) {
+        // The vote names this incarnation, for a peer that doubts the source address.
+        if (this.options.boot !== undefined && lane.last !== null) socket.write(frameOf(lane.last));
         this.farewell(socket);
         return;
       }
@@ -316,33 +489,46 @@ export class ElectionPort {
   }
 
   private adopt(lane: Lane, socket: Socket, rest: Buffer): void {
+    const cancelDeadline = this.isGuest(lane.sid) ? this.awaitVote(lane.sid, socket) : null;
+    const link = new ElectionLink(lane.sid, socket, this.handlersOf(lane, cancelDeadline));
+    this.use(lane, link);
+    link.start(rest);
+  }
+
+  private use(lane: Lane, link: ElectionLink): void {
     // The new connection replaces the old one: the peer was not lost.
-    lane.link?.close();
-    lane.link = null;
+    closeLink(lane);
     lane.cancelRetry?.();
     lane.cancelRetry = null;
     // This peer's request to be dialled is answered. Arriving later, it would end this connection.
-    lane.dialing?.destroy();
-    lane.dialing = null;
-    const cancelDeadline = this.isGuest(lane.sid) ? this.awaitVote(lane.sid, socket) : null;
-    const link = new ElectionLink(lane.sid, socket, {
-      onNotification: (_, notification) => {
+    endDials(lane);
+    lane.link = link;
+    this.options.log[lane.isSilent ? 'debug' : 'info'](
+      `election connection to server ${lane.sid} is up`,
+    );
+    if (lane.last !== null) link.send(lane.last);
+    this.options.handlers.onLinkUp?.(lane.sid);
+  }
+
+  private handlersOf(lane: Lane, cancelDeadline: Cancel | null = null): ElectionLinkHandlers {
+    return {
+      onNotification: (_, vote) => {
         cancelDeadline?.();
         lane.pauseMs = DIAL_PAUSE_MIN_MS;
-        this.options.handlers.onNotification(lane.sid, notification);
+        lane.takesNoPings = vote.heartbeatMs === undefined;
+        lane.isSilent = false;
+        // Followers could not dial such a leader. It may still vote for others, and follow.
+        const isBarred = lane.cancelRecheck !== null && vote.leader === lane.sid;
+        const counted = isBarred ? { ...vote, leader: NO_VOTE.leader } : vote;
+        this.options.handlers.onNotification(lane.sid, counted);
       },
       onDown: (_, reason) => {
         this.options.log.info(`election connection to server ${lane.sid} is down`, { reason });
-        lane.link = null;
+        closeLink(lane);
         this.options.handlers.onLinkDown?.(lane.sid);
         this.dialIfCrossed(lane);
       },
-    });
-    lane.link = link;
-    this.options.log.info(`election connection to server ${lane.sid} is up`);
-    if (lane.last !== null) link.send(lane.last);
-    this.options.handlers.onLinkUp?.(lane.sid);
-    link.start(rest);
+    };
   }
 
   /**
@@ -352,7 +538,7 @@ export class ElectionPort {
   private dialIfCrossed(lane: Lane): void {
     if (this.isClosed || this.timers.nowMs() >= lane.mayCrossUntilMs) return;
     lane.mayCrossUntilMs = Number.NEGATIVE_INFINITY;
-    if (lane.dialing === null) this.dial(lane);
+    if (lane.dials.size === 0) this.dial(lane);
   }
 
   private isGuest(sid: number): boolean {
@@ -370,8 +556,7 @@ export class ElectionPort {
 
   private dropLink(lane: Lane): void {
     if (lane.link === null) return;
-    lane.link.close();
-    lane.link = null;
+    closeLink(lane);
     this.options.handlers.onLinkDown?.(lane.sid);
   }
 
@@ -413,11 +598,27 @@ function dialBackAddress(named: HostPort, { remoteAddress = '', localAddress }: 
   return isLoopback(host) || remoteAddress === localAddress ? named : { host, port: named.port };
 }
 
+function closeLink(lane: Lane): void {
+  lane.link?.close();
+  lane.link = null;
+  lane.cancelRecheck?.();
+  lane.cancelRecheck = null;
+}
+
+function endDials({ dials }: Lane): void {
+  for (const socket of dials) socket.destroy();
+  dials.clear();
+}
+
 function newLane(sid: number): Lane {
   return {
     sid,
     link: null,
-    dialing: null,
+    dials: new Set(),
+    dialledAtMs: Number.NEGATIVE_INFINITY,
+    takesNoPings: false,
+    isSilent: false,
+    cancelRecheck: null,
     last: null,
     pauseMs: DIAL_PAUSE_MIN_MS,
     nextDialAtMs: 0,

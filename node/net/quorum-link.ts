@@ -23,8 +23,8 @@ export interface QuorumLinkHandlers {
   /** Once, unless `close` was called. */
   onDown(link: QuorumLink, reason: string): void;
   /**
-   * A part of a snapshot was sent or received: the other side is alive, even if it sends no
-   * message.
+   * A part of a snapshot was sent or received, or a part of a large packet was received: the other
+   * side is alive, even if it sends no message.
    */
   onActive(link: QuorumLink): void;
   /** The link has something to flush at the end of this turn. */
@@ -60,6 +60,8 @@ export class QuorumLink {
   private writer = new JuteWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
+  /** A first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
+  private isIntroduced = false;
   private oversizeBytes = 0;
   private isOpen = true;
   private downReason = 'the peer closed the connection';
@@ -96,6 +98,10 @@ export class QuorumLink {
   /** Bytes that have been sent and that the kernel has not taken yet. */
   get outboundBytes(): number {
     return this.socket.writableLength + this.writer.length;
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.socket.remoteAddress;
   }
 
   get stats(): LinkStats {
@@ -188,10 +194,12 @@ export class QuorumLink {
   private read(chunk: Buffer): void {
     if (!this.isUsable) return;
     this.stream.push(chunk);
-    if (this.stream.isInSnapshot) this.handlers.onActive(this);
     let run: TxnRecord[] = [];
-    while (this.isUsable) {
+    for (let isFirst = true; this.isUsable; isFirst = false) {
       const message = this.parse();
+      const isPartial = message === null && isFirst && this.isUsable;
+      if (isPartial && (this.isIntroduced || this.stream.isInSnapshot))
+        this.handlers.onActive(this);
       if (message?.type === 'proposal') {
         run.push(txnOf(message));
         continue;
@@ -199,6 +207,7 @@ export class QuorumLink {
       if (run.length > 0) this.deliver(run);
       if (message === null || !this.isUsable) return;
       run = [];
+      this.isIntroduced = true;
       this.counts.noteReceived(message);
       this.handlers.onMessage(this, message);
     }

@@ -193,6 +193,11 @@ export class QuorumPort {
     return this.remotes.get(link) ?? 'a closed connection';
   }
 
+  /** The address of the other end, without its port. */
+  remoteAddress(link: number): string {
+    return this.links.get(link)?.remoteAddress ?? '';
+  }
+
   /** Ends every link at once, calls no handler any more; resolves when the port is free. */
   async closeAll(): Promise<void> {
     this.isClosed = true;

@@ -11,9 +11,11 @@ import type { Log } from '../core/log-sink.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { TreeImage } from '../core/tree/tree-image.ts';
 import type { Notification } from '../core/zab/election/vote.ts';
+import { silenceLimitMs } from '../core/zab/heartbeats.ts';
 import type { Input } from '../core/zab/inputs.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Summary } from '../metrics/summary.ts';
+import type { IdConflict } from '../net/election-identity.ts';
 import { ElectionPort } from '../net/election-port.ts';
 import { GaspPort } from '../net/gasp-port.ts';
 import type { LinkStats } from '../net/link-stats.ts';
@@ -70,8 +72,15 @@ export class EnsembleNet {
     });
     const electionPolicy = policy(ExitCode.electionPort, config.electionPortBindRetry);
     this.keys = new KeyCheck({ ...options, sids: new Set(others.map(({ sid }) => sid)) });
+    const { intervalMs: heartbeatMs, limitMs: heartbeatLimitMs } = config.heartbeats;
     this.election = new ElectionPort({
       sid: config.sid,
+      boot: options.boot,
+      limits: {
+        heartbeatMs,
+        silenceMs: silenceLimitMs({ ...config, heartbeatLimitMs }, heartbeatMs),
+        syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
+      },
       listenHost,
       listenPort: own.electionPort,
       listenPolicy: electionPolicy,
@@ -107,6 +116,7 @@ export class EnsembleNet {
         onAccept: (link) => this.onInput({ type: 'linkAccepted', link }),
         onUp: (link) => this.dialled(link),
         onMessage: (link, message) => {
+          if (this.refusesDuplicate(link, message)) return;
           this.keys.incoming(link, message);
           this.onInput({ type: 'message', link, message });
         },
@@ -159,6 +169,19 @@ export class EnsembleNet {
     await bind(ExitCode.electionPort, this.election.start());
     if (this.election.listener.isOpen) await this.startOthers();
     else this.isElectionLate = true;
+  }
+
+  get idConflicts(): readonly IdConflict[] {
+    return this.election.idConflicts;
+  }
+
+  /** See `ElectionPort.watch`. */
+  watch(sids: ReadonlySet<number>): void {
+    this.election.watch(sids);
+  }
+
+  unwatch(): void {
+    this.election.unwatch();
   }
 
   /** See `ElectionPort.redial`. */
@@ -234,6 +257,15 @@ export class EnsembleNet {
       log.error(error.message);
       onPortFailed(error.exitCode, error);
     });
+  }
+
+  /** The leader would take a copy of a learner for that learner's new connection. */
+  private refusesDuplicate(link: number, message: ZabMessage): boolean {
+    if (message.type !== 'learnerInfo') return false;
+    const { sid, boot } = message;
+    if (!this.election.isDuplicate(sid, boot, this.quorum.remoteAddress(link))) return false;
+    this.quorum.fail(link, `another server has the id ${sid}`);
+    return true;
   }
 
   private dialled(link: number): void {

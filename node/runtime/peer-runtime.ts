@@ -22,6 +22,7 @@ import { DiskFullError } from '../log/errors.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { PeerMetrics } from '../metrics/peer-metrics.ts';
 import type { ClientPort } from '../net/client-port.ts';
+import type { IdConflict } from '../net/election-identity.ts';
 import type { LinkStats } from '../net/link-stats.ts';
 import { systemNetwork } from '../net/network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
@@ -200,6 +201,10 @@ export class PeerRuntime {
     return this.net?.keys.differing ?? [];
   }
 
+  get idConflicts(): readonly IdConflict[] {
+    return this.net?.idConflicts ?? [];
+  }
+
   get role(): Role {
     if (!this.zab.isServing) return 'looking';
     if (this.zab.leading !== null) return 'leading';
@@ -244,6 +249,7 @@ export class PeerRuntime {
     if (this.isHalted) return;
     this.slowFlushes.watch(() => this.journalWaitsMs);
     this.waiting.begin();
+    this.net?.watch(this.zab.verifier.participants);
     this.awaitsPorts = true;
     this.takePartIfOpen();
   }
@@ -436,6 +442,8 @@ export class PeerRuntime {
     this.roleSinceMs = this.options.clock.monotonicMs();
     if (role === 'looking') this.waiting.begin();
     else this.waiting.end();
+    if (role === 'looking') this.net?.watch(this.zab.verifier.participants);
+    else this.net?.unwatch();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
     this.steppingDown?.entered(role);

@@ -102,11 +102,12 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     },
     get boards() {
       const { members, history } = runtime.peer;
-      const { waitsFor, otherKeySids } = runtime;
+      const { waitsFor, otherKeySids, idConflicts } = runtime;
       return {
         ...boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
+        ...(idConflicts.length === 0 ? {} : { idConflicts }),
       };
     },
   };

@@ -3,12 +3,14 @@
  * in one line of JSON, which `picket status` reads. It is answered also while there is no leader,
  * for that is when people ask.
  */
+
 import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
+import type { IdConflict } from '../../net/election-identity.ts';
 import type { ServerView } from '../view/view-types.ts';
 
 export interface BoardsView extends EnsembleView {
@@ -24,6 +26,8 @@ export interface BoardsView extends EnsembleView {
   readonly waitsFor?: string;
   /** Its leader or learners, where they have another cluster key; absent when none has. */
   readonly otherKeySids?: readonly number[];
+  /** Ids that are claimed from another address than the configured one; absent when none is. */
+  readonly idConflicts?: readonly IdConflict[];
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */

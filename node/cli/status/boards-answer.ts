@@ -8,6 +8,7 @@ import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-re
 import type { LethalDomain } from '../../core/boards/domains.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/session-id-generator.ts';
 import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
+import type { IdConflict } from '../../net/election-identity.ts';
 
 const TEXT_MAX = 300;
 /** A reason may name many servers. */
@@ -17,7 +18,7 @@ const PORT_MAX = 65_535;
 /** Null when it is no such answer. */
 export function decodeBoards(text: string): BoardsAnswer | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
-  const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids } = view;
+  const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
   const { lethal, shared } = objectOf(domains);
   const sid = countOf(askedSid, 0, MEMBER_SID_MAX);
   const atMs = countOf(timeMs);
@@ -42,6 +43,7 @@ export function decodeBoards(text: string): BoardsAnswer | null {
     ...(otherKeySids === undefined
       ? {}
       : { otherKeySids: listOf(otherKeySids, (other) => countOf(other, 0, MEMBER_SID_MAX)) }),
+    ...(idConflicts === undefined ? {} : { idConflicts: listOf(idConflicts, idConflictOf) }),
   };
 }
 
@@ -103,6 +105,14 @@ function lethalOf(value: unknown): LethalDomain | null {
   const servers = listOf(sids, (sid) => countOf(sid, 0, MEMBER_SID_MAX));
   if (typeof domain !== 'string' || servers.length === 0) return null;
   return { domain: textOf(domain), sids: servers, remedy: textOf(remedy) };
+}
+
+function idConflictOf(value: unknown): IdConflict | null {
+  const { sid, configured, from, isDuplicate } = objectOf(value);
+  const number = countOf(sid, 0, MEMBER_SID_MAX);
+  if (number === null) return null;
+  const addresses = { configured: textOf(configured), from: textOf(from) };
+  return { sid: number, ...addresses, isDuplicate: isDuplicate === true };
 }
 
 function parseObject(text: string): Fields {

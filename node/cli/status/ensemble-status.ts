@@ -16,7 +16,8 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
   readonly forMs: number | null;
 }
 
-export interface EnsembleStatus extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids'> {
+export interface EnsembleStatus
+  extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids' | 'idConflicts'> {
   /** impaired: it works, but some board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
   /** The server that was asked, or one that has a leader where it has none. */
@@ -54,7 +55,7 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
   const answers = await askSingly(first, port);
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
-  const { askedSid, waitsFor, otherKeySids } = first;
+  const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
   // The others' zoo.cfg may not name the server that was asked.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlisted = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
@@ -77,6 +78,7 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
     voters: votersOf(first.voters, views),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
+    ...(idConflicts === undefined ? {} : { idConflicts }),
   };
 }
 

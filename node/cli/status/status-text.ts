@@ -1,9 +1,11 @@
 /** What `picket status` prints for people: a sentence, a table of the boards, and what to know. */
+
 import type { BoardRole } from '../../core/boards/board-report.ts';
 import { durationText, sparesText } from '../../core/boards/board-words.ts';
 import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
 import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
+import { idConflictText } from '../../net/election-identity.ts';
 import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
@@ -122,6 +124,7 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
     const between = `between server ${askedSid} and ${serversText(otherKeySids)}`;
     yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
   }
+  for (const conflict of status.idConflicts ?? []) yield `Warning: ${idConflictText(conflict)}.`;
   yield* notesOnVoters(status, askedSid);
   for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${sharedText(domain)}.`;

@@ -4,6 +4,7 @@
  */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
+import { Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { Successor } from './learner/succession.ts';
@@ -49,12 +50,9 @@ export const PROTOCOL_VERSION = 0x10000;
 /** The version in which digests are compared. */
 export const DIGESTS_VERSION = 1;
 
-/** So many heartbeats may be missing, whatever the configured limit. */
-export const MISSED_HEARTBEATS_MAX = 4;
-
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
 export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
-  const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs };
+  const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs, earlyHeartbeats: true };
   const run = boot === '' ? {} : { boot };
   return {
     ...heartbeat,
@@ -104,6 +102,7 @@ const TOGETHER_MS = 5;
 export class ZabContext {
   readonly config: ZabConfig;
   readonly history: History;
+  readonly heartbeats: Heartbeats;
   nowMs = 0;
   hasHalted = false;
   private outputs: Output[] = [];
@@ -135,6 +134,7 @@ export class ZabContext {
   ) {
     this.mustResync = mustResync;
     this.config = config;
+    this.heartbeats = new Heartbeats(config);
     const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.keep(lists);
     this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
     this.history = history;

@@ -55,6 +55,8 @@ export interface Trailer {
   readonly keyDiffers?: boolean;
   /** The peer takes part in heartbeats of this interval. */
   readonly heartbeatMs?: number;
+  /** It does so in discovery and synchronisation too. */
+  readonly earlyHeartbeats?: boolean;
   /** The name of the peer's present run; its announcement that it stops has the same name. */
   readonly boot?: string;
   /** The version in which the peer compares digests of its tree. */

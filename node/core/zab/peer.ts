@@ -299,6 +299,7 @@ export class ZabPeer {
   private notification(from: number, notification: Notification): void {
     if (this.onlooker !== null) return this.onlooker.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
+    this.ctx.heartbeats.noteVote(from, notification);
     this.noteMemory(from, notification);
     this.noteList(from, notification);
     // A vote for this peer from before it lost its vote, or before its tree was suspect: it must
@@ -326,6 +327,7 @@ export class ZabPeer {
     if (!mayServe && this.supporters?.mayBeQuorum(from, notification, leader.learners) === false) {
       return this.look(`peer ${from} looks for another leader`);
     }
+    if (!mayServe) leader.pulse.noteLooking(from, notification);
     if (!config.verifier.isParticipant(config.sid)) return;
     this.ctx.put({ type: 'notify', to: from, notification: this.settledNotification() });
   }
@@ -477,6 +479,7 @@ export class ZabPeer {
   private leaveRole(reason: string): void {
     if (this.isServing) {
       this.candidacy.settled();
+      this.ctx.heartbeats.served();
       this.lastServedMs = this.ctx.nowMs;
     }
     this.leader?.close(reason);

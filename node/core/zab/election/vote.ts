@@ -25,6 +25,10 @@ export interface Notification extends Vote {
   readonly version: number;
   /** The sender's quorum configuration with its `version=` line; empty where it sent none. */
   readonly config: string;
+  /** The sender answers pings on the election port, and sends heartbeats from its election on. */
+  readonly heartbeatMs?: number;
+  /** The sender's incarnation. */
+  readonly boot?: string;
 }
 
 /** What a peer that is no participant (an observer) proposes: Long.MIN_VALUE in every field. */

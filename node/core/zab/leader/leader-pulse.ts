@@ -1,9 +1,12 @@
 /**
  * The leader's pulse: when each learner is pinged, and whether a quorum answers. An Apache learner
  * is pinged twice a tick. A learner that takes part in heartbeats is pinged as often as this peer
- * has promised, and its silence is noticed sooner.
+ * has promised, and its silence is noticed sooner. One with early heartbeats is pinged in discovery
+ * too.
  */
-import { MISSED_HEARTBEATS_MAX, type ZabContext } from '../context.ts';
+import type { ZabContext } from '../context.ts';
+import type { Notification } from '../election/vote.ts';
+import { silenceLimitMs } from '../heartbeats.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 export class LeaderPulse {
@@ -14,9 +17,13 @@ export class LeaderPulse {
   private readonly inTouch = new Set<number>();
   /** When the silence of all learners was last excused. */
   private excusedMs = Number.NEGATIVE_INFINITY;
+  private readonly electedMs: number;
+  /** Voters that have looked for a leader since this peer was elected, and have not connected. */
+  private readonly looking = new Set<number>();
 
   constructor(ctx: ZabContext) {
     this.ctx = ctx;
+    this.electedMs = ctx.nowMs;
     this.nextMs = ctx.nowMs + this.slowestMs;
   }
 
@@ -35,7 +42,38 @@ export class LeaderPulse {
 
   /** A learner has come: it may have to be pinged sooner than the next beat. */
   learnerCame(handler: LearnerHandler): void {
+    this.looking.delete(handler.sid);
     this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.intervalMs(handler));
+  }
+
+  /** A peer looks for a leader while this one does not serve yet. */
+  noteLooking(sid: number, { electionEpoch }: Notification): void {
+    const { config } = this.ctx;
+    // An onlooker asks in round 0, and would not take part in an election.
+    if (config.heartbeatMs === 0 || electionEpoch === 0) return;
+    if (!config.verifier.isParticipant(sid)) return;
+    this.looking.add(sid);
+    this.checkSoon();
+  }
+
+  /**
+   * Before this peer serves: whether it waits for silent followers while other voters look for a
+   * leader. Those cannot join it, because no quorum confirms it. As long as nobody else is there, a
+   * new election would gain nothing, so a follower that stalls on a large snapshot is waited for.
+   */
+  blocksElection(handlers: Iterable<LearnerHandler>): boolean {
+    const { config, heartbeats, nowMs } = this.ctx;
+    if (this.looking.size === 0) return false;
+    this.checkSoon();
+    if (nowMs - this.electedMs <= silenceLimitMs(config, config.heartbeatMs)) return false;
+    const expected = new Set([config.sid]);
+    for (const sid of config.verifier.participants) {
+      if (heartbeats.intervalOf(sid) === 0 && !this.looking.has(sid)) expected.add(sid);
+    }
+    for (const handler of handlers) {
+      if (!handler.hasEarlyHeartbeats || this.isInTouch(handler)) expected.add(handler.sid);
+    }
+    return !config.verifier.containsQuorum(expected);
   }
 
   /** Pings each learner whose turn it is; `zxid` goes with the ping. */
@@ -47,7 +85,7 @@ export class LeaderPulse {
     if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.excusedMs = nowMs;
     this.nextMs = nowMs + this.slowestMs;
     for (const handler of handlers) {
-      if (!handler.isForwarding) continue;
+      if (!handler.isForwarding && !handler.hasEarlyHeartbeats) continue;
       if (nowMs >= handler.nextPingMs) {
         handler.nextPingMs = nowMs + this.intervalMs(handler);
         this.ctx.send(handler.link, { type: 'ping', zxid, sessions: [] });
@@ -59,7 +97,7 @@ export class LeaderPulse {
   /** Why the link to a learner has to be closed, or null. */
   faultOf(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
-    const silenceMs = nowMs - handler.lastHeardMs;
+    const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
     if (silenceMs > (isSynced ? syncLimitMs : initLimitMs)) {
       return `it was silent for ${Math.round(silenceMs)} ms`;
@@ -86,6 +124,10 @@ export class LeaderPulse {
     return this.ctx.nowMs - sinceMs <= this.limitMs(handler);
   }
 
+  private checkSoon(): void {
+    this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.ctx.config.heartbeatMs);
+  }
+
   private get slowestMs(): number {
     return this.ctx.config.tickTimeMs / 2;
   }
@@ -98,9 +140,6 @@ export class LeaderPulse {
   private limitMs({ heartbeatMs }: LearnerHandler): number {
     const { syncLimitMs, config } = this.ctx;
     if (config.heartbeatMs === 0 || heartbeatMs === 0) return syncLimitMs;
-    return Math.min(
-      syncLimitMs,
-      Math.max(config.heartbeatLimitMs, MISSED_HEARTBEATS_MAX * config.heartbeatMs),
-    );
+    return silenceLimitMs(config, config.heartbeatMs);
   }
 }

@@ -40,7 +40,7 @@ export class Leader {
   private readonly epochAcks: Attendance;
   private readonly acks: AckCount;
   private phaseDeadlineMs: number;
-  private readonly pulse: LeaderPulse;
+  readonly pulse: LeaderPulse;
   private handingOver: HandOver | null = null;
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
@@ -126,7 +126,7 @@ export class Leader {
   message(link: number, message: ZabMessage): void {
     const handler = this.handlers.get(link);
     if (handler === undefined) return;
-    handler.heard(this.ctx.nowMs);
+    handler.heard(this.ctx.nowMs, message.type === 'ping');
     switch (message.type) {
       case 'learnerInfo':
         return this.learnerInfo(handler, message);
@@ -228,6 +228,9 @@ export class Leader {
   }
 
   private checkQuorum(): void {
+    if (this.phase !== 'broadcast' && this.pulse.blocksElection(this.handlers.values())) {
+      this.abandoned ??= `its followers are silent in ${this.phase}, and others look for a leader`;
+    }
     if (this.phase !== 'broadcast' || this.pulse.hasQuorum(this.handlers.values())) return;
     this.abandoned ??= 'no quorum of learners has been heard for too long';
   }
@@ -251,6 +254,7 @@ export class Leader {
       if (other !== handler && other.sid === info.sid) this.drop(other, 'it has connected again');
     }
     handler.introduced(info, this.ctx.members);
+    if (handler.hasEarlyHeartbeats) this.pulse.learnerCame(handler);
     if (this.epoch === 0) this.tryEpoch();
     else if (!handler.isObserver && info.acceptedEpoch > this.epoch) {
       // The learner has promised a later epoch to a leader that failed, and follows no leader of an

@@ -42,6 +42,10 @@ export class LearnerHandler {
   ackedZxid: Zxid = 0;
   isUpToDate = false;
   lastHeardMs: number;
+  /** As `lastHeardMs`, but without the pings of a learner that is not synchronised yet. */
+  lastProgressMs: number;
+  /** The learner expects and answers pings from its first packet on. */
+  hasEarlyHeartbeats = false;
   /** 0: the learner takes no part in heartbeats. */
   heartbeatMs = 0;
   /** To this learner a COMMIT stands for all transactions before it, too. */
@@ -65,6 +69,7 @@ export class LearnerHandler {
   constructor(link: number, nowMs: number) {
     this.link = link;
     this.lastHeardMs = nowMs;
+    this.lastProgressMs = nowMs;
   }
 
   introduced(info: LearnerInfoMessage, members: MembershipMemory): void {
@@ -75,6 +80,7 @@ export class LearnerHandler {
     this.hasVote = info.hasVote ?? true;
     this.acceptedEpoch = info.acceptedEpoch;
     this.heartbeatMs = info.heartbeatMs ?? 0;
+    this.hasEarlyHeartbeats = info.earlyHeartbeats ?? false;
     this.isCumulative = info.isCumulative ?? false;
     this.followsSuccessor = info.followsSuccessor ?? false;
     this.voters = info.voters ?? null;
@@ -103,8 +109,9 @@ export class LearnerHandler {
     return this.phase === 'synced' && !this.isObserver && this.hasVote;
   }
 
-  heard(nowMs: number): void {
+  heard(nowMs: number, isPing = false): void {
     this.lastHeardMs = nowMs;
+    if (!isPing || this.phase === 'synced') this.lastProgressMs = nowMs;
   }
 
   /** Proposals and commits are sent to the learner. */

@@ -1,6 +1,7 @@
 /**
  * How a learner reaches its leader: dial, try again a little later, give up. A leader that has just
- * been elected may not listen yet, so one refused dial proves nothing.
+ * been elected may not listen yet, so one refused dial proves nothing. A dial that gets no answer
+ * at all counts as the leader's silence.
  */
 import type { ZabContext } from '../context.ts';
 
@@ -14,6 +15,7 @@ export class LeaderDial {
   private dials = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
   private giveUpAtMs: number;
+  private answerDueMs = Number.POSITIVE_INFINITY;
 
   constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
@@ -29,7 +31,7 @@ export class LeaderDial {
   }
 
   get deadlineMs(): number {
-    return Math.min(this.retryAtMs, this.giveUpAtMs);
+    return Math.min(this.retryAtMs, this.giveUpAtMs, this.answerDueMs);
   }
 
   private get limitMs(): number {
@@ -47,11 +49,15 @@ export class LeaderDial {
     this.attempt = this.ctx.nextAttempt();
     this.dials += 1;
     this.retryAtMs = Number.POSITIVE_INFINITY;
+    const { heartbeats, nowMs } = this.ctx;
+    const intervalMs = heartbeats.intervalOf(this.leader);
+    if (intervalMs > 0) this.answerDueMs = nowMs + heartbeats.joinLimitMs(this.leader, intervalMs);
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 
   /** Returns why there will be no other attempt, or null. */
   retry(reason: string): string | null {
+    this.answerDueMs = Number.POSITIVE_INFINITY;
     if (this.dials >= DIALS_MAX) return `leader ${this.leader} could not be reached: ${reason}`;
     this.retryAtMs = this.ctx.nowMs + RETRY_MS;
     return null;
@@ -66,6 +72,10 @@ export class LeaderDial {
   tick(): string | null {
     const { nowMs } = this.ctx;
     if (nowMs >= this.giveUpAtMs) return 'the leader could not be reached in time';
+    if (nowMs >= this.answerDueMs) {
+      this.ctx.heartbeats.timedOut(this.leader);
+      return `leader ${this.leader} does not answer on its quorum port`;
+    }
     if (nowMs >= this.retryAtMs) this.dial();
     return null;
   }

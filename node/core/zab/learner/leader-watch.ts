@@ -1,21 +1,27 @@
 /**
  * How long a learner waits for a silent leader. An Apache leader may be silent for syncLimit. A
  * Picket leader states the interval of its heartbeats, which is shorter than its tickTime, so that
- * a leader that hangs is found out in a fraction of a second.
+ * a leader that hangs is found out in a fraction of a second. With early heartbeats that holds from
+ * the election on; otherwise initLimit applies until this peer serves.
  *
  * A process that was held up itself cannot judge its leader: a check that comes late gives the
  * leader its time again, up to syncLimit in all.
  */
-import { DIGESTS_VERSION, MISSED_HEARTBEATS_MAX, type ZabContext } from '../context.ts';
+import type { Zxid } from '../../zxid.ts';
+import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
+import { silenceLimitMs } from '../heartbeats.ts';
 import type { Trailer, ZabMessage } from '../messages.ts';
 
 export class LeaderWatch {
   private readonly ctx: ZabContext;
+  private readonly leader: number;
   /** When the leader was last heard, or its silence last excused. */
   private sinceMs: number;
   private lastHeardMs: number;
   /** 0 while the leader has promised no heartbeats. */
   private heartbeatMs = 0;
+  /** The interval of the leader's heartbeats before this peer serves; 0: there are none. */
+  private earlyMs: number;
   private comparesDigests = false;
   private hearsOfBoards = false;
   /** For this leader an ACK or a COMMIT stands for all transactions before it, too. */
@@ -25,8 +31,10 @@ export class LeaderWatch {
   /** The leader was given up because it said nothing. */
   foundSilent = false;
 
-  constructor(ctx: ZabContext) {
+  constructor(ctx: ZabContext, leader: number) {
     this.ctx = ctx;
+    this.leader = leader;
+    this.earlyMs = ctx.heartbeats.intervalOf(leader);
     this.sinceMs = ctx.nowMs;
     this.lastHeardMs = ctx.nowMs;
   }
@@ -37,10 +45,12 @@ export class LeaderWatch {
   }
 
   /** Takes in the fields behind LEADERINFO; an Apache leader has none. */
-  introduced({ heartbeatMs, digests, isCumulative, hearsOfBoards }: Trailer): void {
+  introduced(trailer: Trailer): void {
+    const { heartbeatMs, earlyHeartbeats, digests, isCumulative, hearsOfBoards } = trailer;
     this.isDue = false;
     this.isCumulative = isCumulative ?? false;
     this.heartbeatMs = heartbeatMs ?? 0;
+    this.earlyMs = earlyHeartbeats === true ? this.heartbeatMs : 0;
     this.comparesDigests = digests === DIGESTS_VERSION;
     this.hearsOfBoards = hearsOfBoards ?? false;
   }
@@ -54,6 +64,11 @@ export class LeaderWatch {
   /** Whether the leader has promised heartbeats; an Apache leader never does. */
   get hasPromised(): boolean {
     return this.heartbeatMs > 0;
+  }
+
+  /** Answers a ping that comes before this peer has acknowledged NEWLEADER. */
+  answerEarly(link: number, zxid: Zxid): void {
+    if (this.earlyMs > 0) this.ctx.send(link, { type: 'ping', zxid, sessions: [] });
   }
 
   deadlineMs(isServing: boolean): number {
@@ -73,17 +88,15 @@ export class LeaderWatch {
       return null;
     }
     this.foundSilent = true;
+    if (!isServing) this.ctx.heartbeats.timedOut(this.leader);
     return `was silent for ${Math.round(silenceMs)} ms`;
   }
 
   private limitMs(isServing: boolean): number {
     const { heartbeatMs, isDue } = this;
-    if (!isServing && !isDue) return this.ctx.initLimitMs;
-    const { heartbeatMs: ownMs, heartbeatLimitMs } = this.ctx.config;
-    if (ownMs === 0 || (heartbeatMs === 0 && !isDue)) return this.ctx.syncLimitMs;
-    return Math.min(
-      this.ctx.syncLimitMs,
-      Math.max(heartbeatLimitMs, MISSED_HEARTBEATS_MAX * heartbeatMs),
-    );
+    if (!isServing && !isDue) return this.ctx.heartbeats.joinLimitMs(this.leader, this.earlyMs);
+    const { config } = this.ctx;
+    if (config.heartbeatMs === 0 || (heartbeatMs === 0 && !isDue)) return this.ctx.syncLimitMs;
+    return silenceLimitMs(config, heartbeatMs);
   }
 }

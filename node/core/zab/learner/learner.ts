@@ -73,7 +73,7 @@ export class Learner {
     this.dial = new LeaderDial(ctx, leader);
     this.leadersList = ctx.members.own;
     this.wantsSnapshot = wantsSnapshot;
-    this.watch = new LeaderWatch(ctx);
+    this.watch = new LeaderWatch(ctx, leader);
     this.acks = new LearnerAcks(ctx);
     this.succession = new Succession(ctx);
   }
@@ -182,7 +182,7 @@ export class Learner {
       case 'ping':
         if (this.phase === 'broadcast' || this.phase === 'joining') {
           this.ctx.put({ type: 'answerPing', link, zxid: message.zxid });
-        }
+        } else this.watch.answerEarly(link, message.zxid);
         return;
       case 'revalidated':
       case 'sync':
