@@ -6,6 +6,7 @@ import { Prng } from '../../node/core/prng.ts';
 import { WINDOW } from '../../node/core/zab/history.ts';
 import type { PeerHooks } from '../../node/runtime/peer-options.ts';
 import { VirtualTime } from '../helpers/virtual-time.ts';
+import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';
 import { FalseWords } from './world/false-words.ts';
@@ -50,6 +51,7 @@ export class SimEnsemble {
   /** Null where the boards have none. */
   readonly hosts: Hosts | null;
   readonly operator: Operator;
+  readonly linkFaults = new LinkFaults(this);
   private readonly plan: Plan;
   private readonly lines: readonly string[];
 

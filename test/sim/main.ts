@@ -13,6 +13,7 @@ import { shrink } from './campaign/shrink.ts';
 import { unseen } from './campaign/unseen.ts';
 import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
 import { hostPlanOf, lastWordsPlanOf } from './host-plans.ts';
+import { linkPlanOf, soakPlanOf } from './link-plans.ts';
 import {
   boardPlanOf,
   corruptedPlanOf,
@@ -20,7 +21,6 @@ import {
   leaderPlanOf,
   membersPlanOf,
   type Plan,
-  planOf,
   relapsePlanOf,
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
@@ -46,6 +46,7 @@ const HELP = `usage: npm run soak -- [options]
   --members       voters come and go, and boards come back with old files
   --hosts         peers, their hosts and the supervisor fail
   --words         last words that are forged, recorded, late, repeated or lost
+  --links         outages, silent connections, frozen leaders and copies of servers, with time limits
   --cards         besides all other faults, cards of voters are replaced by empty ones
   --seed S        run this seed alone
   --plan FILE     run this plan alone
@@ -70,6 +71,7 @@ const { values } = parseArgs({
     corrupted: { type: 'boolean', default: false },
     words: { type: 'boolean', default: false },
     hosts: { type: 'boolean', default: false },
+    links: { type: 'boolean', default: false },
     cards: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
@@ -95,10 +97,11 @@ const SUBJECTS = [
   ],
   ['words', lastWordsPlanOf],
   ['hosts', hostPlanOf],
+  ['links', linkPlanOf],
   ['cards', forgetfulPlanOf],
   ['members', membersPlanOf],
 ] as const;
-const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', planOf];
+const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', soakPlanOf];
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);

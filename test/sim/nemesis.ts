@@ -32,6 +32,7 @@ export class Nemesis {
     const { network, boards, broker, falseWords, hosts, operator } = this.ensemble;
     if (broker !== null) broker.breaks = false;
     network.temper = this.plan;
+    this.ensemble.linkFaults.end();
     network.healAll();
     falseWords.end();
     for (const board of boards) {
@@ -90,6 +91,11 @@ export class Nemesis {
         return hosts?.troubleSupervisor(fault.how) ?? null;
       case 'fell':
         return this.fell(fault.how);
+      case 'freezeLeader':
+      case 'freezeFollower':
+      case 'outage':
+      case 'clone':
+        return this.ensemble.linkFaults.begin(fault, fault.forMs) ? () => undefined : null;
       case 'reconnectStorm':
         return this.storm(fault.rounds, fault.forMs);
       case 'relist':
@@ -106,7 +112,7 @@ export class Nemesis {
   }
 
   private strike(
-    fault: Extract<TimedFault, { target: Target }>,
+    fault: Exclude<Extract<TimedFault, { target: Target }>, { kind: 'clone' }>,
     board: SimBoard,
   ): (() => void) | null {
     const { network, log } = this.ensemble;

@@ -4,6 +4,7 @@
  * enough to run it again.
  */
 import { Prng } from '../../node/core/prng.ts';
+import type { LinkFault } from './link-faults.ts';
 import type { HostTrouble } from './world/board-host.ts';
 import type { Lie } from './world/false-words.ts';
 import type { CableTrouble } from './world/serial-cable.ts';
@@ -13,6 +14,7 @@ import type { SupervisorTrouble } from './world/sim-supervisor.ts';
 export type Target = number | 'leader';
 
 export type Fault =
+  | LinkFault
   /** SIGKILL, and a new process after `forMs`. */
   | { readonly kind: 'kill'; readonly target: Target }
   /** The leader, killed, deprived of power or asked to stop while all others are well. */
@@ -399,7 +401,7 @@ export function nameOf(fault: Fault): string {
 
 /** The others come in plans of their own. */
 type CommonKind = Exclude<
-  Fault['kind'],
+  Exclude<Fault, LinkFault>['kind'],
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 

@@ -20,6 +20,7 @@ import { Outlive } from './checkers/outlive.ts';
 import { PrimaryOrder } from './checkers/primary-order.ts';
 import { Published } from './checkers/published.ts';
 import { QuotaCounts } from './checkers/quotas.ts';
+import { Recovery } from './checkers/recovery.ts';
 import { Relief } from './checkers/relief.ts';
 import { Results } from './checkers/results.ts';
 import { restMs, Sessions, TIMEOUT_TICKS_MAX } from './checkers/sessions.ts';
@@ -105,6 +106,7 @@ class Run {
       new Silence(),
       new SoftFaults(scene),
       new Relief(scene),
+      new Recovery(scene),
       new Announced(),
       new Amnesia(),
       new Sessions(scene),

@@ -295,6 +295,17 @@ export class SimBoard {
     if (image !== null) this.medium.disk.restore(image);
   }
 
+  /** Another board with a copy of this card, which no checker watches. It is not started yet. */
+  copyTo(address: string): SimBoard {
+    this.options.log.note(this.sid, `is copied to ${address}`);
+    const unwatched = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
+    const copy = new SimBoard({ ...this.options, ...unwatched, config: this.config, address });
+    copy.medium.disk.restore(this.medium.disk.durable().clone());
+    // What the copy acknowledges counts for this id.
+    this.lostMedia.push(copy.medium);
+    return copy;
+  }
+
   private halt(process: number, halted: Halted): void {
     if (process !== this.host.processNumber || this.peer === null) return;
     this.halted = halted;

@@ -125,6 +125,13 @@ export class SimNetwork {
     return count;
   }
 
+  /** As behind a router that has forgotten them: see `SimSocket.silence`. New connections work. */
+  silence(hosts: readonly SimHost[], port: number | null): void {
+    for (const host of hosts) {
+      for (const socket of this.socketsOf(host)) socket.silence(hosts, port);
+    }
+  }
+
   /** The process on the host has ended, by itself or by a signal. */
   processEnded(host: SimHost): void {
     for (const socket of this.socketsOf(host)) socket.orphan();

@@ -52,6 +52,8 @@ export class SimSocket extends EventEmitter implements Socket {
   private hasSeenEnd = false;
   /** The other end has forgotten this connection: it answers with a reset. */
   private isForgotten = false;
+  /** Something on the way drops the packets of this connection for good. */
+  private isSilenced = false;
   private readonly onGone: () => void;
 
   constructor(
@@ -140,6 +142,15 @@ export class SimSocket extends EventEmitter implements Socket {
     if (this.arrived.length > 0) this.later(0, () => this.read());
   }
 
+  /** If it leads to one of `hosts`, and to `port` unless that is null, it goes silent both ways. */
+  silence(hosts: readonly SimHost[], port: number | null): void {
+    const { peer } = this;
+    if (peer === null || !hosts.includes(peer.host)) return;
+    if (port !== null && this.remotePort !== port) return;
+    this.isSilenced = true;
+    peer.isSilenced = true;
+  }
+
   /** An error of the connection. */
   fail(code: string): void {
     if (this.destroyed) return;
@@ -219,6 +230,7 @@ export class SimSocket extends EventEmitter implements Socket {
 
   /** A piece has crossed the network. */
   private reach(peer: SimSocket, piece: Piece): void {
+    if (this.isSilenced) return;
     if (this.isForgotten) {
       // The machine is back and knows nothing of this connection.
       if (peer.host.isOn) this.wire.whenUp(peer.host, this.host, () => this.reset());
@@ -280,7 +292,7 @@ export class SimSocket extends EventEmitter implements Socket {
       : Math.max(this.lastArrivalMs, time.nowMs + wire.delayMs());
     time.at(atMs, () => {
       wire.whenUp(host, peer.host, () => {
-        if (peer.destroyed || !peer.host.isOn) return;
+        if (peer.destroyed || !peer.host.isOn || this.isSilenced) return;
         if (cuts) peer.host.run(peer.process, () => peer.fail('ECONNRESET'));
         else {
           peer.arrived.push({ isEnd: true });

@@ -1,0 +1,66 @@
+/** Plans with the faults of link-faults.ts. */
+import { Prng } from '../../node/core/prng.ts';
+import { type LinkFault, PHASES } from './link-faults.ts';
+import { leaderPlanOf, type Plan, planOf, type TimedFault } from './plan.ts';
+
+export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
+type LinkKind = LinkFault['kind'];
+
+/** From the end of one fault to the next: more than any deadline. */
+const PAUSE_MS = 5500;
+
+/** One fault at a time with default timeouts, so that checkers/recovery.ts applies. */
+export function linkPlanOf(
+  seed: number,
+  durationMs = 60_000,
+  kinds: readonly LinkKind[] = LINK_KINDS,
+): Plan {
+  const plan = leaderPlanOf(seed, durationMs);
+  const prng = new Prng(seed ^ 0x11a5);
+  const faults: TimedFault[] = [];
+  for (let atMs = 3000 + prng.below(1000); atMs + PAUSE_MS < durationMs; ) {
+    const fault = linkFaultOf(prng.pick(kinds), prng, plan.participants);
+    const forMs =
+      fault.kind === 'outage'
+        ? 1 + prng.below(prng.pick([10, 2000, 40_000]))
+        : 4500 + prng.below(2000);
+    faults.push({ ...fault, atMs, forMs });
+    atMs += forMs + PAUSE_MS;
+  }
+  const calm = { tickTimeMs: 2000, clients: 2, thinkMaxMs: 400, window: 1, publishes: false };
+  return { ...plan, ...calm, faults };
+}
+
+/**
+ * The plans of a default soak: one in eight is a `linkPlanOf`, and two in eight have outages and
+ * frozen leaders among their other faults. A copy is not drawn with those: two servers with one id
+ * on two sides of a partition can make two quorums.
+ */
+export function soakPlanOf(seed: number, durationMs: number): Plan {
+  if (seed % 8 === 0) return linkPlanOf(seed, durationMs);
+  const plan = planOf(seed, durationMs);
+  if (seed % 4 !== 2) return plan;
+  const prng = new Prng(seed ^ 0x11a5);
+  const faults = [...plan.faults];
+  for (let atMs = 1000; atMs < durationMs; atMs += 1000 + prng.below(8000)) {
+    const fault = linkFaultOf(prng.pick(['freezeLeader', 'outage']), prng, plan.participants);
+    faults.push({ ...fault, atMs, forMs: 1 + prng.below(3000) });
+  }
+  return { ...plan, faults };
+}
+
+function linkFaultOf(kind: LinkKind, prng: Prng, participants: number): LinkFault {
+  const moment = { phase: prng.pick(PHASES), afterMs: prng.below(prng.pick([1, 16, 160])) / 4 };
+  switch (kind) {
+    case 'freezeLeader':
+      return { kind, ...moment };
+    case 'outage':
+      return { kind, ...moment, silences: prng.oneIn(4) ? 'quorum' : 'all' };
+    case 'freezeFollower':
+      return { kind };
+    case 'clone': {
+      const target = prng.oneIn(2) ? 'leader' : 1 + prng.below(participants);
+      return { kind, target, killsOriginal: prng.oneIn(2) };
+    }
+  }
+}
