@@ -15,9 +15,11 @@ export interface Claimant extends Omit<Claim, 'boot'> {
   readonly rest: Buffer;
   /** Where zoo.cfg has the server. */
   readonly address: HostPort;
+  /** It has the smaller sid, and hangs up after its vote. */
+  readonly asksToBeDialled: boolean;
   /** This peer's last vote for that server, if any. */
   lastVote(): Buffer | null;
-  /** The link may have ended by now; a request to be dialled does. */
+  /** The link may have ended by now. */
   onChecked(link: ElectionLink, vote: Notification, verdict: Verdict): void;
   /** The connection has ended without a vote. */
   onEnded(): void;
@@ -48,7 +50,7 @@ export class ElectionClaims {
     let cancelStep = this.timers.after(PROMPT_MS, () => {
       cancelStep = this.timers.after(this.deadlineMs, giveUp);
       const vote = claimant.lastVote();
-      if (vote !== null) link.send(vote);
+      if (vote !== null && !claimant.asksToBeDialled) link.send(vote);
     });
     const giveUp = (): void => {
       if (!this.pending.delete(giveUp)) return;
@@ -61,6 +63,8 @@ export class ElectionClaims {
         latest = vote;
         if (!isFirst) return;
         cancelStep();
+        // Lets the claimant ping back, so that it does not give up while the probe is under way.
+        if (!claimant.asksToBeDialled) link.ping();
         cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
           this.pending.delete(giveUp);
           claimant.onChecked(link, latest ?? vote, verdict);

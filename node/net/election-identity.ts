@@ -11,8 +11,11 @@ import { plainAddress } from './java-address.ts';
 import type { Network, Socket } from './network.ts';
 import { formatAddress, type HostPort } from './sockets.ts';
 
-/** `duplicate`: another process answers at the configured address. `unreachable`: none does. */
-export type Verdict = 'genuine' | 'duplicate' | 'unreachable';
+/**
+ * What is at the configured address: the claimant, another process, a port that accepts and does
+ * not answer (a frozen server, or an older one), or nothing.
+ */
+export type Verdict = 'genuine' | 'duplicate' | 'mute' | 'unreachable';
 
 export interface Claim {
   readonly sid: number;
@@ -75,6 +78,7 @@ export class ElectionIdentity {
     const { network, timers } = this.options;
     const socket = network.connect(address);
     let answer = '';
+    let failure: Verdict = 'unreachable';
     let isOver = false;
     const cancel = (): void => {
       isOver = true;
@@ -89,11 +93,12 @@ export class ElectionIdentity {
     };
     // An answer that arrived while this process was held up is read first.
     const cancelDeadline = timers.after(PROBE_MS, () => {
-      timers.afterTurn(() => finish('unreachable'));
+      timers.afterTurn(() => finish(failure));
     });
     socket.on('error', () => undefined);
-    socket.on('close', () => finish('unreachable'));
+    socket.on('close', () => finish(failure));
     socket.once('connect', () => {
+      failure = 'mute';
       this.noteReached(claim.sid, socket);
       // Without an incarnation to compare, an open port is all that can be checked.
       if (claim.boot === undefined) finish('genuine');
@@ -102,7 +107,7 @@ export class ElectionIdentity {
     socket.on('data', (chunk) => {
       answer += chunk.toString('latin1');
       if (answer.endsWith('\n')) finish(answer === `${claim.boot}\n` ? 'genuine' : 'duplicate');
-      else if (answer.length > ANSWER_CHARS_MAX) finish('unreachable');
+      else if (answer.length > ANSWER_CHARS_MAX) finish(failure);
     });
     return cancel;
   }
@@ -123,9 +128,9 @@ export class ElectionIdentity {
   }
 }
 
-/** Answers the probe of another server. */
-export function answerProbe(socket: Socket, boot: string): void {
-  socket.write(Buffer.from(`${boot}\n`, 'latin1'), () => socket.destroy());
+/** What a server sends to a probe. */
+export function probeAnswer(boot: string): Buffer {
+  return Buffer.from(`${boot}\n`, 'latin1');
 }
 
 export function idConflictText({ sid, configured, from, isDuplicate }: IdConflict): string {

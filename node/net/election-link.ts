@@ -27,9 +27,11 @@ export class ElectionLink {
   handlers: ElectionLinkHandlers;
   /** The last notification that has arrived over this connection. */
   lastVote: Notification | null = null;
+  hasPonged = false;
   /** Calls of `check` since anything arrived. */
   private silentChecks = 0;
   private hasAnswered = false;
+  private takesPings = false;
   private readonly socket: Socket;
   private readonly parser = new FrameParser(NOTIFICATION_BYTES_MAX);
   private waiting: Buffer | null = null;
@@ -66,6 +68,11 @@ export class ElectionLink {
     else this.write(body);
   }
 
+  /** Does nothing unless the peer has shown on this connection that it takes pings. */
+  ping(): void {
+    if (this.takesPings) this.signal(PING);
+  }
+
   /** From now on the peer is expected to send something. */
   expectAnswer(): void {
     this.silentChecks = 0;
@@ -78,7 +85,7 @@ export class ElectionLink {
    * A peer that takes no pings may stay idle once it has answered.
    */
   check(mayPing: boolean): number {
-    if (mayPing && this.lastVote?.heartbeatMs !== undefined) this.signal(PING);
+    if (mayPing && this.takesPings) this.ping();
     else if (this.hasAnswered && this.lastVote !== null) return 0;
     this.silentChecks += 1;
     return this.silentChecks;
@@ -114,6 +121,7 @@ export class ElectionLink {
       const notification = this.parse();
       if (notification === null) return;
       this.lastVote = notification;
+      this.takesPings = notification.heartbeatMs !== undefined;
       this.handlers.onNotification(this, notification);
     }
   }
@@ -122,7 +130,9 @@ export class ElectionLink {
     try {
       let frame = this.parser.next();
       for (; frame?.length === 1; frame = this.parser.next()) {
+        this.takesPings = true;
         if (frame[0] === PING) this.signal(PONG);
+        else this.hasPonged = true;
       }
       return frame === null ? null : decodeNotification(frame);
     } catch (error) {

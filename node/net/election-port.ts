@@ -22,7 +22,7 @@ import { encodeInitialMessage, type InitialMessage, isProbe } from '../jute/init
 import { encodeNotification } from '../jute/notification.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
-import { answerProbe, ElectionIdentity, type IdConflict } from './election-identity.ts';
+import { ElectionIdentity, type IdConflict, probeAnswer } from './election-identity.ts';
 import { ElectionLink, type ElectionLinkHandlers, frameOf } from './election-link.ts';
 import { plainAddress } from './java-address.ts';
 import { Listener, type ListenPolicy } from './listener.ts';
@@ -87,7 +87,7 @@ interface Lane {
   dialledAtMs: number;
   /** The peer's last vote stated no heartbeats. */
   takesNoPings: boolean;
-  /** A connection was silent, and none has delivered a vote since. */
+  /** A connection was silent, and none has proved to work since. */
   isSilent: boolean;
   /** Set while the peer at the other end of `link` does not answer at its configured address. */
   cancelRecheck: Cancel | null;
@@ -110,7 +110,7 @@ export class ElectionPort {
   private readonly identity: ElectionIdentity;
   private readonly claims: ElectionClaims;
   private readonly lanes = new Map<number, Lane>();
-  /** Dials that have delivered their initial message and wait for the peer to hang up. */
+  /** Connections that have delivered their only message and wait for the peer to hang up. */
   private readonly farewells = new Set<Socket>();
   private nextAnonymousSid = -1;
   private anonymous = 0;
@@ -208,7 +208,11 @@ export class ElectionPort {
   watch(sids: ReadonlySet<number>): void {
     const { limits } = this.options;
     if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
-    for (const lane of this.lanes.values()) lane.link?.expectAnswer();
+    for (const lane of this.lanes.values()) {
+      lane.link?.expectAnswer();
+      // An observer gets no new vote unasked, and must not be told of the former leader.
+      if (!sids.has(lane.sid)) lane.last = null;
+    }
     const intervalMs = Math.min(limits.silenceMs / PINGS_PER_LIMIT, DIAL_PAUSE_MAX_MS);
     const later = (): void => {
       this.cancelWatch = this.timers.after(intervalMs, () => {
@@ -267,7 +271,10 @@ export class ElectionPort {
   private check(lane: Lane, limits: ElectionLimits, intervalMs: number): void {
     if (lane.link !== null) {
       const mayPing = limits.heartbeatMs > 0 && !lane.takesNoPings;
-      const limitMs = mayPing ? limits.silenceMs : limits.syncLimitMs;
+      if (lane.link.hasPonged) lane.isSilent = false;
+      // The first answer on a connection takes a round trip, which may be what was too slow.
+      const silenceMs = lane.isSilent ? 2 * limits.silenceMs : limits.silenceMs;
+      const limitMs = mayPing ? silenceMs : limits.syncLimitMs;
       if (lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
       const text = `election connection to server ${lane.sid} was silent for ${limitMs} ms`;
       this.options.log[lane.isSilent ? 'debug' : 'info'](`${text}; dialling again`);
@@ -292,7 +299,12 @@ export class ElectionPort {
     const { sid, addresses } = message;
     const { sid: self, boot, peers } = this.options;
     if (boot !== undefined && isProbe(message)) {
-      answerProbe(socket, boot);
+      socket.write(probeAnswer(boot));
+      socket.once(
+        'close',
+        this.timers.after(this.options.cnxTimeoutMs, () => socket.destroy()),
+      );
+      this.farewell(socket);
       return;
     }
     if (sid === null) {
@@ -335,21 +347,23 @@ export class ElectionPort {
     this.claims.add({
       ...claimant,
       sid,
-      lastVote: () => (asksToBeDialled ? null : lane.last),
+      asksToBeDialled,
+      lastVote: () => lane.last,
       onEnded: () => {
         if (asksToBeDialled) this.dialBack(lane);
       },
       onChecked: (link, vote, verdict) => {
-        // A probe that fails takes long: meanwhile the real server may have connected.
-        const isOvertaken = verdict !== 'genuine' && lane.link !== null && lane.link !== before;
-        if (asksToBeDialled || verdict === 'duplicate' || isOvertaken || !link.isOpen) {
+        // Only a connection from before the probe, to an address that is dead now, gives way.
+        const isFree = lane.link === null || (verdict === 'unreachable' && lane.link === before);
+        const isAdmitted = verdict === 'genuine' || (verdict !== 'duplicate' && isFree);
+        if (asksToBeDialled || !isAdmitted || !link.isOpen) {
           link.close();
           if (asksToBeDialled && verdict === 'genuine') this.dialBack(lane);
           return;
         }
         link.handlers = this.handlersOf(lane);
         this.use(lane, link);
-        if (verdict === 'unreachable') this.recheckLater(lane, link, claimant);
+        if (verdict !== 'genuine') this.recheckLater(lane, link, claimant);
         link.handlers.onNotification(link, vote);
       },
     });
@@ -367,7 +381,7 @@ export class ElectionPort {
       lane.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
         lane.cancelRecheck = null;
         // Whoever answers there now connects anew, and its vote then counts in full.
-        if (verdict !== 'unreachable') this.dropLink(lane);
+        if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(lane);
         else this.recheckLater(lane, link, claimant, Math.min(2 * pauseMs, LOOK_AGAIN_MS));
       });
     });
@@ -480,7 +494,7 @@ export class ElectionPort {
     });
   }
 
-  /** Only sends the initial message, as a smaller sid does; the deadline of the dial stands. */
+  /** Sends nothing more, as a smaller sid after its request. The caller has set a deadline. */
   private farewell(socket: Socket): void {
     this.farewells.add(socket);
     socket.on('close', () => this.farewells.delete(socket));
@@ -516,7 +530,7 @@ export class ElectionPort {
         cancelDeadline?.();
         lane.pauseMs = DIAL_PAUSE_MIN_MS;
         lane.takesNoPings = vote.heartbeatMs === undefined;
-        lane.isSilent = false;
+        if (lane.takesNoPings) lane.isSilent = false;
         // Followers could not dial such a leader. It may still vote for others, and follow.
         const isBarred = lane.cancelRecheck !== null && vote.leader === lane.sid;
         const counted = isBarred ? { ...vote, leader: NO_VOTE.leader } : vote;

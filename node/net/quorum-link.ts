@@ -197,6 +197,7 @@ export class QuorumLink {
     let run: TxnRecord[] = [];
     for (let isFirst = true; this.isUsable; isFirst = false) {
       const message = this.parse();
+      if (message !== null) this.isIntroduced = true;
       const isPartial = message === null && isFirst && this.isUsable;
       if (isPartial && (this.isIntroduced || this.stream.isInSnapshot))
         this.handlers.onActive(this);
@@ -207,7 +208,6 @@ export class QuorumLink {
       if (run.length > 0) this.deliver(run);
       if (message === null || !this.isUsable) return;
       run = [];
-      this.isIntroduced = true;
       this.counts.noteReceived(message);
       this.handlers.onMessage(this, message);
     }

@@ -276,6 +276,7 @@ export class ZabPeer {
   private electionLink(sid: number, isUp: boolean): void {
     if (isUp) this.lost.delete(sid);
     else this.lost.add(sid);
+    if (isUp) this.election?.repeatSoon(this.ctx.nowMs);
     if (this.election !== null) this.settle(this.election.reachabilityChanged(this.ctx.nowMs));
   }
 

@@ -22,7 +22,7 @@ class LateSocket extends FakeSocket {
 
 /** What the link delivers when all this arrives at once; `onMessage` may close it. */
 function delivered(
-  bytes: Uint8Array,
+  bytes: Uint8Array | readonly Uint8Array[],
   onMessage: (link: QuorumLink) => void = () => undefined,
 ): string[] {
   const said: string[] = [];
@@ -39,13 +39,13 @@ function delivered(
     },
     onFail: (_link, reason) => said.push(reason.replace(/:.*/, '')),
     onDown: () => undefined,
-    onActive: unexpected,
+    onActive: () => said.push('active'),
     onDirty: unexpected,
     onClosed: () => undefined,
     afterTurn: unexpected,
     nowMs: () => 0,
   });
-  socket.emit('data', Buffer.from(bytes));
+  for (const chunk of [bytes].flat()) socket.emit('data', Buffer.from(chunk));
   return said;
 }
 
@@ -61,6 +61,17 @@ it('proposals that arrive together are delivered together, in their place', () =
   const parts = ['proposal 1 2', 'commit 2', 'proposal 3', 'commit 2', 'proposal 4'];
   assert.deepEqual(delivered(all), parts);
   assert.deepEqual(delivered(all.subarray(0, -1)), parts.slice(0, -1));
+});
+
+it('the parts of a packet that arrives slowly show that the peer is alive', () => {
+  const packet = packets(proposal(2));
+  const parts = [packet.subarray(0, 10), packet.subarray(10, 20), packet.subarray(20)];
+  assert.deepEqual(delivered([...parts, ...parts]), [
+    'proposal 2',
+    'active',
+    'active',
+    'proposal 2',
+  ]);
 });
 
 it('what came before a packet that is none is delivered', () => {

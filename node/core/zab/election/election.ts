@@ -113,6 +113,15 @@ export class Election {
     return null;
   }
 
+  /**
+   * A peer is back after an outage. The others may be settling right now, and their answers may not
+   * agree yet, so the vote is repeated soon instead of up to a minute later.
+   */
+  repeatSoon(nowMs: number): void {
+    this.repeatMs = this.config.notificationMinMs;
+    this.repeatAtMs = Math.min(this.repeatAtMs, nowMs + this.repeatMs);
+  }
+
   /** `lost` has changed: perhaps there is nobody left to wait for. */
   reachabilityChanged(nowMs: number): Elected | null {
     return this.decide(nowMs);

@@ -118,6 +118,8 @@ it('LEADERINFO states the heartbeat, and not where there is none', () => {
     const sent = outputs.map((output) => (output.type === 'send' ? output.message : null));
     const said = { digests: 1, isCumulative: true, followsSuccessor: true, hearsOfBoards: true };
     const info = { type: 'leaderInfo', epoch: 2, protocolVersion: 0x10000, ...said };
-    assert.deepEqual(sent, [heartbeatMs === 0 ? info : { ...info, heartbeatMs }]);
+    assert.deepEqual(sent, [
+      heartbeatMs === 0 ? info : { ...info, heartbeatMs, earlyHeartbeats: true },
+    ]);
   }
 });

@@ -1,0 +1,133 @@
+/** What a watching election port sends to servers of this version, and to all others. */
+import assert from 'node:assert/strict';
+import net from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { type Notification, PeerState } from '../../node/core/zab/election/vote.ts';
+import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
+import { encodeNotification } from '../../node/jute/notification.ts';
+import { ElectionPort } from '../../node/net/election-port.ts';
+import { systemNetwork } from '../../node/net/network.ts';
+import {
+  eventually,
+  framed,
+  ManualTimers,
+  RawServer,
+  RawSocket,
+  RecordingLog,
+} from '../helpers/ports.ts';
+
+const VOTE: Notification = {
+  state: PeerState.looking,
+  leader: 3,
+  zxid: 7,
+  peerEpoch: 1,
+  electionEpoch: 1,
+  version: 2,
+  config: '',
+};
+const PING = framed(Buffer.of(0));
+
+/** Server 2, whose neighbour 3 is the test. */
+async function lonePort(t: TestContext, network = systemNetwork) {
+  const neighbour = await RawServer.listen();
+  const timers = new ManualTimers();
+  const heard: Notification[] = [];
+  const port = new ElectionPort({
+    sid: 2,
+    boot: 'two',
+    limits: { heartbeatMs: 100, silenceMs: 600, syncLimitMs: 10_000 },
+    listenHost: '127.0.0.1',
+    listenPort: 0,
+    electionAddress: '127.0.0.1:1',
+    peers: new Map([[3, { host: '127.0.0.1', port: neighbour.port }]]),
+    cnxTimeoutMs: 5000,
+    handlers: { onNotification: (_, vote) => heard.push(vote) },
+    log: new RecordingLog(),
+    timers,
+    network,
+  });
+  t.after(() => Promise.all([port.close(), neighbour.close()]));
+  await port.start();
+  const pass = (ms: number): void => {
+    for (let passed = 0; passed < ms; passed += 200) timers.advance(200);
+  };
+  const connect = async (vote: Notification, named = neighbour.port): Promise<RawSocket> => {
+    const raw = await RawSocket.connect(port.port);
+    raw.write(encodeInitialMessage(3, `127.0.0.1:${named}`));
+    raw.write(framed(encodeNotification(vote)));
+    return raw;
+  };
+  port.watch(new Set([3]));
+  return { port, neighbour, heard, pass, connect };
+}
+
+test('a server that states heartbeats is pinged, and replaced when it is silent', async (t) => {
+  const { port, neighbour, heard, pass, connect } = await lonePort(t);
+  const raw = await connect({ ...VOTE, heartbeatMs: 100 });
+  await eventually('its vote', () => heard.length === 1);
+  pass(600);
+  await eventually('a ping', () => raw.received.subarray(0, PING.length).equals(PING));
+  assert.ok(port.isUp(3));
+  pass(200);
+  await raw.closed();
+  await eventually('a new dial', () => neighbour.accepted.length === 1);
+});
+
+test('any other server gets no ping, and its idle connection stays open', async (t) => {
+  const { port, heard, pass, connect } = await lonePort(t);
+  const raw = await connect(VOTE);
+  await eventually('its vote', () => heard.length === 1);
+  pass(600_000);
+  port.send(3, VOTE);
+  const own = framed(encodeNotification({ ...VOTE, boot: 'two', heartbeatMs: 100 }));
+  await eventually('nothing but the vote', () => raw.received.equals(own));
+});
+
+test('any other server has syncLimit to answer in a new election', async (t) => {
+  const { port, heard, pass, connect } = await lonePort(t);
+  await connect(VOTE);
+  await eventually('its vote', () => heard.length === 1);
+  port.unwatch();
+  pass(600_000);
+  port.watch(new Set([3]));
+  pass(10_000);
+  assert.ok(port.isUp(3));
+  pass(200);
+  assert.ok(!port.isUp(3));
+});
+
+test('an unanswered dial gets company every second, and is not cut short', async (t) => {
+  const dials: net.Socket[] = [];
+  const connect = (): net.Socket => {
+    const socket = new net.Socket();
+    dials.push(socket);
+    return socket;
+  };
+  const { port, pass } = await lonePort(t, { ...systemNetwork, connect });
+  port.send(3, VOTE);
+  pass(3000);
+  assert.deepEqual(
+    dials.map(({ destroyed }) => destroyed),
+    [false, false, false, false],
+  );
+});
+
+for (const [answer, leader, conflicts] of [
+  ['three\n', 3, []],
+  ['other\n', undefined, [true]],
+  ['', -(2 ** 63), [false]],
+] as const) {
+  test(`a server behind NAT, when its address answers ${JSON.stringify(answer)}`, async (t) => {
+    const { port, neighbour, heard, connect } = await lonePort(t);
+    const raw = await connect({ ...VOTE, boot: 'three' }, 1);
+    await eventually('the probe', () => (neighbour.accepted[0]?.received.length ?? 0) > 0);
+    assert.equal(heard.length, 0);
+    neighbour.accepted[0]?.socket.end(answer);
+    await eventually('the verdict', () => heard.length > 0 || raw.isClosed);
+    assert.equal(heard[0]?.leader, leader);
+    assert.deepEqual(
+      port.idConflicts.map(({ isDuplicate }) => isDuplicate),
+      conflicts,
+    );
+  });
+}
