@@ -46,7 +46,7 @@ const HELP = `usage: npm run soak -- [options]
   --members       voters come and go, and boards come back with old files
   --hosts         peers, their hosts and the supervisor fail
   --words         last words that are forged, recorded, late, repeated or lost
-  --links         outages, silent connections, frozen leaders and copies of servers, with time limits
+  --links         silent connections, frozen leaders and copies of servers, with time limits
   --cards         besides all other faults, cards of voters are replaced by empty ones
   --seed S        run this seed alone
   --plan FILE     run this plan alone

@@ -10,6 +10,7 @@ import { ELECTION_BUGS } from './election-bugs.ts';
 import { HAND_OVER_BUGS } from './hand-over-bugs.ts';
 import { HOST_BUGS } from './host-bugs.ts';
 import { LAST_WORDS_BUGS } from './last-words-bugs.ts';
+import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
 import { RETURN_BUGS } from './return-bugs.ts';
@@ -27,6 +28,7 @@ export const BUGS: readonly Bug[] = [
   ...REQUEST_BUGS,
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
+  ...LINK_BUGS,
   ...MEMBERS_BUGS,
   ...TRANSIENT_BUGS,
   ...ACCESS_BUGS,

@@ -1,0 +1,57 @@
+/** Bugs in failure detection between servers, and in telling a server from its copy. */
+import type { LinkFault } from '../link-faults.ts';
+import { linkPlanOf } from '../link-plans.ts';
+import type { Plan } from '../plan.ts';
+import type { Bug } from './bug.ts';
+
+function only(kind: LinkFault['kind']): (plan: Plan) => Plan {
+  return ({ seed }) => linkPlanOf(seed, 30_000, [kind]);
+}
+
+export const LINK_BUGS: readonly Bug[] = [
+  {
+    name: 'open-socket-trusted',
+    what: 'a silent election connection is never replaced',
+    file: 'net/election-port',
+    from: 'lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)',
+    to: 'true',
+    seedsMax: 10,
+    narrow: only('outage'),
+  },
+  {
+    name: 'elected-leader-gets-init-limit',
+    what: 'a leader that freezes before it serves is waited for until initLimit',
+    file: 'core/zab/heartbeats',
+    from: 'if (intervalMs === 0 || this.config.heartbeatMs === 0)',
+    to: 'if (true)',
+    seedsMax: 10,
+    narrow: only('freezeLeader'),
+  },
+  {
+    name: 'frozen-follower-holds-its-leader',
+    what: 'an elected leader waits for a frozen follower while another voter looks for a leader',
+    file: 'core/zab/leader/leader-pulse',
+    from: 'if (this.looking.size === 0)',
+    to: 'if (true)',
+    seedsMax: 15,
+    narrow: only('freezeFollower'),
+  },
+  {
+    name: 'copy-is-elected',
+    what: 'a server that does not answer at its configured address is elected again and again',
+    file: 'net/election-port',
+    from: 'lane.cancelRecheck !== null && vote.leader === lane.sid',
+    to: 'false',
+    seedsMax: 30,
+    narrow: only('clone'),
+  },
+  {
+    name: 'any-address-is-believed',
+    what: 'a copy of a server is taken for the original',
+    file: 'net/election-identity',
+    from: 'return source === host || source === this.reached.get(sid);',
+    to: 'return true;',
+    seedsMax: 5,
+    narrow: only('clone'),
+  },
+];

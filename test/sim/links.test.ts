@@ -1,0 +1,155 @@
+/** Failure detection between servers and duplicate ids, in virtual time with default timeouts. */
+import assert from 'node:assert/strict';
+import { it, mock } from 'node:test';
+import { Boards } from './boards.ts';
+import { type LinkFault, PHASES } from './link-faults.ts';
+import { linkPlanOf } from './link-plans.ts';
+import { run } from './run.ts';
+import type { SimBoard } from './world/sim-board.ts';
+
+/** checkers/recovery.ts has the time limits. */
+async function survives(fault: LinkFault, forMs: number): Promise<void> {
+  const faults = [{ ...fault, atMs: 1500, forMs }];
+  const shape = { participants: 3, observers: 1, clients: 1, durationMs: forMs + 5000 };
+  const result = await run({ ...linkPlanOf(1), ...shape, faults }, { linesMax: 60 });
+  assert.equal(result.violation, null, result.trace.join('\n'));
+  assert.equal(result.faults.get(fault.kind), 1);
+}
+
+for (const phase of PHASES) {
+  it(`a leader serves within 3 s after an outage that began in ${phase}`, () =>
+    survives({ kind: 'outage', phase, afterMs: 0, silences: 'all' }, 7000));
+
+  it(`a leader that freezes in ${phase} costs at most 2 s`, () =>
+    survives({ kind: 'freezeLeader', phase, afterMs: phase === 'election' ? 2 : 0 }, 2500));
+}
+
+it('a leader serves within 3 s after an outage of a minute', () =>
+  survives({ kind: 'outage', phase: 'broadcast', afterMs: 0, silences: 'all' }, 60_000));
+
+it('a silent quorum connection is noticed while the election connections work', () =>
+  survives({ kind: 'outage', phase: 'synchronization', afterMs: 0, silences: 'quorum' }, 1));
+
+it('a follower that freezes in synchronization does not hold up the other two', () =>
+  survives({ kind: 'freezeFollower' }, 2500));
+
+for (const target of [1, 2, 3]) {
+  for (const killsOriginal of [false, true]) {
+    const original = killsOriginal ? 'is killed' : 'is not disturbed';
+    it(`a copy of server ${target} is reported, and the original ${original}`, () =>
+      survives({ kind: 'clone', target, killsOriginal }, 4500));
+  }
+}
+
+async function until(boards: Boards, condition: () => boolean, limitMs = 20_000): Promise<void> {
+  const { time } = boards.ensemble;
+  const endMs = time.nowMs + limitMs;
+  while (!condition()) {
+    assert.ok(time.runNext(endMs), `not within ${limitMs} ms`);
+    await null;
+  }
+}
+
+async function serving(): Promise<[Boards, SimBoard, SimBoard, SimBoard]> {
+  const boards = new Boards(3);
+  const { ensemble } = boards;
+  for (const board of ensemble.boards) board.start();
+  await boards.runFor(1000);
+  assert.equal(ensemble.leader?.sid, 3);
+  return [boards, ensemble.board(1), ensemble.board(2), ensemble.board(3)];
+}
+
+function isSynchronising({ peer }: SimBoard): boolean {
+  return [...(peer?.peer.leading?.learners ?? [])].some(({ phase }) => phase === 'syncing');
+}
+
+it('followers of a working ensemble send each other nothing', async () => {
+  const [boards, one, two] = await serving();
+  const { network } = boards.ensemble;
+  network.cut(one.host, two.host);
+  network.cut(two.host, one.host);
+  let sent = 0;
+  network.onSent = (host) => {
+    if (host === one.host) sent += 1;
+  };
+  await boards.runFor(10_000);
+  // A hundred answers to the leader's heartbeats, and a few reports of the board.
+  assert.ok(sent >= 90 && sent < 115, `${sent} packets`);
+});
+
+for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
+  it(`a follower ${how} in synchronization is waited for`, async () => {
+    const [boards, one, two, three] = await serving();
+    three.kill();
+    await until(boards, () => isSynchronising(two));
+    const leader = two.peer?.peer.leading;
+    if (how === 'whose disk is slow') one.medium.stall(8000);
+    else one.freeze(true);
+    await boards.runFor(8000);
+    one.thaw();
+    await until(boards, () => one.isServing);
+    assert.equal(two.peer?.peer.leading, leader, 'there was no further election');
+  });
+}
+
+it('a leader that stalls in every synchronization is joined in the end', async () => {
+  const [boards, one, two, three] = await serving();
+  three.kill();
+  for (let stalls = 0; !one.isServing; stalls += 1) {
+    assert.ok(stalls < 5);
+    await until(boards, () => one.isServing || isSynchronising(two));
+    if (one.isServing) break;
+    two.freeze(true);
+    await boards.runFor(1500);
+    two.thaw();
+    await boards.runFor(0);
+    await until(boards, () => !isSynchronising(two));
+  }
+});
+
+it('a server that has moved follows, until the original is back', async () => {
+  const [boards, one, two, three] = await serving();
+  three.cutPower();
+  const moved = three.copyTo('10.0.2.3');
+  moved.start();
+  await until(boards, () => moved.isServing);
+  await boards.runFor(40_000);
+  const conflict = { sid: 3, configured: '10.0.0.3:3888', from: '10.0.2.3:3888' };
+  assert.deepEqual(one.peer?.idConflicts, [{ ...conflict, isDuplicate: false }]);
+  assert.equal(two.peer?.role, 'leading');
+
+  three.start();
+  await boards.runFor(3000);
+  assert.deepEqual([three.isServing, moved.isServing], [true, false]);
+  assert.deepEqual(one.peer?.idConflicts, [{ ...conflict, isDuplicate: true }]);
+
+  moved.cutPower();
+  await boards.runFor(20_000);
+  assert.deepEqual(one.peer?.idConflicts, []);
+});
+
+it('a copy does not take the place of an original that is frozen for a while', async () => {
+  const [boards, one, two] = await serving();
+  two.freeze();
+  two.copyTo('10.0.2.2').start();
+  const step = mock.method(one.peer?.peer ?? assert.fail(), 'step');
+  await boards.runFor(4000);
+  const inputs = step.mock.calls.map(({ arguments: [, input] }) => input.type);
+  assert.ok(!inputs.includes('notification') && !inputs.includes('electionLink'));
+});
+
+it('a copy that finds the quorum port does not displace the follower', async () => {
+  const [boards, one, , three] = await serving();
+  const copy = one.copyTo('10.0.2.1');
+  copy.start();
+  await boards.runFor(500);
+  // As if the other two had told it who leads.
+  const vote = { leader: 3, zxid: 0, peerEpoch: 1, electionEpoch: 1, version: 2, config: '' };
+  const runtime = copy.peer as unknown as { step(input: object): void };
+  runtime.step({ type: 'notification', from: 2, notification: { ...vote, state: 1 } });
+  runtime.step({ type: 'notification', from: 3, notification: { ...vote, state: 2 } });
+  assert.equal(copy.peer?.peer.leaderSid, three.sid);
+  await boards.runFor(1000);
+  assert.ok(!copy.isServing);
+  assert.ok((one.peer?.roleMs ?? 0) > 1500);
+});
