@@ -114,6 +114,7 @@ export class ElectionPort {
   private readonly farewells = new Set<Socket>();
   private nextAnonymousSid = -1;
   private anonymous = 0;
+  private voters: ReadonlySet<number> = new Set();
   private cancelWatch: Cancel | null = null;
   private isClosed = false;
 
@@ -204,8 +205,9 @@ export class ElectionPort {
     }
   }
 
-  /** This peer does not serve, and needs the servers `sids`. */
+  /** This peer does not serve, and needs the voters `sids`. */
   watch(sids: ReadonlySet<number>): void {
+    this.voters = sids;
     const { limits } = this.options;
     if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
     for (const lane of this.lanes.values()) {
@@ -355,7 +357,10 @@ export class ElectionPort {
       onChecked: (link, vote, verdict) => {
         // Only a connection from before the probe, to an address that is dead now, gives way.
         const isFree = lane.link === null || (verdict === 'unreachable' && lane.link === before);
-        const isAdmitted = verdict === 'genuine' || (verdict !== 'duplicate' && isFree);
+        // A larger sid would have to dial it, so could never see or join a quorum that includes it.
+        const isHidden = this.voters.has(sid) && sid < Math.max(...this.voters);
+        const isAdmitted =
+          verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isHidden);
         if (asksToBeDialled || !isAdmitted || !link.isOpen) {
           link.close();
           if (asksToBeDialled && verdict === 'genuine') this.dialBack(lane);

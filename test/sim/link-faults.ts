@@ -150,7 +150,15 @@ export class LinkFaults {
     const { sid } = original;
     const copy = original.copyTo(`10.0.2.${sid}`);
     copy.start();
-    if (killsOriginal) original.kill();
+    if (killsOriginal) {
+      original.kill();
+      // By then the copy follows and has the latest history, so it could win an election.
+      this.after(CLONE_LIMIT_MS / 2, () => {
+        const { leader } = this.ensemble;
+        leader?.kill();
+        leader?.start();
+      });
+    }
     const sinceMs = this.ensemble.time.nowMs;
     this.expect(CLONE_LIMIT_MS, {
       what: `a copy of server ${sid} started`,
