@@ -6,9 +6,7 @@
  *   int state · long leader · long zxid · long electionEpoch         28 bytes: before 3.4
  *   long peerEpoch · 4 bytes                                         40 bytes: before 3.4.6
  *   long peerEpoch · int version · int length · config               44 + n bytes: today
- *
- * Picket appends a trailer (trailer.ts) and then states version 3. Apache's servers and all earlier
- * versions of Picket read that as version 2 and skip the rest.
+ *   the same with version 3 · CBOR trailer                           Picket since 0.3.0
  */
 import { type Notification, PeerState } from '../core/zab/election/vote.ts';
 import { epochOf } from '../core/zxid.ts';
@@ -26,14 +24,14 @@ const BODY_BYTES_OLD = 40;
 const BODY_BYTES_MIN = 44;
 /** The version whose config field this code knows to be the last field. */
 const VERSION = 2;
+/** Apache servers and earlier versions of Picket skip what follows the config in this version. */
 const VERSION_WITH_TRAILER = 3;
 
-/** The body of a notification; its version does not depend on `notification.version`. */
+/** The body of a notification; `notification.version` is ignored. */
 export function encodeNotification(notification: Notification): Buffer {
   const config = Buffer.from(notification.config, 'utf8');
-  const { ensemble } = notification;
-  const trailer = encodeTrailer(ensemble === undefined ? {} : { ensemble });
-  return new JuteWriter(BODY_BYTES_MIN + config.length + trailer.length)
+  const trailer = encodeTrailer(notification);
+  return new JuteWriter(BODY_BYTES_MIN + config.length)
     .int(notification.state)
     .long(notification.leader)
     .long(notification.zxid)
@@ -64,8 +62,8 @@ export function decodeNotification(body: Buffer): Notification {
   const version = size === BODY_BYTES_OLD ? 0 : reader.int();
   const config = version >= VERSION ? reader.string() : '';
   if (version === VERSION) reader.finish('notification');
-  const vote = { state, leader, zxid, electionEpoch, peerEpoch, version, config };
-  const ensemble = version > VERSION ? decodeTrailer(reader.rest()).ensemble : null;
+  const { ensemble, ...trailer } = version > VERSION ? decodeTrailer(reader.rest()) : {};
+  const vote = { ...trailer, state, leader, zxid, electionEpoch, peerEpoch, version, config };
   return ensemble ? { ...vote, ensemble } : vote;
 }
 

@@ -12,8 +12,9 @@ import { CampaignReport } from './campaign/report.ts';
 import { shrink } from './campaign/shrink.ts';
 import { unseen } from './campaign/unseen.ts';
 import { asVerdict, type Verdict, verdictOf } from './campaign/verdict.ts';
-import { identityPlanOf, withForeignData } from './foreign-data.ts';
+import { identityPlanOf } from './foreign-data.ts';
 import { hostPlanOf, lastWordsPlanOf } from './host-plans.ts';
+import { linkPlanOf, soakPlanOf } from './link-plans.ts';
 import {
   boardPlanOf,
   corruptedPlanOf,
@@ -21,7 +22,6 @@ import {
   leaderPlanOf,
   membersPlanOf,
   type Plan,
-  planOf,
   relapsePlanOf,
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
@@ -48,6 +48,7 @@ const HELP = `usage: npm run soak -- [options]
   --identity      faults while the ensemble id is agreed on, and foreign cards
   --hosts         peers, their hosts and the supervisor fail
   --words         last words that are forged, recorded, late, repeated or lost
+  --links         silent connections, frozen leaders and copies of servers, with time limits
   --cards         besides all other faults, cards of voters are replaced by empty ones
   --seed S        run this seed alone
   --plan FILE     run this plan alone
@@ -72,6 +73,7 @@ const { values } = parseArgs({
     corrupted: { type: 'boolean', default: false },
     words: { type: 'boolean', default: false },
     hosts: { type: 'boolean', default: false },
+    links: { type: 'boolean', default: false },
     cards: { type: 'boolean', default: false },
     identity: { type: 'boolean', default: false },
     members: { type: 'boolean', default: false },
@@ -98,16 +100,12 @@ const SUBJECTS = [
   ],
   ['words', lastWordsPlanOf],
   ['hosts', hostPlanOf],
+  ['links', linkPlanOf],
   ['cards', forgetfulPlanOf],
   ['members', membersPlanOf],
   ['identity', identityPlanOf],
 ] as const;
-const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', mixedPlanOf];
-
-function mixedPlanOf(seed: number, durationMs: number): Plan {
-  const plan = planOf(seed, durationMs);
-  return seed % 3 === 0 ? withForeignData(plan) : plan;
-}
+const [subject, planOfSubject] = SUBJECTS.find(([name]) => values[name]) ?? ['', soakPlanOf];
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);

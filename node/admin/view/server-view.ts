@@ -103,13 +103,14 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
     get boards() {
       const { members, history, ensembleId, foreignServers: foreign } = runtime.peer;
       const foreignServers = foreign.map(({ sid, ensembleId }) => ({ sid, ensembleId }));
-      const { waitsFor, otherKeySids } = runtime;
+      const { waitsFor, otherKeySids, idConflicts } = runtime;
       return {
         ...boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
         ...(foreignServers.length === 0 ? {} : { foreignServers }),
+        ...(idConflicts.length === 0 ? {} : { idConflicts }),
       };
     },
   };

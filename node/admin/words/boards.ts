@@ -3,6 +3,7 @@
  * in one line of JSON, which `picket status` reads. It is answered also while there is no leader,
  * for that is when people ask.
  */
+
 import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
@@ -10,6 +11,7 @@ import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts'
 import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
+import type { IdConflict } from '../../net/election-identity.ts';
 import type { ServerView } from '../view/view-types.ts';
 
 export interface BoardsView extends EnsembleView {
@@ -29,6 +31,8 @@ export interface BoardsView extends EnsembleView {
   readonly ensembleId?: string;
   /** The reachable servers whose data belongs to another ensemble; absent when there is none. */
   readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
+  /** Ids that are claimed from another address than the configured one; absent when none is. */
+  readonly idConflicts?: readonly IdConflict[];
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */

@@ -17,7 +17,7 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
 }
 
 export interface EnsembleStatus
-  extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids' | 'ensembleId' | 'foreignServers'> {
+  extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'> {
   /** impaired: it works, but some board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
   /** The server that was asked, or one that has a leader where it has none. */
@@ -55,7 +55,7 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
   const answers = await askSingly(first, port);
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
-  const { askedSid, waitsFor, otherKeySids } = first;
+  const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
   // An observer hears no votes once it has a leader, but the servers that it has no news of answer.
   const { ensembleId, foreignServers = foreignAmong(views, ensembleId) } = view;
   // The others' zoo.cfg may not name the server that was asked.
@@ -82,6 +82,7 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
     ...(ensembleId === undefined ? {} : { ensembleId }),
     ...(foreignServers.length === 0 ? {} : { foreignServers }),
+    ...(idConflicts === undefined ? {} : { idConflicts }),
   };
 }
 

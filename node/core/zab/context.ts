@@ -5,6 +5,7 @@
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
+import { Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
 import { type EnsembleId, Identity } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
@@ -66,12 +67,9 @@ export const PROTOCOL_VERSION = 0x10000;
 /** The version in which digests are compared. */
 export const DIGESTS_VERSION = 1;
 
-/** So many heartbeats may be missing, whatever the configured limit. */
-export const MISSED_HEARTBEATS_MAX = 4;
-
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
 export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
-  const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs };
+  const heartbeat = heartbeatMs === 0 ? {} : { heartbeatMs, earlyHeartbeats: true };
   const run = boot === '' ? {} : { boot };
   return {
     ...heartbeat,
@@ -125,6 +123,7 @@ const TOGETHER_MS = 5;
 export class ZabContext {
   readonly config: ZabConfig;
   readonly history: History;
+  readonly heartbeats: Heartbeats;
   nowMs = 0;
   hasHalted = false;
   private outputs: Output[] = [];
@@ -160,6 +159,7 @@ export class ZabContext {
     this.identity = new Identity(this, ensemble);
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
+    this.heartbeats = new Heartbeats(config);
     const keep = config.isStandalone ? null : (lists: readonly VoterList[]) => this.keep(lists);
     this.members = new MembershipMemory(config.sid, config.verifier, remembered, keep);
     this.history = history;

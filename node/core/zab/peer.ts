@@ -295,6 +295,7 @@ export class ZabPeer {
   private electionLink(sid: number, isUp: boolean): void {
     if (isUp) this.lost.delete(sid);
     else this.lose(sid);
+    if (isUp) this.election?.repeatSoon(this.ctx.nowMs);
     this.reviewCandidates();
   }
 
@@ -332,6 +333,7 @@ export class ZabPeer {
     if (this.ctx.affiliations.receive(from, notification)) return this.foreign(from, notification);
     if (this.onlooker !== null) return this.onlooker.receive(from, notification, this.ctx.nowMs);
     this.lost.delete(from);
+    this.ctx.heartbeats.noteVote(from, notification);
     this.reviewCandidates();
     this.noteMemory(from, notification);
     this.noteList(from, notification);
@@ -360,6 +362,7 @@ export class ZabPeer {
     if (!mayServe && this.supporters?.mayBeQuorum(from, notification, leader.learners) === false) {
       return this.look(`peer ${from} looks for another leader`);
     }
+    if (!mayServe) leader.pulse.noteLooking(from, notification);
     if (!config.verifier.isParticipant(config.sid)) return;
     this.notify(from, this.settledNotification());
   }
@@ -522,6 +525,7 @@ export class ZabPeer {
   private leaveRole(reason: string): void {
     if (this.isServing) {
       this.candidacy.settled();
+      this.ctx.heartbeats.served();
       this.lastServedMs = this.ctx.nowMs;
       this.ctx.hasServed();
     }

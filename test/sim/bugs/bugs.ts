@@ -11,6 +11,7 @@ import { HAND_OVER_BUGS } from './hand-over-bugs.ts';
 import { HOST_BUGS } from './host-bugs.ts';
 import { IDENTITY_BUGS } from './identity-bugs.ts';
 import { LAST_WORDS_BUGS } from './last-words-bugs.ts';
+import { LINK_BUGS } from './link-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
 import { RETURN_BUGS } from './return-bugs.ts';
@@ -28,6 +29,7 @@ export const BUGS: readonly Bug[] = [
   ...REQUEST_BUGS,
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
+  ...LINK_BUGS,
   ...MEMBERS_BUGS,
   ...IDENTITY_BUGS,
   ...TRANSIENT_BUGS,

@@ -121,6 +121,15 @@ export class Election {
   }
 
   /**
+   * A peer is back after an outage. The others may be settling right now, and their answers may not
+   * agree yet, so the vote is repeated soon instead of up to a minute later.
+   */
+  repeatSoon(nowMs: number): void {
+    this.repeatMs = this.config.notificationMinMs;
+    this.repeatAtMs = Math.min(this.repeatAtMs, nowMs + this.repeatMs);
+  }
+
+  /**
    * `lost` or `mayElect` may have changed: perhaps nobody is left to wait for, or a candidate is
    * allowed that was not when its vote came.
    */

@@ -28,6 +28,10 @@ export interface Notification extends Vote {
   readonly config: string;
   /** The sender's ensemble id, if it has one. */
   readonly ensemble?: EnsembleId;
+  /** The sender answers pings on the election port, and sends heartbeats from its election on. */
+  readonly heartbeatMs?: number;
+  /** The sender's incarnation. */
+  readonly boot?: string;
 }
 
 /** What a peer that is no participant (an observer) proposes: Long.MIN_VALUE in every field. */
