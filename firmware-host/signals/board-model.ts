@@ -33,6 +33,14 @@ const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
     /^Raspberry Pi Zero 2 W\b/,
     model('Raspberry Pi Zero 2 W', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
   ],
+  [
+    /^Raspberry Pi Compute Module 3 Plus\b/,
+    model('Compute Module 3+', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
+  ],
+  [
+    /^Raspberry Pi Compute Module 3\b/,
+    model('Compute Module 3', ['voltage', NO_DETECTOR], INPUT_VOLTAGE),
+  ],
   [/^Raspberry Pi Compute Module 4S?\b/, model('Compute Module 4', INPUT_VOLTAGE)],
   [/^Raspberry Pi Compute Module 5\b/, model('Compute Module 5')],
 ];

@@ -1,6 +1,7 @@
 /**
  * How much of its life an eMMC reports as used. SD cards report nothing: `flash-wear.ts` estimates
- * how long they last.
+ * how long they last. The kernel reads the eMMC's registers when it initialises the device, so the
+ * values change only with a reboot.
  */
 import path from 'node:path';
 import { type BlockDevice, usedPercentOf } from '../flash-device.ts';

@@ -7,7 +7,10 @@ import type { BoardLook } from './board-look.ts';
 import { tableLines } from './table-lines.ts';
 
 export function boardLines(report: BoardLook): string[] {
-  const rows = Object.entries(report.signals).map(([signal, reading]) => [signal, now(reading)]);
+  const rows = Object.entries(report.signals).map(([signal, reading]) => {
+    const isCached = signal === 'wear' && reading.state === 'known';
+    return [signal, `${now(reading)}${isCached ? ' (as of the last boot)' : ''}`];
+  });
   const table = tableLines([['signal', 'now'], ...rows]);
   const facts = tableLines(Object.entries(report.facts));
   const parts = [[...summaryOf(report)], table, facts, report.policy];
