@@ -66,7 +66,12 @@ export class Board {
   readonly policy: FaultPolicy;
   private readonly timers: Timers;
   private readonly sensors: Sensor[] = [];
+  private readonly host: HostReadings | undefined;
+  /** From this board's own sensors. */
   private readonly readings = new Map<SignalName, Reading>();
+  /** The host agent's readings that the policy has already counted. */
+  private readonly counted = new WeakSet<Reading>();
+  private lookedAtMs = Number.NEGATIVE_INFINITY;
 
   static async open(options: BoardOptions): Promise<Board> {
     const { root = '/', timers, device, wallMs = Date.now, run, host } = options;
@@ -89,21 +94,19 @@ export class Board {
       pauses: findPeerTime(options.longestPauseMs),
       flushes: findPeerTime(options.longestFlushMs),
     };
-    for (const signal of HOST_READS) {
-      const own = found[signal];
-      if (host !== undefined && 'why' in own) found[signal] = host.sourceOf(signal, own);
-    }
     const criticalCelsius = 'criticalCelsius' in heat ? heat.criticalCelsius : null;
     const policy = new FaultPolicy({ model, rules: options.rules, criticalCelsius });
-    return new Board(timers, { model, medium: medium?.name ?? null, policy }, found);
+    return new Board(timers, { model, medium: medium?.name ?? null, policy }, found, host);
   }
 
   private constructor(
     timers: Timers,
     facts: Pick<Board, 'model' | 'medium' | 'policy'>,
     found: Readonly<Record<SignalName, Found>>,
+    host: HostReadings | undefined,
   ) {
     this.timers = timers;
+    this.host = host;
     this.model = facts.model;
     this.medium = facts.medium;
     this.policy = facts.policy;
@@ -131,13 +134,41 @@ export class Board {
       fresh.set(sensor.signal, reading);
       this.readings.set(sensor.signal, reading);
     }
-    const findings = this.policy.judge(this.timers.nowMs(), fresh);
-    return { readings: new Map(this.readings), findings };
+    const readings = this.withHost(fresh);
+    const nowMs = this.timers.nowMs();
+    this.lookedAtMs = nowMs;
+    const findings = this.policy.judge(nowMs, fresh, this.host?.alarm);
+    const awaitsHost = this.host?.isAwaited === true;
+    return { readings, findings, critical: this.policy.critical(nowMs), awaitsHost };
+  }
+
+  /** The sensors have just been read, no reading is critical, and none is outstanding. */
+  get isClear(): boolean {
+    const nowMs = this.timers.nowMs();
+    if (nowMs - this.lookedAtMs > LOOK_EVERY_MS || this.host?.isAwaited === true) return false;
+    return this.host?.alarm === undefined && this.policy.critical(nowMs) === undefined;
   }
 
   /** See `FaultPolicy.resume`. */
   resume(signal: SignalName, reason: string): void {
     this.policy.resume(signal, reason, this.timers.nowMs());
+  }
+
+  /** Returns all readings, with the host agent's where this board's own are not known. */
+  private withHost(fresh: Map<SignalName, Reading>): Map<SignalName, Reading> {
+    const readings = new Map(this.readings);
+    for (const signal of HOST_READS) {
+      const own = readings.get(signal)?.state;
+      const told = this.host?.current(signal);
+      if (told === undefined || own === 'known') continue;
+      if (own === 'unknown' && told.state === 'unsupported') continue;
+      readings.set(signal, told);
+      // Otherwise one bad reading would count again at every poll.
+      if (told.state === 'known' && this.counted.has(told)) fresh.delete(signal);
+      else fresh.set(signal, told);
+      this.counted.add(told);
+    }
+    return readings;
   }
 
   private mayAsk(sensor: Sensor): boolean {
@@ -162,7 +193,6 @@ class Sensor {
 
   /** Looks come a little early or late: better half a look too soon than a whole one too late. */
   get isDue(): boolean {
-    if (this.source.hasNews !== undefined) return this.source.hasNews();
     const elapsedMs = this.timers.nowMs() - this.askedAtMs;
     return elapsedMs >= this.source.everyMs - LOOK_EVERY_MS / 2;
   }

@@ -4,26 +4,55 @@
  * nothing. Readings come in with their time, so whoever has some can ask: a peer, the board host, a
  * simulation.
  */
-import { ACTIONS } from './fault-rules.ts';
+import { ACTIONS, mayHalt } from './fault-rules.ts';
 import { type FaultRow, faultTable, LIMITS, type PolicyOptions } from './fault-table.ts';
-import type { Finding, Reading, SignalName } from './signal.ts';
+import {
+  ALARM_CONFIRMED,
+  type Finding,
+  READING_EXPIRES_MS,
+  type Reading,
+  type SignalName,
+  type UpsAlarm,
+} from './signal.ts';
+
+type Readings = ReadonlyMap<SignalName, Reading>;
 
 export class FaultPolicy {
   readonly rows: readonly FaultRow[];
   private readonly watches: readonly RowWatch[];
+  /** An alarm needs none of the model's limits, so it also counts on unknown boards. */
+  private readonly heedsAlarms: boolean;
+  private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
+  private alarm: Finding | undefined;
 
   constructor(options: PolicyOptions) {
     this.rows = faultTable(options);
     this.watches = this.rows.map((row) => new RowWatch(row));
+    this.heedsAlarms = !options.rules.isTrial && mayHalt(options.rules, 'battery');
   }
 
   /**
-   * `readings` are those that are new; a signal that was not read this time may be missing. Returns
-   * one finding for each signal that is bad, the gravest first.
+   * `readings` are those that are new; a signal that was not read this time may be missing. `alarm`
+   * is the current one. Returns one finding for each signal that is bad, the gravest first.
    */
-  judge(nowMs: number, readings: ReadonlyMap<SignalName, Reading>): Finding[] {
-    for (const watch of this.watches) watch.take(nowMs, readings);
-    return gathered(this.watches.flatMap((watch) => watch.found ?? []));
+  judge(nowMs: number, readings: Readings, alarm?: UpsAlarm): Finding[] {
+    for (const [signal, reading] of readings) {
+      if (reading.state === 'known') this.lastKnown.set(signal, { reading, atMs: nowMs });
+    }
+    const current = this.current(nowMs);
+    for (const watch of this.watches) watch.take(nowMs, readings.get(watch.row.signal), current);
+    this.alarm = alarm && this.heedsAlarms ? findingOfAlarm(alarm, nowMs) : undefined;
+    const confirmed = this.alarm && (alarm?.count ?? 0) >= ALARM_CONFIRMED ? [this.alarm] : [];
+    return gathered([...confirmed, ...this.watches.flatMap((watch) => watch.found(current) ?? [])]);
+  }
+
+  /** A current reading that stops a server without permission if it lasts. One is enough here. */
+  critical(nowMs: number): Finding | undefined {
+    const current = this.current(nowMs);
+    const row = this.rows.find(
+      (it) => it.action === 'halt' && !it.asksFirst && sideOf(it, current) === 'bad',
+    );
+    return row === undefined ? this.alarm : findingOf(row, nowMs, textOf(current.get(row.signal)));
   }
 
   /**
@@ -36,7 +65,7 @@ export class FaultPolicy {
   }
 
   /** What follows first from each signal if the readings stay as they are. */
-  wouldFind(nowMs: number, readings: ReadonlyMap<SignalName, Reading>): Finding[] {
+  wouldFind(nowMs: number, readings: Readings): Finding[] {
     const next = new Map<SignalName, FaultRow>();
     for (const row of this.rows) {
       const other = next.get(row.signal);
@@ -45,8 +74,18 @@ export class FaultPolicy {
       }
       next.set(row.signal, row);
     }
-    const found = [...next.values()];
-    return gathered(found.map((row) => findingOf(row, nowMs, textOf(readings.get(row.signal)))));
+    const rows = [...next.values()];
+    const found = rows.map((row) => findingOf(row, nowMs, textOf(readings.get(row.signal))));
+    return gathered(this.alarm === undefined ? found : [...found, this.alarm]);
+  }
+
+  /** The last known reading of each signal, unless it has expired. */
+  private current(nowMs: number): Readings {
+    const current = new Map<SignalName, Reading>();
+    for (const [signal, { reading, atMs }] of this.lastKnown) {
+      if (nowMs - atMs < READING_EXPIRES_MS) current.set(signal, reading);
+    }
+    return current;
   }
 }
 
@@ -74,15 +113,28 @@ class RowWatch {
   }
 
   /** The finding as it is now. */
-  get found(): Finding | null {
-    return this.finding && { ...this.finding, isBadNow: this.last.side === 'bad' };
+  found(current: Readings): Finding | null {
+    const { finding, row, last } = this;
+    if (finding === null) return null;
+    const reason = this.reasonNow(finding, current);
+    const ending = last.side === 'good' ? { endsInMs: row.goodMs - this.goodMs } : {};
+    return { ...finding, reason, isBadNow: last.side === 'bad', ...ending };
   }
 
-  take(nowMs: number, readings: ReadonlyMap<SignalName, Reading>): void {
-    const reading = readings.get(this.row.signal);
+  private reasonNow({ reason }: Finding, current: Readings): string {
+    const { row } = this;
+    const side = sideOf(row, current);
+    if (side === null) return `${reason} (the last reading; the sensor no longer answers)`;
+    if (row.recoveredOf === undefined) return reason;
+    const text = textOf(current.get(row.signal));
+    return side === 'bad' ? row.reasonOf(text) : row.recoveredOf(text);
+  }
+
+  /** `reading` is new. The signal that the row depends on may come from an earlier poll. */
+  take(nowMs: number, reading: Reading | undefined, current: Readings): void {
     if (reading === undefined) return;
     const { badMs, withinMs, goodMs } = this.row;
-    const side = sideOf(this.row, readings);
+    const side = sideOf(this.row, current, reading);
     const { side: before, atMs: fromMs } = this.last;
     this.last = { side, atMs: nowMs };
     if (side === null) return;
@@ -105,14 +157,13 @@ class RowWatch {
   }
 }
 
-function sideOf(row: FaultRow, readings: ReadonlyMap<SignalName, Reading>): Side {
-  const reading = readings.get(row.signal);
-  if (reading?.state !== 'known') return null;
+function sideOf(row: FaultRow, readings: Readings, reading = readings.get(row.signal)): Side {
   if (row.onlyWith !== undefined) {
     const other = readings.get(row.onlyWith);
     if (other?.state !== 'known') return null;
     if (!isBad(row.onlyWith, other.value)) return 'good';
   }
+  if (reading?.state !== 'known') return null;
   const over = row.bad === 'above' ? reading.value - row.limit : row.limit - reading.value;
   if (over >= 0) return 'bad';
   return over < -row.slack ? 'good' : 'between';
@@ -133,13 +184,21 @@ function findingOf(row: FaultRow, sinceMs: number, text: string): Finding {
   return { signal, action, asksFirst, holdsSnapshots, reason, sinceMs, isBadNow: true };
 }
 
+function findingOfAlarm({ reason }: UpsAlarm, sinceMs: number): Finding {
+  const effect = { action: 'halt', asksFirst: false, holdsSnapshots: false } as const;
+  return { signal: 'battery', ...effect, reason, sinceMs, isBadNow: true };
+}
+
 /** One finding a signal, from all of its rows, and the gravest of all first. */
 function gathered(found: readonly Finding[]): Finding[] {
   const bySignal = new Map<SignalName, Finding>();
   for (const finding of found) {
     const other = bySignal.get(finding.signal) ?? finding;
+    const { endsInMs: _ofOneRow, ...graver } = gravity(finding) > gravity(other) ? finding : other;
+    const endsInMs = Math.max(finding.endsInMs ?? Infinity, other.endsInMs ?? Infinity);
     bySignal.set(finding.signal, {
-      ...(gravity(finding) > gravity(other) ? finding : other),
+      ...graver,
+      ...(endsInMs === Infinity ? {} : { endsInMs }),
       holdsSnapshots: finding.holdsSnapshots || other.holdsSnapshots,
       sinceMs: Math.min(finding.sinceMs, other.sinceMs),
     });

@@ -15,6 +15,11 @@ export const USUAL_RULES: FaultRules = { isTrial: false, most: new Map(), limits
 
 export const ACTIONS: readonly FaultAction[] = ['observe', 'degrade', 'halt'];
 
+/** False if `picket.fault.SIGNAL` forbids stopping for this signal. */
+export function mayHalt({ most }: FaultRules, signal: SignalName): boolean {
+  return (most.get(signal) ?? 'halt') === 'halt';
+}
+
 export function milderOf(a: FaultAction, b: FaultAction): FaultAction {
   return ACTIONS.indexOf(a) <= ACTIONS.indexOf(b) ? a : b;
 }

@@ -55,6 +55,14 @@ interface Rule {
   readonly reason: (text: string, limit: string) => string;
 }
 
+/** A finding outlasts its cause, and must not then describe that cause as present. */
+const RECOVERED: Readonly<Partial<Record<SignalName, (text: string) => string>>> = {
+  heat: (text) => `the processor was too hot, and is at ${text} now`,
+  mains: () => 'the mains are back after an outage',
+  battery: () => 'the UPS was nearly empty, and has recovered',
+  memory: () => 'memory was short a moment ago',
+};
+
 /** The milder first. `LIMITS` says from which value on a reading is bad. */
 const RULES: readonly Rule[] = [
   {
@@ -195,6 +203,8 @@ export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action'> {
   readonly asksFirst: boolean;
   readonly holdsSnapshots: boolean;
   readonly reasonOf: (text: string) => string;
+  /** The reason once the reading is within the limit again; absent if `reasonOf` still fits. */
+  readonly recoveredOf: ((text: string) => string) | undefined;
 }
 
 export interface PolicyOptions {
@@ -236,6 +246,7 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
       asksFirst: action === 'halt' && rule.asksFirst === true,
       holdsSnapshots: rule.holdsSnapshots === true,
       reasonOf: (text) => rule.reason(text, limitText),
+      recoveredOf: RECOVERED[signal],
     });
   }
   return rows;

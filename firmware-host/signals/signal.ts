@@ -43,6 +43,19 @@ export type Reading =
   /** `text` is the value for people: `71 °C`. */
   | { readonly state: 'known'; readonly value: number; readonly text: string };
 
+/** How long a reading stays current when no newer one arrives. */
+export const READING_EXPIRES_MS = 30_000;
+
+/** The UPS itself reports that it is about to cut the power, whatever its charge. */
+export interface UpsAlarm {
+  readonly reason: string;
+  /** The number of consecutive answers that have reported it. */
+  readonly count: number;
+}
+
+/** An alarm stops a running server once this many consecutive answers have reported it. */
+export const ALARM_CONFIRMED = 2;
+
 /**
  * What follows from a signal. observe: it is logged and shown. degrade: another board leads, if
  * one is better. halt: the peer tells the others and stops.
@@ -63,10 +76,16 @@ export interface Finding {
   readonly sinceMs: number;
   /** The last reading was still beyond the limit; a finding lasts until it has long been good. */
   readonly isBadNow: boolean;
+  /** The time until the finding ends; absent unless the signal is good now. */
+  readonly endsInMs?: number;
 }
 
 export interface BoardState {
   readonly readings: ReadonlyMap<SignalName, Reading>;
   /** The gravest first. */
   readonly findings: readonly Finding[];
+  /** A current reading with which no server may join, even to restore a quorum. */
+  readonly critical?: Finding | undefined;
+  /** A power supply is configured, and the host agent has not reported on it yet. */
+  readonly awaitsHost?: boolean;
 }

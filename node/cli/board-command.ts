@@ -65,6 +65,12 @@ function clearFaults(): number {
   const lines = faults.map(({ reason }) => printable(`forgotten: ${reason}`));
   if (faults.length === 0) lines.push('no peer of this board has stopped for a fault');
   else lines.push('no peer of this board waits for that any more');
+  for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
+    const override = `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
+    lines.push(
+      `a reading that is still critical keeps the server out; to override it, ${override}`,
+    );
+  }
   process.stdout.write(`${lines.join('\n')}\n`);
   return ExitCode.ok;
 }

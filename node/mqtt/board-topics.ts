@@ -12,6 +12,8 @@ import { peerBoardTopic } from './topics.ts';
 
 /** For so long a board may be missing before the leader says so: after an election all are. */
 const PATIENCE_MS = 3000;
+/** A smaller change of temperature is sensor noise. */
+const NOTABLE_CELSIUS = 2;
 
 /** What this peer has to say of a board. */
 interface Word {
@@ -30,6 +32,7 @@ export class BoardTopics {
   private view: EnsembleView | null = null;
   /** By sid: what is to be said, since when, and whether it has been said on this connection. */
   private readonly words = new Map<number, { gist: string; sinceMs: number; isSaid: boolean }>();
+  private notedCelsius: number | null = null;
   private cancel: Cancel | null = null;
 
   constructor(base: string, sid: number, outbox: Outbox, clock: Clock) {
@@ -92,7 +95,10 @@ export class BoardTopics {
     const { sid, role, health, reason } = board;
     const isOwn = sid === this.sid;
     const gist = `${role === 'offline'} ${health} ${reason}`;
-    if (isOwn) return health === null ? null : { payload: encodeBoard(board), gist, delayMs: 0 };
+    if (isOwn) {
+      const word = { payload: encodeBoard(board), gist: gist + this.figuresOf(board), delayMs: 0 };
+      return health === null ? null : word;
+    }
     if (leaderSid !== this.sid) return null;
     if (role === 'offline') {
       const delayMs = health === 'failed' ? 0 : PATIENCE_MS;
@@ -100,6 +106,13 @@ export class BoardTopics {
     }
     // An empty payload clears what a leader has said.
     return health === null ? { payload: '', gist, delayMs: PATIENCE_MS } : null;
+  }
+
+  /** Changes when the retained figures of this server's own board have gone stale. */
+  private figuresOf({ celsius, card, rejoinsAtMs }: BoardView): string {
+    const change = Math.abs((celsius ?? Infinity) - (this.notedCelsius ?? -Infinity));
+    if (change >= NOTABLE_CELSIUS) this.notedCelsius = celsius;
+    return ` ${this.notedCelsius} ${card} ${Math.round((rejoinsAtMs ?? 0) / 1000)}`;
   }
 
   private forget(sid: number): number {

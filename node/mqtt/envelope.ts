@@ -84,12 +84,13 @@ export function encodePeerState(state: PeerRole, sid: number, reason?: string): 
 
 /** `by` is the peer that speaks for a board which cannot. */
 export function encodeBoard(board: BoardView, by?: number): string {
-  const { sid, health, reason, sinceMs, celsius, card } = board;
+  const { sid, health, reason, sinceMs, rejoinsAtMs = null, celsius, card } = board;
   return JSON.stringify({
     state: health ?? 'offline',
     sid,
     ...(reason === '' ? {} : { reason }),
     ...(sinceMs === null ? {} : { since: sinceMs }),
+    ...(rejoinsAtMs === null ? {} : { rejoinsAt: rejoinsAtMs }),
     ...(celsius === null ? {} : { celsius }),
     ...(card === null || card === '' ? {} : { card }),
     ...(by === undefined ? {} : { by }),

@@ -113,7 +113,7 @@ async function servePeer(
   manager?.status(`Loads its data from ${config.dataDir}`);
   const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
-  const hostReadings = new HostReadings(systemClock);
+  const hostReadings = new HostReadings(systemClock, config.supplies);
   let facts: BoardFacts = {};
   const board = await Board.open({
     rules: config.faults,
@@ -198,6 +198,8 @@ async function servePeer(
   try {
     await startMetrics(metrics);
     await host.start();
+    // Before the first vote: a server must not join with a critical reading.
+    await board.look();
     await runtime.start();
     await http.start();
   } catch (error) {

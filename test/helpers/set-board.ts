@@ -12,6 +12,10 @@ export class SetBoard implements BoardSource {
   readonly readings = new Map<SignalName, Reading>();
   findings: readonly Finding[] = [];
 
+  get isClear(): boolean {
+    return true;
+  }
+
   async look(): Promise<BoardState> {
     return { readings: new Map(this.readings), findings: this.findings };
   }

@@ -12,6 +12,7 @@ import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { Program, until, within } from '../helpers/processes.ts';
 import { MAIN } from '../helpers/server-home.ts';
+import { picketStatus } from '../helpers/status-command.ts';
 import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
 
 const WAIT_MS = 60_000;
@@ -32,6 +33,7 @@ before(async () => {
   if (skip !== false) return;
   for (const sid of SIDS) boards.set(sid, new OwnBoard());
   ensemble = await PicketEnsemble.start(3, {
+    clientAddresses: true,
     within: (sid) => boardOf(sid).within,
     // Each peer's record has a name of its own.
     env: boardOf(1).env,
@@ -97,6 +99,11 @@ test('a leader that boils stops at once, and waits when it is started again', {
   const board = new Program(process.execPath, [MAIN, 'board'], { env });
   await board.waitFor(/a peer here stopped \d+ s ago: the processor was at 107 °C/);
   boardOf(hot).heat(50);
+  const other = ensemble.server(hot === 1 ? 2 : 1).clientPort;
+  await until('the status to show the present reading', WAIT_MS, async () => {
+    const { text } = await picketStatus(other);
+    return /waiting +failed +50 °C.*is good again.*rejoins in \d/s.test(text);
+  });
   const clear = new Program(process.execPath, [MAIN, 'board', '--clear'], { env });
   await clear.waitFor(/^forgotten: the processor was at 107 °C/);
   await ensemble.serving([hot]);

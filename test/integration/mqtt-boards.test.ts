@@ -98,6 +98,21 @@ describe('the topic of a board', () => {
     assert.deepEqual([later.heard[0]?.isRetained, later.heard[0]?.payload], [true, ears.of(3)[1]]);
   });
 
+  it('follows its temperature, and has the time at which it rejoins', async () => {
+    const ears = await Ears.open();
+    const third = await ears.peer(3, new ManualClock());
+    const waits = { role: 'waiting', health: 'failed', reason: 'it waits', card: null } as const;
+    third.boards(seenBy(3, { ...waits, celsius: 106 }));
+    third.boards(seenBy(3, { ...waits, celsius: 50 }));
+    third.boards(seenBy(3, { ...waits, celsius: 50, rejoinsAtMs: 90_000 }));
+    const failed = { state: 'failed', sid: 3, reason: 'it waits' };
+    await ears.hear(3, [
+      { ...failed, celsius: 106 },
+      { ...failed, celsius: 50 },
+      { ...failed, rejoinsAt: 90_000, celsius: 50 },
+    ]);
+  });
+
   it('has the last words of a board at once, from the leader', async () => {
     const ears = await Ears.open();
     const leader = await ears.peer(2, new ManualClock());

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
+import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
 import type { ToldReading } from '../../node/net/host-words.ts';
 import { eventually, ManualTimers, RecordingLog } from '../helpers/ports.ts';
 import { UpsServer } from '../helpers/ups-server.ts';
@@ -76,11 +77,37 @@ describe('a UPS', () => {
   });
 
   it('is no reason while it is charged or measures its battery', async () => {
-    for (const text of ['OL LB', 'OL CHRG LB', 'OB CHRG LB', 'OB CAL LB', 'LB']) {
+    for (const text of ['OL LB', 'OL CHRG LB', 'OB OL LB', 'OB CAL LB', 'LB']) {
       await status(text);
       await status(text);
     }
     assert.deepEqual(reasons, []);
+  });
+
+  it('has mains during a calibration', async () => {
+    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: there');
+  });
+
+  it('is critical whenever upsmon finds it so', async () => {
+    const texts = ['OB CHRG LB', 'OL OB LB', 'ob lb', 'FSD OB LB CAL'];
+    for (const text of texts) for (const next of [text, text, 'OL']) await status(next);
+    assert.equal(reasons.length, texts.length);
+  });
+
+  it('keeps its alarm until it reports something else, or for 30 s', async () => {
+    const readings = new HostReadings(timers);
+    const alarmAfter = async (text: string): Promise<number | undefined> => {
+      await status(text);
+      readings.take(told);
+      return readings.alarm?.count;
+    };
+    assert.deepEqual([await alarmAfter('OB LB'), await alarmAfter('OB LB')], [1, 2]);
+    assert.equal(await alarmAfter('OL CHRG LB'), undefined);
+    await alarmAfter('OB LB');
+    timers.advance(29_000);
+    assert.deepEqual([await alarmAfter('ERR DATA-STALE'), await alarmAfter('WAIT')], [1, 1]);
+    timers.advance(1000);
+    assert.equal(readings.alarm, undefined);
   });
 
   it('may be shut down by its service, with or without mains', async () => {

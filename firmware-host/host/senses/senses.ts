@@ -5,6 +5,7 @@
  */
 import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
+import { mayHalt } from '../../signals/fault-rules.ts';
 import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
 import type { HostContext, HostPart } from '../part.ts';
 import { findFirmwareSense } from './firmware-sense.ts';
@@ -41,7 +42,9 @@ export class Senses implements HostPart {
       ? new SupplySense({
           ...{ supplies, timers, log, run: this.options.run },
           tell: (readings) => peer.tell({ type: 'readings', readings }),
-          powerFails: (reason) => peer.powerFails(reason),
+          powerFails: (reason) => {
+            if (mayHalt(config.faults, 'battery')) peer.powerFails(reason);
+          },
         })
       : null;
   }

@@ -8,7 +8,8 @@ import type { SupplyConfig } from '../../../node/config/peer-config.ts';
 import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
-import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
+import { ALARM_CONFIRMED } from '../../signals/signal.ts';
+import { type ToldReading, told, toldAlarm } from '../../signals/sources/host-readings.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 import { MainsLine } from './mains-line.ts';
 import { readUps, type UpsReadings } from './ups-readings.ts';
@@ -24,9 +25,6 @@ export interface SupplySenseOptions {
   readonly powerFails: (reason: string) => void;
 }
 
-/** So many answers in a row have to say that the power is about to go. */
-const SURE = 2;
-
 export class SupplySense {
   private readonly options: SupplySenseOptions;
   private readonly service: UpsService | null;
@@ -35,6 +33,7 @@ export class SupplySense {
   private problem: string | null = null;
   /** Answers in a row that have said so. */
   private endings = 0;
+  private hasAlarmed = false;
 
   constructor(options: SupplySenseOptions) {
     this.options = options;
@@ -68,15 +67,20 @@ export class SupplySense {
     const { line, ups } = this;
     const said = line?.reading;
     const mains = said?.state === 'known' ? said : (ups?.mains ?? said);
+    // Only a UPS that reports its state can end an alarm. Otherwise the alarm expires.
+    const isReported = ups !== null && (ups.end !== null || ups.mains.state === 'known');
+    const alarm = { reason: ups?.end ?? '', count: this.endings };
     this.options.tell([
       ...(mains === undefined ? [] : [told('mains', mains)]),
       ...(ups === null ? [] : [told('battery', ups.battery)]),
+      ...(this.hasAlarmed && isReported ? [toldAlarm(alarm)] : []),
     ]);
   }
 
   private watchForTheEnd(end: string | null): void {
     this.endings = end === null ? 0 : this.endings + 1;
-    if (end === null || this.endings !== SURE) return;
+    this.hasAlarmed ||= end !== null;
+    if (end === null || this.endings !== ALARM_CONFIRMED) return;
     this.options.log.warn(`the power is about to go: ${end}`);
     this.options.powerFails(end);
   }

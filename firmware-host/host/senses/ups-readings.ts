@@ -22,17 +22,16 @@ export async function readUps(service: UpsService): Promise<UpsReadings> {
   return { mains: unknown(problem), battery: unknown(problem), end: null, problem };
 }
 
-/** `text` is like `OB DISCHRG LB`. */
-function statusOf(text: string): Pick<UpsReadings, 'mains' | 'end'> {
-  const words = new Set(text.split(' '));
-  const isOnBattery = words.has('OB') && !words.has('OL');
-  // A UPS says LB also while it is being charged, and while it measures its battery (CAL).
-  const isNearlyEmpty = isOnBattery && words.has('LB') && !words.has('CHRG') && !words.has('CAL');
+/** Reads a status such as `OB DISCHRG LB` as NUT's `upsmon` does. */
+export function statusOf(text: string): Pick<UpsReadings, 'mains' | 'end'> {
+  const words = text.toUpperCase().split(' ');
+  // A calibration runs the battery down on purpose, with the mains present.
+  const source = words.includes('CAL') ? 'OL' : words.findLast((it) => it === 'OL' || it === 'OB');
+  const isNearlyEmpty = source === 'OB' && words.includes('LB');
   let end = isNearlyEmpty ? 'the mains are lost, and the UPS is nearly empty' : null;
-  if (words.has('FSD')) end = 'the service of the UPS has announced a shutdown';
-  if (isOnBattery) return { mains: known(0, 'lost'), end };
-  const mains = words.has('OL') ? known(1, 'there') : unknown('the UPS does not say it');
-  return { mains, end };
+  if (words.includes('FSD')) end ??= 'the service of the UPS has announced a shutdown';
+  if (source === undefined) return { mains: unknown('the UPS does not say it'), end };
+  return { mains: source === 'OB' ? known(0, 'lost') : known(1, 'there'), end };
 }
 
 function batteryOf(charge: UpsAnswer): Reading {

@@ -1,10 +1,10 @@
 /**
  * Signals that the host of this board reads for its peer, because they take a program or another
- * service. In the peer they are sources like the others. What the kernel says itself comes first.
+ * service. They are used wherever the kernel has no known reading of its own.
  */
 import type { Timers } from '../../../node/core/clock.ts';
-import { type Reading, SIGNALS, type SignalName } from '../signal.ts';
-import { known, type Source, type Unsupported, unknown, unsupported } from './source.ts';
+import { READING_EXPIRES_MS, type Reading, type UpsAlarm } from '../signal.ts';
+import { known, unknown, unsupported } from './source.ts';
 
 /** What a host can tell. It has no say about any other signal. */
 export const HOST_READS = ['inputVoltage', 'throttling', 'battery', 'mains'] as const;
@@ -18,50 +18,54 @@ export interface ToldReading {
   readonly text: string;
 }
 
-/** Three rounds of the slowest program. */
-export const HOST_SILENT_MS = 30_000;
+/** Sent like a signal, so that earlier versions skip it. Its value is `UpsAlarm.count`. */
+const ALARM = 'upsAlarm';
 
 const SILENT = unknown('the host of this board has stopped telling it');
 
 export class HostReadings {
   private readonly timers: Timers;
-  private readonly told = new Map<
-    SignalName,
-    { readonly reading: Reading; readonly atMs: number }
-  >();
+  private readonly expected: readonly HostSignal[];
+  private readonly told = new Map<string, { readonly reading: Reading; readonly atMs: number }>();
 
-  constructor(timers: Timers) {
+  /** `supplies` are the power supplies that zoo.cfg configures. */
+  constructor(timers: Timers, supplies: { ups?: unknown; mainsLost?: unknown } = {}) {
     this.timers = timers;
+    if (supplies.ups !== undefined) this.expected = ['mains', 'battery'];
+    else this.expected = supplies.mainsLost === undefined ? [] : ['mains'];
   }
 
   take(readings: readonly ToldReading[]): void {
     const atMs = this.timers.nowMs();
     for (const each of readings) {
-      const signal = SIGNALS.find((name) => name === each.signal);
-      if (signal !== undefined) this.told.set(signal, { reading: readingOf(each), atMs });
+      const isWanted = each.signal === ALARM || HOST_READS.some((name) => name === each.signal);
+      if (isWanted) this.told.set(each.signal, { reading: readingOf(each), atMs });
     }
   }
 
-  /** `withoutHost` is what the board says for itself. */
-  sourceOf(signal: HostSignal, withoutHost: Unsupported): Source {
-    let last: Reading | null = null;
-    const now = (): Reading => {
-      const told = this.told.get(signal);
-      if (told === undefined) return withoutHost;
-      if (this.timers.nowMs() - told.atMs < HOST_SILENT_MS) return told.reading;
-      return told.reading.state === 'unsupported' ? withoutHost : SILENT;
-    };
-    return {
-      everyMs: 0,
-      needsNoFile: true,
-      // Else one bad reading, looked at again and again, would count as many.
-      hasNews: () => now() !== last,
-      read: async () => {
-        last = now();
-        return last;
-      },
-    };
+  /** True until every configured power supply has been reported, even if as unknown. */
+  get isAwaited(): boolean {
+    return this.expected.some((signal) => !this.told.has(signal));
   }
+
+  get alarm(): UpsAlarm | undefined {
+    const reading = this.current(ALARM);
+    if (reading?.state !== 'known' || reading.value === 0) return undefined;
+    return { reason: reading.text, count: reading.value };
+  }
+
+  /** Returns the same object until a new reading arrives or this one expires. */
+  current(signal: HostSignal | typeof ALARM): Reading | undefined {
+    const told = this.told.get(signal);
+    if (told === undefined) return undefined;
+    if (this.timers.nowMs() - told.atMs < READING_EXPIRES_MS) return told.reading;
+    return told.reading.state === 'unsupported' ? undefined : SILENT;
+  }
+}
+
+/** A count of 0 ends the alarm. */
+export function toldAlarm({ reason, count }: UpsAlarm): ToldReading {
+  return { signal: ALARM, state: 'known', value: count, text: reason };
 }
 
 /** For the way from the host to its peer. */

@@ -6,8 +6,6 @@ export interface Source {
   readonly everyMs: number;
   /** It reads what this process knows anyway, so it cannot hang. */
   readonly needsNoFile?: true;
-  /** In place of `everyMs`, for a source that is told: whether there is something new. */
-  readonly hasNews?: () => boolean;
   read(): Promise<Reading>;
 }
 

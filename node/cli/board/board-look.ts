@@ -6,7 +6,11 @@ import type { FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
 import { blockDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
 import type { Finding, Reading, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { isReadOnly } from '../../../firmware-host/signals/sources/file-system.ts';
-import { HostReadings, told } from '../../../firmware-host/signals/sources/host-readings.ts';
+import {
+  HostReadings,
+  told,
+  toldAlarm,
+} from '../../../firmware-host/signals/sources/host-readings.ts';
 import type { RunProgram } from '../../../firmware-host/signals/sources/vcgencmd.ts';
 import type { SupplyConfig } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
@@ -36,7 +40,7 @@ export interface BoardLook {
   readonly policy: readonly string[];
 }
 
-export interface BoardFinding extends Omit<Finding, 'sinceMs'> {
+export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
   /** False for what a peer hears only from a host. */
   readonly isActedOn: boolean;
 }
@@ -90,9 +94,10 @@ async function askUps(supplies: SupplyConfig | undefined): Promise<HostReadings>
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;
   const service = new UpsService(supplies.ups, systemClock);
-  const { mains, battery } = await readUps(service);
+  const { mains, battery, end } = await readUps(service);
   service.close();
   host.take([told('mains', mains), told('battery', battery)]);
+  if (end !== null) host.take([toldAlarm({ reason: end, count: 1 })]);
   return host;
 }
 

@@ -54,7 +54,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 function boardOf(value: unknown): BoardView | null {
   const { sid, host, clientPort, isObserver, role, health, ...rest } = objectOf(value);
-  const { reason, sinceMs, celsius, card, facts, behind, isSpare } = rest;
+  const { reason, sinceMs, rejoinsAtMs, celsius, card, facts, behind, isSpare } = rest;
   const number = countOf(sid, 0, MEMBER_SID_MAX);
   if (number === null || textOf(host) === '') return null;
   return {
@@ -66,6 +66,7 @@ function boardOf(value: unknown): BoardView | null {
     health: HEALTHS.find((known) => known === health) ?? null,
     reason: textOf(reason),
     sinceMs: countOf(sinceMs),
+    ...(rejoinsAtMs === undefined ? {} : { rejoinsAtMs: countOf(rejoinsAtMs) }),
     celsius: typeof celsius === 'number' ? celsius : null,
     card: textOf(card) || null,
     facts: factsOf(facts),

@@ -11,9 +11,11 @@ import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type Answer, askServer } from './ask-server.ts';
 
-export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
+export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** How long its health has been what it is. */
   readonly forMs: number | null;
+  /** Present if a waiting server has answered; null: not while its readings stay as they are. */
+  readonly rejoinsInMs?: number | null;
 }
 
 export interface EnsembleStatus extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids'> {
@@ -95,6 +97,8 @@ async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
   const answers = new Map<number, Answer>([[askedSid, { kind: 'boards', boards: first }]]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
+    // The leader knows only why a waiting server stopped, not how its board is now.
+    if (role === 'waiting') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');
   };
   const placeOf = ({ host, clientPort }: BoardView): HostPort => {
@@ -122,11 +126,18 @@ function statusOf(board: BoardView, view: BoardsAnswer, answer: Answer | undefin
   if (answer.kind === 'plain') return { ...known, role: roleIn(answer.lines) ?? known.role };
   // Its leader knows better than somebody who cannot reach its port for clients.
   const isAtWork = view.leaderSid !== null && WORKING.has(known.role);
-  return isAtWork ? known : { ...known, role: 'offline' };
+  return isAtWork || (view.leaderSid !== null && known.role === 'waiting')
+    ? known
+    : { ...known, role: 'offline' };
 }
 
-function withDuration({ sinceMs, ...board }: BoardView, timeMs: number): BoardStatus {
-  return { ...board, forMs: sinceMs === null ? null : Math.max(0, timeMs - sinceMs) };
+function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: number): BoardStatus {
+  const status = { ...board, forMs: sinceMs === null ? null : Math.max(0, timeMs - sinceMs) };
+  if (rejoinsAtMs === undefined) return status;
+  return {
+    ...status,
+    rejoinsInMs: rejoinsAtMs === null ? null : Math.max(0, rejoinsAtMs - timeMs),
+  };
 }
 
 /** What an answer to `srvr` says; null for one that says nothing of it. */

@@ -89,12 +89,18 @@ function cellsOf(board: BoardStatus): readonly string[] {
 }
 
 /** Why a board is not well, and since when. */
-function storyOf({ reason, forMs, health }: BoardStatus): string[] {
+function storyOf({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
   if (health === 'sound' || (reason === '' && forMs === null)) return [];
   const duration = forMs === null ? '' : `for ${durationText(forMs)}`;
   if (reason === '') return wrapped(`nothing was heard of it ${duration}`, INDENT);
   if (duration === '') return wrapped(reason, INDENT);
-  return wrapped(`${reason} (${duration})`, INDENT);
+  // A failed server that has not answered is known only by its dying gasp.
+  if (health === 'failed' && rejoinsInMs === undefined && forMs !== null) {
+    return wrapped(`stopped ${durationText(forMs)} ago: ${reason}`, INDENT);
+  }
+  const story = wrapped(`${reason} (${duration})`, INDENT);
+  if (typeof rejoinsInMs !== 'number') return story;
+  return [...story, `${INDENT}rejoins in ${durationText(rejoinsInMs)}`];
 }
 
 function factLines({ facts, role }: BoardStatus): string[] {

@@ -81,6 +81,11 @@ export interface BoardView {
   readonly reason: string;
   /** When the present health began, milliseconds since 1970 on the clock of the peer asked. */
   readonly sinceMs: number | null;
+  /**
+   * When a waiting server rejoins, on the same clock; null: not while its readings stay as they
+   * are. Only the waiting server itself reports this.
+   */
+  readonly rejoinsAtMs?: number | null;
   readonly celsius: number | null;
   readonly card: string | null;
   readonly facts: BoardFacts;

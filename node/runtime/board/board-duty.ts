@@ -3,6 +3,7 @@
  * tells the others, remembers why it stopped, and holds the peer back at the next start while the
  * cause lasts.
  */
+import { mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import type { Finding } from '../../../firmware-host/signals/signal.ts';
 import { supplyFact } from '../../../firmware-host/signals/supply-words.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
@@ -18,7 +19,7 @@ import type { PeerRuntimeOptions } from '../peer-options.ts';
 import { BoardWatch } from './board-watch.ts';
 import { Boards } from './boards.ts';
 import type { FaultCause } from './fault-memory.ts';
-import { timesOf, WAY_BACK, WayBack } from './way-back.ts';
+import { type Stop, timesOf, WAY_BACK, WayBack } from './way-back.ts';
 
 /** What this part asks of the peer. */
 export interface BoardDutyPeer {
@@ -75,7 +76,10 @@ export class BoardDuty {
       handOver: peer.handOver,
       isWaiting: () => this.wayBack !== null,
       halt: ({ reason, signal }: Finding) => peer.failStop(reason, signal),
-      onLooked: (state) => this.wayBack?.looked(state),
+      onLooked: (state) => {
+        this.wayBack?.looked(state);
+        this.boards.waitsFor = this.wayBack?.wait ?? null;
+      },
     });
   }
 
@@ -85,7 +89,8 @@ export class BoardDuty {
 
   /** Why the board holds its peer back; null when it does not. */
   get waitsFor(): string | null {
-    return this.boards.waitsFor?.reason ?? null;
+    if (this.wayBack === null) return null;
+    return this.wayBack.wait?.reason ?? 'it waits for the first readings of its power supply';
   }
 
   /** The name of each peer's last run. */
@@ -104,13 +109,13 @@ export class BoardDuty {
   /** Lets the peer take part, at once or when its board is well again. */
   start(): void {
     const { clock } = this;
-    const { faults, log, wayBack: times = WAY_BACK } = this.options;
-    const fault = faults?.read() ?? null;
-    if (faults === undefined || fault === null || fault.returnedAtSeconds !== null) {
+    const { board, log, wayBack: times = WAY_BACK } = this.options;
+    const stop = this.lastStop();
+    if (stop === null && board?.isClear !== false) {
       this.peer.step({ type: 'start' });
     } else {
-      const { cause, reason } = fault;
-      if (cause !== 'power' && cause !== 'card') this.options.board?.resume(cause, reason);
+      const { cause = 'power', reason = '' } = stop?.fault ?? {};
+      if (cause !== 'power' && cause !== 'card') board?.resume(cause, reason);
       this.watch.stayFor(Number.POSITIVE_INFINITY);
       this.peer.step({ type: 'lookOn' });
       const onReturn = (isWell: boolean): void => {
@@ -120,10 +125,8 @@ export class BoardDuty {
         this.peer.step({ type: 'start' });
       };
       const othersLead = (): boolean | null => this.peer.zab.othersLead;
-      const parts = { fault, memory: faults, times, clock, log };
-      this.wayBack = new WayBack({ ...parts, othersLead, onReturn });
-      const agoMs = (faults.upSeconds() - fault.atSeconds) * 1000;
-      this.boards.waitsFor = { reason: this.wayBack.reason, sinceMs: clock.nowMs() - agoMs };
+      this.wayBack = new WayBack({ stop, times, clock, log, othersLead, onReturn });
+      this.boards.waitsFor = this.wayBack.wait;
     }
     this.boards.start();
     void this.watch.start();
@@ -163,6 +166,27 @@ export class BoardDuty {
     if (faults === undefined) return;
     const atSeconds = faults.upSeconds();
     const times = timesOf(faults.read(), atSeconds, wayBack);
-    faults.write({ cause, reason, atSeconds, times, returnedAtSeconds: null });
+    const fault = { cause, reason, atSeconds, times, returnedAtSeconds: null };
+    // SIGPWR carries no reason, but the host agent has usually reported one just before it.
+    const critical = this.watch.state?.critical;
+    const isCritical = critical?.signal === (cause === 'power' ? 'battery' : cause);
+    faults.write(
+      isCritical
+        ? { ...fault, cause: critical.signal, reason: critical.reason, isCritical }
+        : fault,
+    );
+  }
+
+  /** The stop that the server has not come back from, unless its signal was overridden since. */
+  private lastStop(): Stop | null {
+    const { faults: memory, config } = this.options;
+    const fault = memory?.read() ?? null;
+    if (memory === undefined || fault === null || fault.returnedAtSeconds !== null) return null;
+    const { cause } = fault;
+    if (cause === 'power' || cause === 'card' || mayHalt(config.faults, cause)) {
+      return { fault, memory };
+    }
+    memory.clear();
+    return null;
   }
 }

@@ -27,6 +27,8 @@ const HOLD = 'the board is hot or its voltage low';
 /** What can be asked how this board is. */
 export interface BoardSource {
   look(): Promise<BoardState>;
+  /** True if the server may start without waiting for `look`: no reading can be critical. */
+  readonly isClear: boolean;
   /** The peer had stopped because of this signal: it counts as bad until it has been good. */
   resume(signal: SignalName, reason: string): void;
 }
@@ -93,7 +95,7 @@ export class BoardWatch {
 
   /** The leader has said whether this board may stop. */
   answered(mayGo: boolean): void {
-    const halt = this.state?.findings.find(({ action }) => action === 'halt');
+    const halt = this.state?.findings.find(wantsToStop);
     if (halt === undefined || this.isStopped) return;
     // Not while the packet is still being read, or the last words would wait behind it.
     if (mayGo) return this.options.timers.afterTurn(() => this.options.halt(halt));
@@ -117,9 +119,12 @@ export class BoardWatch {
     this.note(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
     this.hold(shouldHold && !this.options.store.isSpaceShort);
-    const halt = findings.find(({ action }) => action === 'halt');
-    if (halt !== undefined && this.stopsAtOnce(halt)) return this.options.halt(halt);
-    const fault = halt ?? findings.find(({ action }) => action === 'degrade');
+    // Not only the gravest: a finding that has outlasted its cause must not hide a present one.
+    const urgent = findings.find((it) => it.action === 'halt' && this.stopsAtOnce(it));
+    if (urgent !== undefined) return this.options.halt(urgent);
+    const halt = findings.find(wantsToStop);
+    const faults = findings.filter(({ action }) => action !== 'observe');
+    const fault = halt ?? faults.find(({ isBadNow }) => isBadNow) ?? faults[0];
     const isDegraded = fault !== undefined;
     this.isNeeded &&= halt !== undefined;
     if (isDegraded !== this.isDegraded) {
@@ -182,6 +187,11 @@ export class BoardWatch {
     this.handedOverAtMs.set(signal, nowMs);
     this.options.handOver(reason);
   }
+}
+
+/** Low voltage comes in bursts, so it counts between them. A critical reading does not. */
+function wantsToStop({ action, asksFirst, endsInMs }: Finding): boolean {
+  return action === 'halt' && (asksFirst || endsInMs === undefined);
 }
 
 function celsiusOf(state: BoardState | null): number | null {

@@ -26,6 +26,7 @@ import type { ZabPeer } from '../../core/zab/peer.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
 import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import { Permissions } from './permissions.ts';
+import type { Wait } from './way-back.ts';
 
 /** What this board says of itself. */
 export interface OwnBoard {
@@ -98,7 +99,7 @@ export class Boards {
   private readonly options: BoardsOptions;
   private own = SOUND;
   /** Why this peer does not take part yet; null when it does. */
-  waitsFor: { readonly reason: string; readonly sinceMs: number } | null = null;
+  waitsFor: Wait | null = null;
   private toldAtMs = Number.NEGATIVE_INFINITY;
   /** As leader: the last report of each learner in this epoch. */
   private readonly heard = new Map<number, Heard>();
@@ -114,6 +115,7 @@ export class Boards {
   /** The name of each peer's last run, as far as anybody has said. */
   private readonly lastRuns: Map<number, string>;
   private shown = '';
+  private shownFigures = '';
   private cancel: Cancel | null = null;
 
   constructor(options: BoardsOptions) {
@@ -405,7 +407,9 @@ export class Boards {
       const own = { ...place, celsius, card, facts, behind: news?.behind ?? null, isSpare };
       if (waitsFor !== null) {
         const sinceMs = since(this.nowMs - waitsFor.sinceMs);
-        return { ...own, role: 'waiting', health: 'failed', reason: waitsFor.reason, sinceMs };
+        const { reason, rejoinsAtMs: dueMs } = waitsFor;
+        const rejoinsAtMs = dueMs === null ? null : Math.round(clock.wallMs() + dueMs - this.nowMs);
+        return { ...own, role: 'waiting', health: 'failed', reason, sinceMs, rejoinsAtMs };
       }
       const sinceMs = health === 'sound' ? null : since(forMs);
       return { ...own, role: this.ownRole, health, reason, sinceMs };
@@ -452,7 +456,7 @@ export class Boards {
     return mayFail(verifier, this.present());
   }
 
-  /** Reports a change of what matters, not of each figure; true when there was one. */
+  /** Reports a change of the picture; true if it is more than a change of this board's figures. */
   private show(): boolean {
     const view = this.view();
     const { leaderSid, mayFail: more, boards } = view;
@@ -460,10 +464,15 @@ export class Boards {
       return [role, health, reason, isSpare];
     });
     const shown = JSON.stringify([leaderSid, more, states]);
-    if (shown === this.shown) return false;
+    // The MQTT broker retains this board's own figures, where they must not go stale.
+    const celsius = Math.round(this.own.celsius ?? Number.NaN);
+    const figures = `${celsius} ${this.options.card()} ${this.waitsFor?.rejoinsAtMs}`;
+    const isNews = shown !== this.shown;
+    if (!isNews && figures === this.shownFigures) return false;
     this.shown = shown;
+    this.shownFigures = figures;
     this.options.onChange(view);
-    return true;
+    return isNews;
   }
 }
 

@@ -17,6 +17,8 @@ export type FaultCause = SignalName | 'power' | 'card';
 export interface Fault {
   readonly cause: FaultCause;
   readonly reason: string;
+  /** The cause was a critical reading, which stays current for a while after the stop. */
+  readonly isCritical?: boolean;
   /** When the peer stopped, in seconds since the board was started. */
   readonly atSeconds: number;
   /** How often in a row the peer came back and had to stop again; 1 the first time. */
@@ -149,6 +151,7 @@ function parse(text: string): Fault | null {
   return {
     cause,
     reason,
+    ...(fields.get('isCritical') === true ? { isCritical: true } : {}),
     atSeconds,
     times,
     returnedAtSeconds: typeof returned === 'number' ? returned : null,

@@ -3,8 +3,16 @@
  * vote until the board is well, so that a supply that flaps causes no storm of elections. It waits
  * only while the others have a leader without it, and never longer than an hour: three boards in a
  * hot room must find a majority again.
+ *
+ * A current critical reading takes precedence over all of that, and also holds back a server that
+ * has no recorded fault, for example after a reboot.
  */
-import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
+import {
+  type BoardState,
+  type Finding,
+  READING_EXPIRES_MS,
+  type SignalName,
+} from '../../../firmware-host/signals/signal.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Fault, FaultCause, FaultMemory } from './fault-memory.ts';
@@ -28,6 +36,11 @@ export const WAY_BACK: WayBackTimes = {
 };
 
 const REMIND_MS = 600_000;
+/** How long a server that starts waits for the host agent's first report on the power supply. */
+const HOST_WAIT_MS = 5000;
+/** Sensors are polled, so the estimated time of rejoining jitters by up to this much. */
+const JITTER_MS = 3000;
+const WAITS = 'it waits until its board is well again';
 
 /** How often in a row a peer had to stop, this stop included. */
 export function timesOf(last: Fault | null, upSeconds: number, { soundMs }: WayBackTimes): number {
@@ -37,9 +50,22 @@ export function timesOf(last: Fault | null, upSeconds: number, { soundMs }: WayB
   return isRelapse ? times + 1 : 1;
 }
 
-export interface WayBackOptions {
+export interface Stop {
   readonly fault: Fault;
   readonly memory: FaultMemory;
+}
+
+/** Why a server stays out of the ensemble. Times are monotonic. */
+export interface Wait {
+  readonly reason: string;
+  readonly sinceMs: number;
+  /** When it rejoins if the readings stay as they are; null: not while they do. */
+  readonly rejoinsAtMs: number | null;
+}
+
+export interface WayBackOptions {
+  /** Null: the server did not stop for its board, and waits only for readings. */
+  readonly stop: Stop | null;
   readonly times: WayBackTimes;
   readonly clock: Clock;
   readonly log: Log;
@@ -50,77 +76,134 @@ export interface WayBackOptions {
 }
 
 export class WayBack {
+  /** Null while nothing is known to be wrong. */
+  wait: Wait | null = null;
   private readonly options: WayBackOptions;
-  private readonly calmMs: number;
+  private readonly startedAtMs: number;
   private calmSinceMs: number | null = null;
+  /** The sensor that stopped the server has answered since the restart. */
+  private isReread = false;
   private remindAtMs = 0;
   private hasReturned = false;
 
   constructor(options: WayBackOptions) {
     this.options = options;
-    const { fault, times } = options;
-    this.calmMs = Math.min(times.waitMaxMs, times.calmMs * 2 ** (fault.times - 1));
-  }
-
-  /** What this peer waits for, for people. */
-  get reason(): string {
-    return `it waits until its board is well again: ${this.options.fault.reason}`;
+    this.startedAtMs = options.clock.nowMs();
+    if (options.stop !== null) this.waitFor(`${WAITS}: ${pastText(options.stop.fault)}`, null);
   }
 
   /** The board has been looked at: goes back if it is time. */
   looked(state: BoardState | null): void {
     if (this.hasReturned) return;
-    if (this.options.memory.read() === null) return this.return('its fault was cleared', true);
-    const { clock, log, othersLead, fault } = this.options;
-    const nowMs = clock.monotonicMs();
-    if (this.isWell(state, nowMs)) return this.return('the board is well again', true);
-    const why = this.whyReturnIll();
-    if (why !== null) return this.return(why, false);
-    if (nowMs < this.remindAtMs || othersLead() !== true) return;
-    this.remindAtMs = nowMs + REMIND_MS;
-    log.warn(`this peer does not take part yet: ${this.reason}`, {
-      stopsInARow: fault.times,
+    const { stop, clock, times, othersLead } = this.options;
+    const critical = state?.critical ?? this.recordedCritical(state);
+    if (critical !== undefined) {
+      this.calmSinceMs = null;
+      const override = `set picket.fault.${critical.signal}=degrade in zoo.cfg and restart the server`;
+      this.waitFor(`${WAITS}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
+      return this.remind();
+    }
+    if (state?.awaitsHost === true && clock.nowMs() - this.startedAtMs < HOST_WAIT_MS) return;
+    if (stop === null) return this.return('no reading is critical', this.wait === null);
+    if (stop.memory.read() === null) return this.return('its fault was cleared', true);
+    const { reason, wellInMs } = this.outlook(stop.fault, state);
+    if (wellInMs <= 0) return this.return('the board is well again', true);
+    if (othersLead() === false) return this.return('the others have no leader without it', false);
+    const leftMs = times.waitMaxMs - this.agoMs;
+    if (leftMs <= 0) return this.return('it has waited long enough', false);
+    this.waitFor(reason, clock.nowMs() + Math.min(wellInMs, leftMs));
+    if (othersLead() === true) this.remind();
+  }
+
+  /** The reading that stopped the server, until a new one replaces it or it expires. */
+  private recordedCritical(
+    state: BoardState | null,
+  ): Pick<Finding, 'signal' | 'reason'> | undefined {
+    const { stop } = this.options;
+    if (stop?.fault.isCritical !== true || this.agoMs >= READING_EXPIRES_MS) return undefined;
+    const { cause, reason } = stop.fault;
+    const signal = cause === 'heat' ? 'heat' : 'battery';
+    this.isReread ||=
+      state?.readings.get(cause === 'heat' ? 'heat' : 'mains')?.state === 'known' &&
+      state.readings.get(signal)?.state !== 'unknown';
+    return this.isReread ? undefined : { signal, reason };
+  }
+
+  /** How the board is now, and how long it takes until it counts as healthy. */
+  private outlook(fault: Fault, state: BoardState | null): { reason: string; wellInMs: number } {
+    const { clock, times } = this.options;
+    const signal = signalOf(fault.cause);
+    const reading = signal === null ? undefined : state?.readings.get(signal);
+    if (state === null || reading?.state !== 'known') {
+      return { reason: `${WAITS}: ${pastText(fault)}`, wellInMs: times.blindMs - this.agoMs };
+    }
+    // A peer that would have to stop for another signal need not come back first.
+    const findings = state.findings.filter((it) => it.signal === signal || it.action === 'halt');
+    const isMains = signal === 'mains';
+    const isLost = isMains && reading.value <= 0;
+    const isCalm = isMains ? !isLost : findings.length === 0;
+    const nowMs = clock.nowMs();
+    this.calmSinceMs = isCalm ? (this.calmSinceMs ?? nowMs) : null;
+    const bad = isLost ? 'the mains are lost' : findings.find(isOngoing)?.reason;
+    if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, wellInMs: Infinity };
+    const calmMs = Math.min(times.waitMaxMs, times.calmMs * 2 ** (fault.times - 1));
+    const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
+    const recovered = isMains ? 'the mains are back' : `the signal "${signal}" is good again`;
+    return {
+      reason: `${recovered}, and it waits to see whether that lasts`,
+      wellInMs:
+        this.calmSinceMs === null
+          ? endsInMs + calmMs
+          : Math.max(this.calmSinceMs + calmMs - nowMs, endsInMs),
+    };
+  }
+
+  private waitFor(reason: string, atMs: number | null): void {
+    const before = this.wait?.rejoinsAtMs ?? null;
+    const isSame = before !== null && atMs !== null && Math.abs(atMs - before) < JITTER_MS;
+    const sinceMs = this.wait?.sinceMs ?? this.options.clock.nowMs() - this.agoMs;
+    this.wait = { reason, sinceMs, rejoinsAtMs: isSame ? before : atMs };
+  }
+
+  private remind(): void {
+    const { clock, log, stop } = this.options;
+    if (clock.nowMs() < this.remindAtMs) return;
+    this.remindAtMs = clock.nowMs() + REMIND_MS;
+    log.warn(`this peer does not take part yet: ${this.wait?.reason}`, {
+      stopsInARow: stop?.fault.times ?? 0,
     });
-  }
-
-  private isWell(state: BoardState | null, nowMs: number): boolean {
-    const isGone = state === null ? null : isOver(this.options.fault.cause, state);
-    if (isGone === null) return this.agoMs >= this.options.times.blindMs;
-    if (!isGone) this.calmSinceMs = null;
-    else this.calmSinceMs ??= nowMs;
-    return this.calmSinceMs !== null && nowMs - this.calmSinceMs >= this.calmMs;
-  }
-
-  private whyReturnIll(): string | null {
-    const { times, othersLead } = this.options;
-    if (othersLead() === false) return 'the others have no leader without it';
-    return this.agoMs >= times.waitMaxMs ? 'it has waited long enough' : null;
   }
 
   /** Since the peer had to stop. */
   private get agoMs(): number {
-    const { memory, fault } = this.options;
-    return (memory.upSeconds() - fault.atSeconds) * 1000;
+    const { stop } = this.options;
+    return stop === null ? 0 : (stop.memory.upSeconds() - stop.fault.atSeconds) * 1000;
   }
 
   private return(why: string, isWell: boolean): void {
-    const { memory, fault, log, onReturn } = this.options;
+    const { stop, log, onReturn } = this.options;
     this.hasReturned = true;
-    if (memory.read() !== null) {
-      memory.write({ ...fault, returnedAtSeconds: memory.upSeconds() });
+    if (stop !== null && stop.memory.read() !== null) {
+      stop.memory.write({ ...stop.fault, returnedAtSeconds: stop.memory.upSeconds() });
     }
-    log.info(`this peer takes part again: ${why}`);
+    if (this.wait !== null) log.info(`this peer takes part again: ${why}`);
     onReturn(isWell);
   }
 }
 
-/** Null: the board cannot tell. */
-function isOver(cause: FaultCause, { readings, findings }: BoardState): boolean | null {
+/** The signal that shows whether the cause is gone; null if there is none. */
+function signalOf(cause: FaultCause): SignalName | null {
   if (cause === 'card') return null;
-  const signal: SignalName = cause === 'power' || cause === 'battery' ? 'mains' : cause;
-  const reading = readings.get(signal);
-  if (reading?.state !== 'known') return null;
-  if (signal === 'mains') return reading.value > 0;
-  // A peer that would have to stop for another signal need not come back first.
-  return findings.every((finding) => finding.signal !== signal && finding.action !== 'halt');
+  return cause === 'power' || cause === 'battery' ? 'mains' : cause;
+}
+
+function isOngoing({ endsInMs }: Finding): boolean {
+  return endsInMs === undefined;
+}
+
+/** For a cause that no sensor reports at present. */
+function pastText({ cause, reason }: Fault): string {
+  if (cause === 'power') return 'SIGPWR stopped it, and no sensor reports the mains';
+  if (cause === 'battery') return 'the UPS was nearly empty, and no sensor reports the mains';
+  return `there is no current reading; when it stopped, ${reason}`;
 }

@@ -1,8 +1,10 @@
 /** What a simulated board feels, a Raspberry Pi 4, judged by the product's own policy. */
+import { statusOf } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
+import { unknown } from '../../../firmware-host/signals/sources/source.ts';
 import { SetBoard } from '../../helpers/set-board.ts';
 import type { VirtualTime } from '../../helpers/virtual-time.ts';
 
@@ -11,6 +13,11 @@ export const ROOM_CELSIUS = 50;
 export class SimSensors extends SetBoard {
   celsius = ROOM_CELSIUS;
   isVoltageLow = false;
+  /** What the UPS reports, in the terms of Network UPS Tools; null: there is none. */
+  ups: { readonly status: string; readonly percent: number } | null = null;
+  /** The thermometer does not answer. */
+  isHeatUnknown = false;
+  private alarms = 0;
   private readonly time: VirtualTime;
   private policy = newPolicy();
 
@@ -24,16 +31,40 @@ export class SimSensors extends SetBoard {
     this.policy = newPolicy();
   }
 
+  restoreMains(): void {
+    if (this.ups !== null) this.ups = { ...this.ups, status: 'OL CHRG' };
+  }
+
   override resume(signal: SignalName, reason: string): void {
     this.policy.resume(signal, reason, this.time.nowMs);
   }
 
-  /** Findings that a test has set count, too. */
+  /** A real server, too, reads its sensors once before it starts. */
+  override get isClear(): boolean {
+    return this.read().critical === undefined;
+  }
+
   override async look(): Promise<BoardState> {
+    return this.read();
+  }
+
+  /** Findings that a test has set count, too. */
+  private read(): BoardState {
+    const { ups, readings, policy, time } = this;
     this.reads('heat', this.celsius, `${this.celsius} °C`);
+    if (this.isHeatUnknown) readings.set('heat', unknown());
     this.reads('voltage', this.isVoltageLow ? 1 : 0);
-    const found = this.policy.judge(this.time.nowMs, this.readings);
-    return { readings: new Map(this.readings), findings: [...this.findings, ...found] };
+    let reason: string | null = null;
+    if (ups !== null) {
+      const { mains, end } = statusOf(ups.status);
+      readings.set('mains', mains);
+      this.reads('battery', ups.percent, `${ups.percent} %`);
+      reason = end;
+    }
+    this.alarms = reason === null ? 0 : this.alarms + 1;
+    const alarm = reason === null ? undefined : { reason, count: this.alarms };
+    const findings = [...this.findings, ...policy.judge(time.nowMs, readings, alarm)];
+    return { readings: new Map(readings), findings, critical: policy.critical(time.nowMs) };
   }
 }
 

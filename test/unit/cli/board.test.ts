@@ -53,6 +53,19 @@ describe('picket board', () => {
     assert.equal((await ask(tree)).health, 'failed');
   });
 
+  it('reports a UPS that is nearly empty whatever its charge, and no calibration', async (t) => {
+    const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
+    t.after(() => service.stop());
+    const supplies = { ups: service.ups, mainsLost: undefined };
+    assert.equal((await ask(made('pi4'), { supplies })).health, 'failed');
+    service.variables = { 'ups.status': 'OB DISCHRG LB CAL', 'battery.charge': '9' };
+    assert.equal((await ask(made('pi4'), { supplies })).health, 'sound');
+  });
+
+  it('says that the wear of an eMMC is as old as the last boot', async () => {
+    assert.match(boardLines(await ask(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
+  });
+
   it('calls a board failing whose journal could not be written', async () => {
     const tree = made('pi4');
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');

@@ -110,7 +110,7 @@ describe('what picket status prints', () => {
       '        board that… (for 12 min)',
       '2       board2.local  leading    sound      52 °C  0       mmcblk0, 3 % used',
       '3       board3.local  offline    failed     –      –       –',
-      '        no power (for 9 s)',
+      '        stopped 9 s ago: no power',
       '4       board4.local  offline    –          –      –       –',
       '        nothing was heard of it for 2 days',
       '5       board5.local  observing  not known  –      –       –',

@@ -335,6 +335,42 @@ describe('a signal that only a host can read', () => {
   });
 });
 
+describe('a signal with two sources', () => {
+  const BATTERY = 'sys/class/power_supply/battery';
+  const LOST = { signal: 'mains', state: 'known', value: 0, text: 'lost' } as const;
+
+  /** A Geekworm X728 with the max17040 overlay: a fuel gauge, and no charger. */
+  async function x728(capacity: string): Promise<{ board: Watched; host: HostReadings }> {
+    const board = new Watched('pi4');
+    board.tree.putAll(UPS);
+    board.tree.take('sys/class/power_supply/charger');
+    board.tree.put(`${BATTERY}/status`, 'Unknown');
+    board.tree.put(`${BATTERY}/capacity`, capacity);
+    const host = new HostReadings(board.timers);
+    await board.open({ host });
+    return { board, host };
+  }
+
+  for (const phase of [0, 1]) {
+    it(`takes the GPIO line where the kernel does not know, in phase ${phase}`, async () => {
+      const { board, host } = await x728('5');
+      for (let second = 0; second < 8; second += 1) {
+        if (second % 2 === phase) host.take([LOST]);
+        await board.look();
+      }
+      const [finding] = (await board.look()).findings;
+      assert.deepEqual([finding?.signal, finding?.action], ['battery', 'halt']);
+    });
+  }
+
+  it('takes the charge from the UPS service where the fuel gauge fails', async () => {
+    const { board, host } = await x728('');
+    host.take([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
+    const { readings } = await board.look();
+    assert.deepEqual(readings.get('battery'), { state: 'known', value: 7, text: '7 %' });
+  });
+});
+
 describe('a look', () => {
   it('finds what lasts, and holds nothing against a board that is well', async () => {
     const board = new Watched('pi4');

@@ -237,6 +237,33 @@ describe('the story of a board', () => {
     assert.deepEqual(judged.words, []);
   });
 
+  it('whose mains and battery are never read in the same poll', () => {
+    const judged = new Judged();
+    for (let time = 0; time < 4; time += 1) {
+      judged.see(MAINS_LOST);
+      judged.see({ battery: 5 });
+    }
+    assert.equal(judged.words[0], 'battery: halt');
+    const stale = new Judged();
+    stale.see(MAINS_LOST);
+    stale.see({ battery: 50 }, 30);
+    stale.see({ battery: 5 }, 60);
+    assert.deepEqual(stale.words, [], 'the reading of the mains has expired');
+  });
+
+  it('whose findings outlast their cause', () => {
+    const judged = new Judged();
+    const reasons = (values: Values, seconds = 1): string =>
+      judged
+        .see(values, seconds)
+        .map(({ reason }) => reason)
+        .join('; ');
+    reasons({ mains: 0, battery: 9 }, 10);
+    assert.match(reasons({ mains: 0, battery: 4 }), /has 4 left/);
+    assert.match(reasons({ mains: null, battery: null }, 30), /the sensor no longer answers\)$/);
+    assert.doesNotMatch(reasons({ mains: 1, battery: null }), /are lost/);
+  });
+
   it('that is read seldom', () => {
     const policy = policyOf();
     const readings = new Map<SignalName, Reading>([
@@ -304,6 +331,8 @@ describe('the models of boards', () => {
       'Raspberry Pi 5 Model B Rev 1.0': 'Raspberry Pi 5',
       'Raspberry Pi 500 Rev 1.0': 'Raspberry Pi 5',
       'Raspberry Pi Zero 2 W Rev 1.0': 'Raspberry Pi Zero 2 W',
+      'Raspberry Pi Compute Module 3 Rev 1.0': 'Compute Module 3',
+      'Raspberry Pi Compute Module 3 Plus Rev 1.0': 'Compute Module 3+',
       'Raspberry Pi Compute Module 4 Rev 1.1': 'Compute Module 4',
       'Raspberry Pi Compute Module 4S Rev 1.0': 'Compute Module 4',
       'Raspberry Pi Compute Module 5 Lite Rev 1.0': 'Compute Module 5',

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Finding } from '../../../../firmware-host/signals/signal.ts';
 import { BoardWatch } from '../../../../node/runtime/board/board-watch.ts';
 import { RecordingLog } from '../../../helpers/ports.ts';
-import { SetBoard } from '../../../helpers/set-board.ts';
+import { findingOf, SetBoard } from '../../../helpers/set-board.ts';
 import { VirtualClock } from '../../../helpers/virtual-time.ts';
 
 class Watched {
@@ -77,6 +77,17 @@ describe('the watch over the board', () => {
     assert.deepEqual([watched.halts.length, watched.told.health], [0, 'degraded']);
     await watched.look({ action: 'halt' });
     assert.equal(watched.halts.length, 1);
+  });
+
+  it('stops for a present fault behind one that is over, and never for the latter', async () => {
+    const watched = new Watched();
+    const over = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
+    await watched.look(over);
+    assert.equal(watched.told.asksToGo, false);
+    watched.board.findings = [findingOf(over), findingOf({ signal: 'battery', action: 'halt' })];
+    watched.clock.time.runFor(1000);
+    await setImmediate();
+    assert.equal(watched.halts[0]?.signal, 'battery');
   });
 
   it('neither stops nor says so while it waits, and goes on telling how the board is', async () => {

@@ -1,6 +1,7 @@
 /** A verdict on the ensemble, then a card for each board, those in trouble first. */
 import type { VNode } from 'preact';
 import type { BoardRole, BoardView } from '../../../../core/boards/board-report.ts';
+import { durationText } from '../../../../core/boards/board-words.ts';
 import { printable } from '../../../../core/printable.ts';
 import type { Boards } from '../../answers.ts';
 import { boards, outage } from '../live.ts';
@@ -55,8 +56,12 @@ export function BoardsView(): VNode {
 function BoardCard({ board, view }: { board: BoardView; view: Boards }): VNode {
   const { sid, host, role, reason, sinceMs, celsius, card, facts, behind } = board;
   const { tone, title } = stateOf(board, view);
+  const { rejoinsAtMs } = board;
+  // Another server that has failed is known only by its dying gasp.
+  const isPast = board.health === 'failed' && sid !== view.askedSid && reason !== '';
   const why =
-    reason || (tone === 'bad' ? 'Nothing is heard of it: check its power and its cable' : '');
+    (isPast ? `when it stopped: ${reason}` : reason) ||
+    (tone === 'bad' ? 'Nothing is heard of it: check its power and its cable' : '');
   const { supply, ...hardware } = facts;
   return (
     <article class={`card board ${tone}`} aria-label={`Server ${sid}`}>
@@ -77,6 +82,8 @@ function BoardCard({ board, view }: { board: BoardView; view: Boards }): VNode {
               Began <Ago timeMs={sinceMs} />.
             </span>
           )}
+          {typeof rejoinsAtMs === 'number' &&
+            ` Rejoins in ${durationText(Math.max(0, rejoinsAtMs - view.timeMs))}.`}
         </p>
       )}
       <dl>

@@ -1,0 +1,60 @@
+/** Real servers and host agents behind one UPS, on a machine whose model Picket does not know. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { startHosts } from '../helpers/board-host.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { until } from '../helpers/processes.ts';
+import { statusJson } from '../helpers/status-command.ts';
+import { UpsServer } from '../helpers/ups-server.ts';
+
+const WAIT_MS = 60_000;
+const SIDS = [1, 2];
+/** Faults are recorded only in a file system in memory. */
+const MEMORY = '/dev/shm';
+const skip = !fs.existsSync(MEMORY) && `needs ${MEMORY}`;
+/** Longer than a waiting server takes to find that the others have no leader. */
+const PROBED_MS = 6000;
+const WHY = /UPS is nearly empty.*picket\.fault\.battery=degrade/;
+
+test('servers stay down while their UPS is nearly empty, and say why', { skip }, async (t) => {
+  const run = fs.mkdtempSync(path.join(MEMORY, 'picket-ups-'));
+  t.after(() => fs.rmSync(run, { recursive: true, force: true }));
+  const service = await UpsServer.start({ 'ups.status': 'OL', 'battery.charge': '31' });
+  t.after(() => service.stop());
+  const ensemble = await PicketEnsemble.start(SIDS.length, {
+    config: [`picket.ups=board@127.0.0.1:${service.ups.port}`],
+    env: { RUNTIME_DIRECTORY: run },
+    clientAddresses: true,
+    wait: false,
+  });
+  t.after(() => ensemble.stop());
+  const hosts = await startHosts(ensemble);
+  t.after(() => Promise.all([...hosts.values()].map((host) => host.stop())));
+  await ensemble.serving();
+
+  service.variables = { ...service.variables, 'ups.status': 'OB LB' };
+  await until('all to stop', WAIT_MS, () => SIDS.every((sid) => ensemble.exitCode(sid) === 26));
+  // One of them starts as after a reboot, without the record of its fault.
+  const [record = ''] = fs.readdirSync(run);
+  fs.rmSync(path.join(run, record));
+  for (const sid of SIDS) await ensemble.restart(sid, false);
+  await until('all to wait for the UPS', WAIT_MS, async () => {
+    assert.equal(await ensemble.leader(), undefined, 'nobody leads');
+    const status = await statusJson(ensemble.server(1).clientPort).catch(() => null);
+    const waiting = status?.boards.filter(({ reason, forMs }) => {
+      return WHY.test(reason) && (forMs ?? 0) >= PROBED_MS;
+    });
+    return waiting?.length === SIDS.length;
+  });
+  for (const sid of SIDS) assert.doesNotMatch(ensemble.log(sid), /takes part again/);
+
+  for (const sid of SIDS) {
+    await ensemble.kill(sid);
+    const file = path.join(ensemble.server(sid).dir, 'zoo.cfg');
+    fs.appendFileSync(file, 'picket.fault.battery=degrade\n');
+    await ensemble.restart(sid, false);
+  }
+  await ensemble.serving();
+});
