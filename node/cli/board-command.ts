@@ -11,6 +11,7 @@ import { loadConfigFile } from '../config/load-config.ts';
 import type { Health } from '../core/boards/board-report.ts';
 import { printable } from '../core/printable.ts';
 import { clearFaultsOfBoard, type Fault } from '../runtime/board/fault-memory.ts';
+import { overrideText } from '../runtime/board/way-back.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { askBoard } from './board/board-look.ts';
 import { boardLines } from './board/board-text.ts';
@@ -66,10 +67,8 @@ function clearFaults(): number {
   if (faults.length === 0) lines.push('no peer of this board has stopped for a fault');
   else lines.push('no peer of this board waits for that any more');
   for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
-    const override = `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
-    lines.push(
-      `a reading that is still critical keeps the server out; to override it, ${override}`,
-    );
+    lines.push('if the reading is still critical, the server stays out; to override it,');
+    lines.push(overrideText(cause));
   }
   process.stdout.write(`${lines.join('\n')}\n`);
   return ExitCode.ok;

@@ -50,6 +50,11 @@ export function timesOf(last: Fault | null, upSeconds: number, { soundMs }: WayB
   return isRelapse ? times + 1 : 1;
 }
 
+/** How to make a server ignore a stuck sensor. */
+export function overrideText(cause: FaultCause): string {
+  return `set picket.fault.${cause}=degrade in zoo.cfg and restart the server`;
+}
+
 export interface Stop {
   readonly fault: Fault;
   readonly memory: FaultMemory;
@@ -99,7 +104,7 @@ export class WayBack {
     const critical = state?.critical ?? this.recordedCritical(state);
     if (critical !== undefined) {
       this.calmSinceMs = null;
-      const override = `set picket.fault.${critical.signal}=degrade in zoo.cfg and restart the server`;
+      const override = overrideText(critical.signal);
       this.waitFor(`${WAITS}: ${critical.reason}. If the sensor is wrong, ${override}`, null);
       return this.remind();
     }
