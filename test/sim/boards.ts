@@ -1,5 +1,6 @@
 /** Simulated boards without any plan of faults: what happens to them is up to the test. */
 import { setImmediate } from 'node:timers/promises';
+import type { EnsembleView } from '../../node/core/boards/board-report.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
 import { SimEnsemble } from './ensemble.ts';
 import { planOf } from './plan.ts';
@@ -14,6 +15,8 @@ export interface Traits {
 
 export class Boards {
   readonly ensemble: SimEnsemble;
+  /** The picture that each server has last passed to its MQTT bridge, by sid. */
+  readonly shown = new Map<number, EnsembleView>();
   private readonly history = new ClientHistory();
   private clients = 0;
 
@@ -38,7 +41,7 @@ export class Boards {
       echo: null,
       onStarted: () => undefined,
       onHalted: () => undefined,
-      hooks: () => ({}),
+      hooks: ({ sid }) => ({ onBoards: (view) => this.shown.set(sid, view) }),
     });
   }
 

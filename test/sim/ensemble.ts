@@ -106,7 +106,10 @@ export class SimEnsemble {
   }
 
   private hooksOf(board: SimBoard, hooks: ReturnType<EnsembleOptions['hooks']>) {
-    const onBoards = (): void => this.hosts?.refresh(board);
+    const onBoards: NonNullable<typeof hooks.onBoards> = (view) => {
+      hooks.onBoards?.(view);
+      this.hosts?.refresh(board);
+    };
     const bridge = this.broker?.hooks(board);
     if (bridge === undefined) return { ...hooks, onBoards };
     return {

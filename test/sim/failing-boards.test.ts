@@ -1,12 +1,13 @@
 /** Whole peers on boards that get hot, sag, recover and relapse. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { EnsembleView } from '../../node/core/boards/board-report.ts';
+import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { findingOf } from '../helpers/set-board.ts';
 import { Boards } from './boards.ts';
 import { boardPlanOf } from './plan.ts';
 import { run } from './run.ts';
+import { sharedPlanOf } from './shared-plans.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
 const CREATE = {
@@ -61,6 +62,27 @@ class Room {
     await this.boards.runFor(ms);
   }
 
+  /** How a board describes itself. */
+  own(board: SimBoard): BoardView {
+    const own = this.view(board).boards.find(({ sid }) => sid === board.sid);
+    assert.ok(own !== undefined);
+    return own;
+  }
+
+  ups(status: string, percent: number): void {
+    for (const { sensors } of this.all) sensors.ups = { status, percent };
+  }
+
+  /** No server stops or serves for this long. */
+  async staysDown(ms: number): Promise<void> {
+    const halts = (): number => this.all.flatMap((board) => board.halts).length;
+    const before = halts();
+    for (let passedMs = 0; passedMs < ms; passedMs += 1000) {
+      await this.after(1000);
+      assert.deepEqual([this.serving, halts()], [0, before], `after ${passedMs} ms`);
+    }
+  }
+
   view(asked: SimBoard): EnsembleView {
     assert.ok(asked.peer !== null, `peer ${asked.sid} runs`);
     return asked.peer.board.view;
@@ -71,6 +93,11 @@ class Room {
 function told(view: EnsembleView, { sid }: SimBoard): (string | null | undefined)[] {
   const board = view.boards.find((other) => other.sid === sid);
   return [board?.role, board?.health, board?.reason];
+}
+
+function overrideOf(signal: string): string {
+  const key = `picket.fault.${signal}=degrade`;
+  return `If the sensor is wrong, set ${key} in zoo.cfg and restart the server`;
 }
 
 function first(boards: readonly SimBoard[]): SimBoard {
@@ -167,7 +194,7 @@ describe('boards that fail', () => {
     assert.deepEqual(told(room.view(room.leader), hot), ['offline', 'failed', reason]);
     await room.after(20_000);
     assert.deepEqual([hot.isRunning, hot.isServing], [true, false]);
-    const waits = `it waits until its board is well again: ${reason}`;
+    const waits = `it waits until its board is well again: ${reason}. ${overrideOf('heat')}`;
     assert.deepEqual(told(room.view(hot), hot), ['waiting', 'failed', waits]);
     hot.heat(50);
     await room.after(20_000);
@@ -224,5 +251,120 @@ describe('boards that fail', () => {
     const { violation, trace, faults } = await run(boardPlanOf(2, 300_000), { linesMax: 60 });
     assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
     assert.ok((faults.get('heat') ?? 0) > 0);
+  });
+});
+
+describe('a critical reading on all boards', () => {
+  const heat = (room: Room, celsius: number): void => {
+    for (const board of room.all) board.heat(celsius);
+  };
+  const CAUSES: readonly (readonly [name: string, signal: string, begin: (room: Room) => void])[] =
+    [
+      ['106 °C', 'heat', (room) => heat(room, 106)],
+      ['OB LB at 31 %', 'battery', (room) => room.ups('OB LB', 31)],
+      ['OB at 9 %', 'battery', (room) => room.ups('OB DISCHRG', 9)],
+      ['FSD', 'battery', (room) => room.ups('FSD OL', 100)],
+    ];
+
+  for (const [name, signal, begin] of CAUSES) {
+    it(`keeps them down past the time limit and a reboot, until it ends: ${name}`, async () => {
+      const room = await Room.of(3);
+      begin(room);
+      await room.after(8000);
+      // The simulator's limit is two minutes.
+      await room.staysDown(130_000);
+      for (const board of room.all) board.cutPower();
+      for (const board of room.all) board.start();
+      await room.staysDown(10_000);
+      const { role, reason, rejoinsAtMs } = room.own(first(room.all));
+      assert.deepEqual([role, rejoinsAtMs], ['waiting', null]);
+      assert.ok(reason.endsWith(overrideOf(signal)), reason);
+      heat(room, 90);
+      room.ups('OL CHRG LB', 9);
+      await room.after(5000);
+      assert.equal(room.serving, 3);
+    });
+  }
+
+  it('expires 30 s after the sensor last answered', async () => {
+    const room = await Room.of(3);
+    heat(room, 106);
+    await room.after(60_000);
+    for (const { sensors } of room.all) sensors.isHeatUnknown = true;
+    await room.staysDown(28_000);
+    await room.after(5000);
+    assert.equal(room.serving, 3);
+  });
+
+  it('outlasts the restart, even if the sensor never answers again', async () => {
+    const room = await Room.of(3);
+    heat(room, 106);
+    while (room.all.some(({ halts }) => halts.length === 0)) await room.after(50);
+    for (const { sensors } of room.all) sensors.isHeatUnknown = true;
+    await room.after(500);
+    await room.staysDown(27_000);
+    await room.after(6000);
+    assert.equal(room.serving, 3);
+  });
+
+  it('is not overridden by clearing the fault', async () => {
+    const room = await Room.of(3);
+    heat(room, 106);
+    await room.after(8000);
+    for (const { faults } of room.all) faults.clear();
+    await room.staysDown(10_000);
+  });
+
+  it('is not what a calibration reports', async () => {
+    const room = await Room.of(3);
+    room.ups('OB DISCHRG LB CAL', 9);
+    await room.after(30_000);
+    for (const board of room.all) {
+      assert.deepEqual([board.halts, room.own(board).health], [[], 'sound']);
+    }
+  });
+
+  it('keeps every rule of the simulator, with reboots in between', async () => {
+    const { violation, trace, faults } = await run(sharedPlanOf(1), { linesMax: 60 });
+    assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
+    assert.ok(faults.has('heatAll') && faults.has('upsAll'));
+  });
+});
+
+describe('a board that has recovered', () => {
+  it('reports its present temperature, and rejoins at the time that it has announced', async () => {
+    const room = await Room.of(3);
+    const hot = first(room.followers);
+    hot.heat(106);
+    await room.after(20_000);
+    hot.heat(50);
+    await room.after(3000);
+    const { reason, celsius, rejoinsAtMs } = room.own(hot);
+    assert.equal(celsius, 50);
+    assert.doesNotMatch(reason, /106|switch itself off/);
+    while (!hot.isServing) await room.after(500);
+    assert.ok(Math.abs(hot.clock.wallMs() - (rejoinsAtMs ?? 0)) < 4000);
+  });
+
+  it('passes on a new temperature, although its health is the same', async () => {
+    const room = await Room.of(3);
+    const warm = first(room.followers);
+    warm.heat(70);
+    await room.after(3000);
+    assert.equal(room.boards.shown.get(warm.sid)?.boards[warm.sid - 1]?.celsius, 70);
+  });
+
+  it('no longer reports the mains as lost, and does not stop again', async () => {
+    const room = await Room.of(5);
+    const [empty, carried] = room.followers;
+    assert.ok(empty !== undefined && carried !== undefined);
+    empty.sensors.ups = { status: 'OB', percent: 5 };
+    carried.sensors.ups = { status: 'OB', percent: 80 };
+    await room.after(20_000);
+    for (const { sensors } of room.all) sensors.restoreMains();
+    await room.after(1500);
+    for (const board of [empty, carried]) assert.match(room.own(board).reason, /mains are back/);
+    await room.after(70_000);
+    assert.deepEqual([room.serving, empty.halts.length], [5, 1]);
   });
 });

@@ -25,6 +25,7 @@ import {
 } from './plan.ts';
 import { encodePlan, parsePlan } from './plan-file.ts';
 import { run } from './run.ts';
+import { sharedPlanOf } from './shared-plans.ts';
 
 const TRACE_LINES = 60;
 const PROGRESS_MS = 1000;
@@ -41,6 +42,7 @@ const HELP = `usage: npm run soak -- [options]
   --json FILE     write the report there, too
   --leaders       faults of leaders only, which clients have to outlive
   --boards        boards get hot, sag, recover and relapse
+  --shared        all boards at once: critical heat, a nearly empty UPS, reboots meanwhile
   --relapses      one voter forgets at the worst moment
   --corrupted     the memory of one board lies
   --members       voters come and go, and boards come back with old files
@@ -66,6 +68,7 @@ const { values } = parseArgs({
     plan: { type: 'string' },
     leaders: { type: 'boolean', default: false },
     boards: { type: 'boolean', default: false },
+    shared: { type: 'boolean', default: false },
     relapses: { type: 'boolean', default: false },
     corrupted: { type: 'boolean', default: false },
     words: { type: 'boolean', default: false },
@@ -81,6 +84,7 @@ const { values } = parseArgs({
 const SUBJECTS = [
   ['leaders', leaderPlanOf],
   ['boards', (seed: number) => boardPlanOf(seed)],
+  ['shared', (seed: number) => sharedPlanOf(seed)],
   [
     'relapses',
     (seed: number, durationMs: number) =>

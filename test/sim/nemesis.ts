@@ -37,6 +37,7 @@ export class Nemesis {
     for (const board of boards) {
       board.heat(ROOM_CELSIUS);
       board.sag(false);
+      board.sensors.restoreMains();
       board.medium.calm();
       board.driftClock(1);
       board.thaw();
@@ -77,6 +78,12 @@ export class Nemesis {
         for (const board of boards) board.heat(fault.celsius);
         return () => {
           for (const board of boards) board.heat(ROOM_CELSIUS);
+        };
+      case 'upsAll':
+        log.note(0, `the UPS of all boards reports ${fault.status} at ${fault.percent} %`);
+        for (const { sensors } of boards) sensors.ups = fault;
+        return () => {
+          for (const { sensors } of boards) sensors.restoreMains();
         };
       case 'moveClients':
         log.note(0, 'clients move');

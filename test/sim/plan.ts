@@ -87,6 +87,8 @@ export type Fault =
   | { readonly kind: 'heat'; readonly target: Target; readonly celsius: number }
   /** All boards stand in one room. */
   | { readonly kind: 'heatAll'; readonly celsius: number }
+  /** One UPS carries all boards, and reports this for `forMs`. */
+  | { readonly kind: 'upsAll'; readonly status: string; readonly percent: number }
   /** Low voltage for `forMs`. */
   | { readonly kind: 'sag'; readonly target: Target }
   /** For `forMs`, announcements lie: see world/false-words.ts. Some are about `target`. */
@@ -399,7 +401,7 @@ export function nameOf(fault: Fault): string {
 
 /** The others come in plans of their own. */
 type CommonKind = Exclude<
-  Fault['kind'],
+  Exclude<Fault['kind'], 'upsAll'>,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'
 >;
 

@@ -13,6 +13,7 @@ import { Agreement } from './checkers/agreement.ts';
 import { Amnesia } from './checkers/amnesia.ts';
 import { Announced } from './checkers/announced.ts';
 import type { Checker, Scene } from './checkers/checker.ts';
+import { CriticalReadings } from './checkers/critical-readings.ts';
 import { Digests } from './checkers/digests.ts';
 import { Divergence } from './checkers/divergence.ts';
 import { Linearizable } from './checkers/linearizable.ts';
@@ -104,6 +105,7 @@ class Run {
       new Digests(this.agreement),
       new Silence(),
       new SoftFaults(scene),
+      new CriticalReadings(scene),
       new Relief(scene),
       new Announced(),
       new Amnesia(),

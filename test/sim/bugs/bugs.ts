@@ -13,6 +13,7 @@ import { LAST_WORDS_BUGS } from './last-words-bugs.ts';
 import { MEMBERS_BUGS } from './members-bugs.ts';
 import { REQUEST_BUGS } from './request-bugs.ts';
 import { RETURN_BUGS } from './return-bugs.ts';
+import { SIGNAL_BUGS } from './signal-bugs.ts';
 import { SYNCHRONISATION_BUGS } from './synchronisation-bugs.ts';
 import { TRANSIENT_BUGS } from './transient-bugs.ts';
 
@@ -24,6 +25,7 @@ export const BUGS: readonly Bug[] = [
   ...HAND_OVER_BUGS,
   ...LAST_WORDS_BUGS,
   ...HOST_BUGS,
+  ...SIGNAL_BUGS,
   ...REQUEST_BUGS,
   ...DIVERGENCE_BUGS,
   ...AMNESIA_BUGS,
