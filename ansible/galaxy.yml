@@ -2,7 +2,7 @@
 namespace: picket
 name: cluster
 # That of package.json.
-version: 0.2.0
+version: 0.3.0
 readme: README.md
 authors:
   - The Picket project

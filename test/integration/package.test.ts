@@ -67,7 +67,9 @@ describe('the package', { timeout: 300_000 }, () => {
 
     const changes = fs.readFileSync(path.join(installed, 'CHANGELOG.md'), 'utf8');
     const [, newest] = /^## (\d\S*) - /m.exec(changes) ?? [];
-    assert.equal(newest, version, 'the newest release in CHANGELOG.md');
+    // Unreleased work must not carry the number of a release.
+    const isReleased = !/^## Unreleased$/m.test(changes);
+    assert.equal(version === newest, isReleased, `${version} after the release ${newest}`);
   });
 
   test('has serial ports without any package', { skip: NO_SOCAT }, async (context) => {

@@ -169,7 +169,7 @@ def _ask_server(server, seconds):
 
 
 def _lacks_vote(server, seconds):
-    """Versions up to 0.2.0 do not say."""
+    """Version 0.1.0 does not report it."""
     try:
         text = ask(server.host, server.port, 'brds', Deadline(seconds))
         return json.loads(text)['hasVote'] is False

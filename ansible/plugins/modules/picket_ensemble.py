@@ -107,7 +107,7 @@ servers:
       in_sync: true
       is_picket: true
       mode: leader
-      version: 3.9.5-picket-0.2.0
+      version: 3.9.5-picket-0.3.0
       zxid: "0x100000007"
 leader:
   description: The id of the server that leads; null where none does, or more than one.
