@@ -2,7 +2,7 @@ title: An upgrade from another version (needs --other)
 lesson: >
   The boards begin with the version that --other names, and are restarted with this one, one at
   a time. Meanwhile both versions work in one ensemble, and the new version opens the data that
-  the old one wrote.
+  the old one wrote. Then the boards are rolled back in the same way.
 
 boards: 3
 software:
@@ -12,6 +12,10 @@ steps:
   - wait 1s
   - for each board:
       - upgrade that board
+      - wait for all boards
+      - wait 1s
+  - for each board:
+      - roll back that board
       - wait for all boards
       - wait 1s
 must hold:

@@ -73,13 +73,15 @@ function wordsOf(
       return ['frozen', `${part('peer', who)} frozen`, `${part('peer', them)} running again`];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
+      const [label, version] =
+        program === 'other' ? ['rollback', 'the other'] : ['upgrade', 'this'];
       const how = program
-        ? 'with this version of Picket'
+        ? `with ${version} version of Picket`
         : servers
           ? 'with the right server list'
           : 'again';
       return [
-        program ? 'upgrade' : 'stopped',
+        program ? label : 'stopped',
         `${part('peer', who)} asked to stop`,
         `${part('peer', them)} started ${how}`,
       ];

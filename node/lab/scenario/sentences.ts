@@ -15,7 +15,7 @@ interface FaultSentence {
   readonly example: string;
   /** Groups: `who` is struck, `other` is the far side of a cut, `amount` goes to `read`. */
   readonly pattern: RegExp;
-  readonly read: (amount: string) => FaultStep['faultOf'];
+  readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['faultOf'];
   /** Repaired at once, unless the sentence gives a time. */
   readonly isBrief?: true;
 }
@@ -71,6 +71,17 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     example: 'upgrade the leader',
     pattern: /^upgrade (?<who>.+)$/,
     read: () => (sids) => ({ kind: 'stop', sids, change: { program: 'this' } }),
+    isBrief: true,
+  },
+  {
+    example: 'roll back the leader',
+    pattern: /^roll back (?<who>.+)$/,
+    read: (_amount, boards) => {
+      if (!boards.some(({ program }) => program === 'other')) {
+        throw new Mistake('there is no version to roll back to; add "software: {board 1: other}"');
+      }
+      return (sids) => ({ kind: 'stop', sids, change: { program: 'other' } });
+    },
     isBrief: true,
   },
   {
@@ -151,7 +162,7 @@ function parseFault(
       sentence,
       target: parseTarget(who, boards),
       other: other === undefined ? [] : parseTarget(other, boards),
-      faultOf: read(amount),
+      faultOf: read(amount, boards),
       ...(time === undefined ? {} : { time: parseTimeRange(time) }),
     };
     const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));

@@ -207,7 +207,10 @@ test('the manual has every key, step, promise and scenario, and its examples are
   const examples = blocksOf(page)
     .filter(({ language }) => language === 'yaml')
     .map(({ text }) => text);
-  examples.push(JSON.stringify({ steps: listed('step'), 'must hold': listed('promise') }));
+  const software = { 'board 1': 'other' };
+  examples.push(
+    JSON.stringify({ software, steps: listed('step'), 'must hold': listed('promise') }),
+  );
   assert.deepEqual(examples.flatMap(mistakesIn), []);
   const manual = pages()
     .map(({ text }) => text)
