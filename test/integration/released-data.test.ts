@@ -5,14 +5,21 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { readPicketData } from '../../node/cli/storage/picket-data.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { OsDisk } from '../../node/log/os-disk.ts';
+import { loadAges } from '../../node/log/snapshots/ages-file.ts';
+import { readVoters } from '../../node/replica/voters-file.ts';
 import { fourLetter } from '../helpers/four-letter.ts';
 import { asTold, contentOf, type PeerContent, znodesBehind } from '../helpers/peer-content.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
 import { claimPorts } from '../helpers/processes.ts';
+import { RELEASES } from '../helpers/released.ts';
 import { ServerHome } from '../helpers/server-home.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
-const releases = fs.readdirSync(FIXTURES).filter((name) => name.startsWith('released-'));
+const folders = RELEASES.flatMap(({ version }) => {
+  const names = fs.readdirSync(path.join(FIXTURES, `released-${version}`));
+  return names.filter((name) => name !== 'README.md').map((name) => `released-${version}/${name}`);
+});
 
 function expectedOf(folder: string): PeerContent {
   return JSON.parse(fs.readFileSync(path.join(FIXTURES, folder, 'expected.json'), 'utf8'));
@@ -32,9 +39,42 @@ async function clientAt(port: number): Promise<ZooKeeperClient> {
   return client;
 }
 
-test('there is data of the first release', () => assert.ok(releases.includes('released-0.1.0')));
+test('the voters and the ages that 0.2.0 stored are read', () => {
+  const disk = new OsDisk();
+  const dataOf = (name: string): string => path.join(FIXTURES, 'released-0.2.0', name, 'data');
+  assert.deepEqual(readVoters(disk, dataOf('after-stop')), ['1:2:3']);
+  for (const name of ['after-stop', 'after-kill', 'standalone']) {
+    const ages = loadAges(disk, path.join(dataOf(name), 'snapshots'));
+    assert.ok(ages !== null && ages.nowMs > 0 && ages.points.length > 0, name);
+  }
+});
 
-for (const folder of releases.flatMap((it) => [`${it}/after-stop`, `${it}/after-kill`])) {
+for (const { version } of RELEASES) {
+  test(`a member of ${version} passes its data on to two empty servers`, async (context) => {
+    const folder = `released-${version}/after-kill`;
+    const homes = [new ServerHome(), new ServerHome(), homeWith(folder)];
+    const dataDirs = homes.map(({ dataDir }) => dataDir);
+    // The member needs one more vote for a quorum.
+    const [first = ''] = dataDirs;
+    fs.mkdirSync(first);
+    fs.writeFileSync(path.join(first, 'initialize'), '');
+    const ensemble = await PicketEnsemble.start(3, {
+      dataDirs,
+      config: ['maxSessionTimeout=86400000'],
+    });
+    context.after(async () => {
+      await ensemble.stop();
+      for (const home of homes) home.remove();
+    });
+    for (const port of ensemble.clientPorts) {
+      const client = await clientAt(port);
+      const znodes = await znodesBehind(client).finally(() => client.close());
+      assert.deepEqual(znodes, asTold(expectedOf(folder).znodes));
+    }
+  });
+}
+
+for (const folder of folders) {
   describe(folder, { timeout: 60_000 }, () => {
     test('is read by the tools as that release read it', (context) => {
       const home = homeWith(folder);

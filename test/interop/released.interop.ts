@@ -1,6 +1,6 @@
 /**
- * What every upgrade looks like: peers of this version and of the released one in one ensemble,
- * either kind as leader, while a board gets hot. The released version ends a link on a packet that
+ * What every upgrade looks like: peers of this version and of a released one in one ensemble,
+ * either kind as leader, while a board gets hot. A released version ends a link on a packet that
  * it does not know.
  */
 import assert from 'node:assert/strict';
@@ -9,7 +9,7 @@ import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/ensemb
 import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
-import { buildReleased, releasedMissing } from '../helpers/released.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
 import { LOAD, Writer } from '../helpers/writer.ts';
 
 /** The peer of the released version. */
@@ -17,61 +17,65 @@ const OLD = 3;
 const WAIT_MS = 60_000;
 const HOT = 'the processor was at 90 °C, over its limit of 80 °C';
 
-const skip = releasedMissing() ?? ownBoardsMissing() ?? false;
+for (const release of RELEASES) {
+  const skip = releasedMissing(release) ?? ownBoardsMissing() ?? false;
 
-test('a hot board beside a peer of the released version', { skip }, async () => {
-  const released = buildReleased();
-  const board = new OwnBoard();
-  const ensemble = await PicketEnsemble.start(3, {
-    main: new Map([[OLD, released.main]]),
-    within: (sid) => (sid === 1 ? board.within : []),
-    env: board.env,
-  });
-  const writer = new Writer('all-along', connectStringOf(ensemble, [2]));
-  let isOver = false;
-  try {
-    await writer.client.connect();
-    await writer.client.create(LOAD, '');
-    await writer.start();
-    // A hot board does lead where no other stands: where the other has just handed over, or lacks a
-    // proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
-    await until('the released version to lead', WAIT_MS, async () => {
-      const leader = await awaitLeader(ensemble);
-      if (leader === OLD) return true;
-      await awaitEqualZxids(ensemble);
-      await ensemble.kill(leader);
-      await awaitLeader(ensemble, leader);
-      await ensemble.restart(leader);
-      return false;
+  test(`a hot board beside a server of ${release.version}`, { skip }, async () => {
+    const released = buildReleased(release);
+    const board = new OwnBoard();
+    const ensemble = await PicketEnsemble.start(3, {
+      main: new Map([[OLD, released.main]]),
+      within: (sid) => (sid === 1 ? board.within : []),
+      env: board.env,
     });
-    board.heat(90);
-    let isHot = false;
-    const writtenMeanwhile = writer.run(() => !isHot && !isOver);
-    await until('it to notice', WAIT_MS, () => ensemble.log(1, 400).includes(HOT));
-    isHot = true;
-    await writtenMeanwhile;
-    assert.equal(await ensemble.mode(1), 'follower');
-    await awaitEqualZxids(ensemble);
-    await ensemble.kill(OLD);
-    assert.equal(await awaitLeader(ensemble, OLD), 2, 'the board that is well leads');
-    const written = writer.run(() => !isOver);
-    const started = ensemble.log(OLD, 1e6).length;
-    await ensemble.restart(OLD);
-    const before = writer.acknowledged;
-    await until('writes with all three', WAIT_MS, () => writer.acknowledged > before + 100);
-    // Boards are told of every five seconds.
-    const toldAgainMs = performance.now() + 6000;
-    await until('the next round', WAIT_MS, () => performance.now() > toldAgainMs);
-    assert.equal(await ensemble.mode(OLD), 'follower');
-    assert.doesNotMatch(ensemble.log(OLD, 1e6).slice(started), /looking for a leader: (?!started)/);
-    isOver = true;
-    await written;
-    await awaitEqualZxids(ensemble);
-  } finally {
-    isOver = true;
-    await writer.client.close();
-    await ensemble.stop();
-    board.remove();
-    released.remove();
-  }
-});
+    const writer = new Writer('all-along', connectStringOf(ensemble, [2]));
+    let isOver = false;
+    try {
+      await writer.client.connect();
+      await writer.client.create(LOAD, '');
+      await writer.start();
+      // A hot board does lead where no other stands: where the other has just handed over, or lacks a
+      // proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
+      await until('the released version to lead', WAIT_MS, async () => {
+        const leader = await awaitLeader(ensemble);
+        if (leader === OLD) return true;
+        await awaitEqualZxids(ensemble);
+        await ensemble.kill(leader);
+        await awaitLeader(ensemble, leader);
+        await ensemble.restart(leader);
+        return false;
+      });
+      board.heat(90);
+      let isHot = false;
+      const writtenMeanwhile = writer.run(() => !isHot && !isOver);
+      await until('it to notice', WAIT_MS, () => ensemble.log(1, 400).includes(HOT));
+      isHot = true;
+      await writtenMeanwhile;
+      assert.equal(await ensemble.mode(1), 'follower');
+      await awaitEqualZxids(ensemble);
+      await ensemble.kill(OLD);
+      assert.equal(await awaitLeader(ensemble, OLD), 2, 'the board that is well leads');
+      const written = writer.run(() => !isOver);
+      const started = ensemble.log(OLD, 1e6).length;
+      await ensemble.restart(OLD);
+      const before = writer.acknowledged;
+      await until('writes with all three', WAIT_MS, () => writer.acknowledged > before + 100);
+      // Boards are told of every five seconds.
+      const toldAgainMs = performance.now() + 6000;
+      await until('the next round', WAIT_MS, () => performance.now() > toldAgainMs);
+      assert.equal(await ensemble.mode(OLD), 'follower');
+      assert.doesNotMatch(
+        ensemble.log(OLD, 1e6).slice(started),
+        /looking for a leader: (?!started)/,
+      );
+      isOver = true;
+      await written;
+      await awaitEqualZxids(ensemble);
+    } finally {
+      isOver = true;
+      await writer.client.close();
+      await ensemble.stop();
+      board.remove();
+    }
+  });
+}

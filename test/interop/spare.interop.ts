@@ -1,6 +1,6 @@
 /**
- * `picket spare` in the middle of a migration or an upgrade. Apache's servers, and peers of the
- * released version, cannot say whether a board can be spared: each is asked for itself.
+ * `picket spare` in the middle of a migration or an upgrade. Apache's servers, and peers of
+ * version 0.1.0, cannot say whether a board can be spared: each is asked for itself.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { awaitLeader, type Ensemble } from '../helpers/ensemble.ts';
 import { MixedEnsemble } from '../helpers/mixed.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
-import { buildReleased, releasedMissing } from '../helpers/released.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
 import { picketSpare, spareJson } from '../helpers/spare-command.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 
@@ -50,25 +50,26 @@ if (!onApache) {
   });
 }
 
-test('picket spare beside peers of the released version, one of which leads', {
-  skip: releasedMissing() ?? false,
-}, async () => {
-  const released = buildReleased();
-  const ensemble = await PicketEnsemble.start(3, {
-    main: new Map([1, 2].map((sid) => [sid, released.main])),
-    clientAddresses: true,
-    config: ['picket.trial=true'],
-  });
-  try {
-    await until('an old one to lead', WAIT_MS, async () => {
-      const leader = await awaitLeader(ensemble);
-      if (leader !== 3) return true;
-      await ensemble.kill(leader, 'SIGUSR2');
-      return false;
+for (const release of RELEASES) {
+  test(`picket spare beside servers of ${release.version}, one of which leads`, {
+    skip: releasedMissing(release) ?? false,
+  }, async () => {
+    const released = buildReleased(release);
+    const ensemble = await PicketEnsemble.start(3, {
+      main: new Map([1, 2].map((sid) => [sid, released.main])),
+      clientAddresses: true,
+      config: ['picket.trial=true'],
     });
-    await losesOne(ensemble, 3 - (await awaitLeader(ensemble)));
-  } finally {
-    await ensemble.stop();
-    released.remove();
-  }
-});
+    try {
+      await until('an old one to lead', WAIT_MS, async () => {
+        const leader = await awaitLeader(ensemble);
+        if (leader !== 3) return true;
+        await ensemble.kill(leader, 'SIGUSR2');
+        return false;
+      });
+      await losesOne(ensemble, 3 - (await awaitLeader(ensemble)));
+    } finally {
+      await ensemble.stop();
+    }
+  });
+}

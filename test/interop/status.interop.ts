@@ -1,6 +1,6 @@
 /**
- * `picket status` in the middle of a migration or an upgrade: Apache's servers, and peers of the
- * released version, say nothing of their boards, and are counted all the same.
+ * `picket status` in the middle of a migration or an upgrade: Apache's servers, and peers of
+ * version 0.1.0, say nothing of their boards, and are counted all the same.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { awaitLeader } from '../helpers/ensemble.ts';
 import { MixedEnsemble } from '../helpers/mixed.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { until } from '../helpers/processes.ts';
-import { buildReleased, releasedMissing } from '../helpers/released.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
 import { picketStatus, statusJson } from '../helpers/status-command.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 
@@ -49,34 +49,37 @@ if (!onApache) {
   );
 }
 
-test('picket status beside a peer of the released version', {
-  skip: releasedMissing() ?? false,
-}, async () => {
-  const released = buildReleased();
-  const ensemble = await PicketEnsemble.start(3, {
-    main: new Map([[3, released.main]]),
-    clientAddresses: true,
-    config: ['picket.trial=true'],
-  });
-  try {
-    for (const isOldLeading of [true, false]) {
-      await until('the right one to lead', WAIT_MS, async () => {
-        const leader = await awaitLeader(ensemble);
-        if ((leader === 3) === isOldLeading) return true;
-        await ensemble.kill(leader, 'SIGUSR2');
-        return false;
-      });
-      await until('all to be well', WAIT_MS, async () => {
-        const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
-        const [first, , old] = boards;
-        return code === 0 && mayFail === 1 && first?.health === 'sound' && old?.health === null;
-      });
+for (const release of RELEASES) {
+  test(`picket status beside a server of ${release.version}`, {
+    skip: releasedMissing(release) ?? false,
+  }, async () => {
+    const released = buildReleased(release);
+    const reportsBoard = release.version !== '0.1.0';
+    const ensemble = await PicketEnsemble.start(3, {
+      main: new Map([[3, released.main]]),
+      clientAddresses: true,
+      config: ['picket.trial=true'],
+    });
+    try {
+      for (const isOldLeading of [true, false]) {
+        await until('the right one to lead', WAIT_MS, async () => {
+          const leader = await awaitLeader(ensemble);
+          if ((leader === 3) === isOldLeading) return true;
+          await ensemble.kill(leader, 'SIGUSR2');
+          return false;
+        });
+        await until('all to be well', WAIT_MS, async () => {
+          const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
+          const [first, , old] = boards;
+          const isOldRight = old?.health === (reportsBoard ? 'sound' : null);
+          return code === 0 && mayFail === 1 && first?.health === 'sound' && isOldRight;
+        });
+      }
+      const { code, text } = await picketStatus(ensemble.server(3).clientPort);
+      assert.equal(code, reportsBoard ? 0 : 32, text);
+      if (!reportsBoard) assert.match(text, / runs Picket 0\.1\.0\.$/m);
+    } finally {
+      await ensemble.stop();
     }
-    const { code, text } = await picketStatus(ensemble.server(3).clientPort);
-    assert.equal(code, 32);
-    assert.match(text, / runs Picket 0\.1\.0\.$/m);
-  } finally {
-    await ensemble.stop();
-    released.remove();
-  }
-});
+  });
+}

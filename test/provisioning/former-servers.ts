@@ -1,33 +1,33 @@
 /** The ensembles that people have before they use the playbooks, set up as they would by hand. */
-import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { REPO_DIR } from '../helpers/picket.ts';
-import type { Released } from '../helpers/released.ts';
+import { buildReleased, RELEASES, type Release } from '../helpers/released.ts';
 import type { Board } from './rig/board.ts';
 import type { Site } from './site.ts';
 
-export const CHECKOUT_SCRIPT = 'sudo -u pi /opt/picket/deploy/bin/zkServer.sh';
 export const CHECKOUT_CONFIG = '/home/pi/zoo.cfg';
 
-/** What boards have to see in order to run the released version. */
-export function bindsOf({ main }: Released): string[] {
-  const checkout = path.resolve(main, '../../../..');
-  fs.chmodSync(checkout, 0o755);
+export function checkoutScript({ version }: Release): string {
+  return `sudo -u pi /opt/picket-${version}/deploy/bin/zkServer.sh`;
+}
+
+/** What boards have to see in order to run the released versions. */
+export function checkoutBinds(): string[] {
   return [
-    `${checkout}:/opt/picket`,
+    ...RELEASES.map((it) => `${buildReleased(it).directory}:/opt/picket-${it.version}`),
     path.join(REPO_DIR, 'node_modules'),
     `${process.execPath}:/usr/local/bin/node`,
   ];
 }
 
 /** Odd boards have their data in the user's home, even ones in a directory of its own. */
-export async function startCheckouts(site: Site): Promise<void> {
+export async function startCheckouts(site: Site, release: Release): Promise<void> {
   const start = (board: Board): Promise<string> => {
     const dataDir = board.number % 2 === 1 ? '/home/pi/data' : '/srv/znodes';
     return board.sh(`install -d -o pi ${dataDir}; echo ${board.number} >${dataDir}/myid
       echo '${configOf(site, dataDir)}' >${CHECKOUT_CONFIG}; sync -f /
-      ${CHECKOUT_SCRIPT} start ${CHECKOUT_CONFIG}`);
+      ${checkoutScript(release)} start ${CHECKOUT_CONFIG}`);
   };
   await Promise.all(site.rig.boards.map(start));
   await site.leader();

@@ -7,6 +7,7 @@
  * peers twice, `after-stop` and `after-kill`, each with `expected.json`: what that peer answered
  * last. The data hold every kind of record: a snapshot that a leader sent, ACLs, containers, TTL
  * znodes, a quota, an ephemeral, a multi, a refused one, a truncation and several epochs.
+ * `standalone` has the same znodes, written by a standalone server and stopped by SIGTERM.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -36,12 +37,10 @@ const [clone = '', target = ''] = process.argv.slice(2);
 const main = path.join(clone, 'dist/node/cli/main.js');
 assert.ok(fs.existsSync(main) && target !== '', 'usage: write-data.js RELEASED_CLONE TARGET');
 
-const ensemble = await PicketEnsemble.start(3, {
-  main,
-  config: ['picket.journal.segmentBytes=65536', `maxSessionTimeout=${DAY_MS}`],
-});
+const config = ['picket.journal.segmentBytes=65536', `maxSessionTimeout=${DAY_MS}`];
+const ensemble = await PicketEnsemble.start(3, { main, config });
+const standalone = await PicketEnsemble.start(1, { main, config, firstSid: SID });
 const dataDir = path.join(ensemble.server(SID).dir, 'data');
-const { clientPort } = ensemble.server(SID);
 
 /** The peer gets a snapshot, because its leader does not remember how the tree began. */
 async function sendSnapshot(): Promise<void> {
@@ -66,7 +65,7 @@ async function lead(): Promise<void> {
   });
 }
 
-async function writeAllKinds(client: ZooKeeperClient): Promise<void> {
+async function writeAllKinds(servers: PicketEnsemble, client: ZooKeeperClient): Promise<void> {
   const { persistentWithTtl, container, ephemeral, persistentSequential } = CreateMode;
   await client.addAuth('digest', 'pi:secret');
   const owner = { perms: Perms.all, id: { scheme: 'auth', id: '' } };
@@ -80,8 +79,8 @@ async function writeAllKinds(client: ZooKeeperClient): Promise<void> {
   await client.create('/container/child', 'keeps it');
   await client.create('/ephemeral', 'as long as its session', { flags: ephemeral });
   await client.create('/app', '');
-  await cli('setquota', '-n', '10', '/app');
-  await cli('setquota', '-B', '1000', '/app');
+  await cli(servers, 'setquota', '-n', '10', '/app');
+  await cli(servers, 'setquota', '-B', '1000', '/app');
   for (let i = 0; i < 3; i += 1) {
     await client.create('/app/step-', `${i}`, { flags: persistentSequential });
   }
@@ -102,7 +101,8 @@ async function writeAllKinds(client: ZooKeeperClient): Promise<void> {
   await assert.rejects(client.create('/nobody/here', null));
 }
 
-async function cli(...words: string[]): Promise<void> {
+async function cli(servers: PicketEnsemble, ...words: string[]): Promise<void> {
+  const { clientPort } = servers.server(SID);
   await run(process.execPath, [main, 'cli', '-server', `127.0.0.1:${clientPort}`, ...words]);
 }
 
@@ -130,19 +130,23 @@ function isLogged(text: string): boolean {
 }
 
 /** Ends the peer by `signal`, and keeps its directory and what it answered before. */
-async function keep(name: string, signal: NodeJS.Signals, owner: ZooKeeperClient): Promise<void> {
-  const reader = await clientOf(ensemble, [SID]);
+async function keep(
+  servers: PicketEnsemble,
+  name: string,
+  signal: NodeJS.Signals,
+  owner: ZooKeeperClient,
+): Promise<void> {
+  const { clientPort, dir } = servers.server(SID);
+  const dataDir = path.join(dir, 'data');
+  const reader = await clientOf(servers, [SID]);
   await reader.addAuth('digest', 'pi:secret');
   const znodes = await znodesBehind(reader);
   await reader.close();
   const sessions = { [sessionText(owner.sessionId)]: owner.sessionTimeoutMs };
-  const dump = await fourLetter(
-    ensemble.server((await ensemble.leader()) ?? SID).clientPort,
-    'dump',
-  );
+  const dump = await fourLetter(servers.server((await servers.leader()) ?? SID).clientPort, 'dump');
   assert.deepEqual(new Set(dump.match(/0x[0-9a-f]{8,}/g)), new Set(Object.keys(sessions)));
   const lastZxid = formatZxid((await serverReport(clientPort))?.zxid ?? 0);
-  await ensemble.kill(SID, signal);
+  await servers.kill(SID, signal);
   // Clients are not told what marks containers and TTL znodes: the tools of the release read it.
   const tools = pathToFileURL(path.join(clone, 'dist/node/cli/storage/picket-data.js'));
   const { readPicketData }: typeof import('../../node/cli/storage/picket-data.ts') = await import(
@@ -152,7 +156,9 @@ async function keep(name: string, signal: NodeJS.Signals, owner: ZooKeeperClient
   assert.deepEqual({ ...content, znodes: asTold(content.znodes) }, { lastZxid, sessions, znodes });
   const folder = path.join(target, name);
   fs.rmSync(folder, { recursive: true, force: true });
-  fs.cpSync(dataDir, path.join(folder, 'data'), { recursive: true });
+  // Git cannot store the socket that a killed server leaves.
+  const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
+  fs.cpSync(dataDir, path.join(folder, 'data'), { recursive: true, filter });
   fs.writeFileSync(path.join(folder, 'expected.json'), `${JSON.stringify(content, null, 1)}\n`);
 }
 
@@ -161,15 +167,21 @@ try {
   await lead();
   // Its session is to outlive every server but the two that are kept.
   const owner = await clientOf(ensemble, [SID, ...OTHERS], DAY_MS);
-  await writeAllKinds(owner);
+  await writeAllKinds(ensemble, owner);
   await loseWrite(owner);
   await until('the session to go on', WAIT_MS, () => owner.exists('/ephemeral').catch(() => false));
-  await keep('after-stop', 'SIGTERM', owner);
+  await keep(ensemble, 'after-stop', 'SIGTERM', owner);
   await ensemble.restart(SID);
   await owner.setData('/long', 'written after the stop');
   await owner.delete('/acl/later');
-  await keep('after-kill', 'SIGKILL', owner);
+  await keep(ensemble, 'after-kill', 'SIGKILL', owner);
+
+  const single = await clientOf(standalone, [SID], DAY_MS);
+  await single.create('/long', 'short');
+  await writeAllKinds(standalone, single);
+  await keep(standalone, 'standalone', 'SIGTERM', single);
 } finally {
+  await standalone.stop();
   await ensemble.stop();
 }
 process.exit(0);

@@ -1,0 +1,76 @@
+/** A rolling upgrade from each release and a rolling rollback to it, while clients write. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { packageVersion } from '../../node/cli/package-version.ts';
+import type { RunRecord } from '../../node/lab/record.ts';
+import { assertEqualTrees } from '../helpers/client-tree.ts';
+import { awaitLeader } from '../helpers/ensemble.ts';
+import { serverReport } from '../helpers/four-letter.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { Program, until } from '../helpers/processes.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
+import { MAIN } from '../helpers/server-home.ts';
+import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
+import { Scratch } from '../lab/killed/scratch.ts';
+
+const SIDS = [1, 2, 3];
+const WAIT_MS = 60_000;
+
+for (const release of RELEASES) {
+  const skip = releasedMissing(release) ?? false;
+  describe(`from ${release.version} and back`, { skip, concurrency: true }, () => {
+    test('every acknowledged write and the session survive, also a kill', async (t) => {
+      const old = buildReleased(release).main;
+      const main = new Map(SIDS.map((sid) => [sid, old]));
+      const ensemble = await PicketEnsemble.start(3, { main });
+      const writer = new Writer('all-along', ensemble.connectString, WAIT_MS);
+      let isOver = false;
+      t.after(async () => {
+        isOver = true;
+        await writer.client.close();
+        await ensemble.stop();
+      });
+      await writer.client.connect();
+      await writer.client.create(LOAD, '');
+      await writer.start();
+      const written = writer.run(() => !isOver, LIGHT_MS);
+
+      async function switchAll(program: string, version: string): Promise<void> {
+        const leader = await awaitLeader(ensemble);
+        const order = [...SIDS.filter((sid) => sid !== leader), leader];
+        for (const sid of order) {
+          // Each version must also open what the other left without an orderly stop.
+          await ensemble.kill(sid, sid === order[0] ? 'SIGKILL' : 'SIGTERM');
+          main.set(sid, program);
+          await ensemble.restart(sid);
+          const before = writer.acknowledged;
+          await until('further writes', WAIT_MS, () => writer.acknowledged > before + 5);
+          const { clientPort } = ensemble.server(sid);
+          const report = await until('srvr', WAIT_MS, () => serverReport(clientPort));
+          assert.ok(report.version.includes(`picket-${version}`), report.version);
+        }
+      }
+      await switchAll(MAIN, packageVersion());
+      await switchAll(old, release.version);
+      await switchAll(MAIN, packageVersion());
+      isOver = true;
+      await written;
+      writer.assertIn(await assertEqualTrees(ensemble));
+    });
+
+    test('the lab scenario "upgrade" holds', async (t) => {
+      const scratch = new Scratch();
+      t.after(() => scratch.remove());
+      const other = buildReleased(release).directory;
+      const flags = ['--other', other, '--boards', 'processes', '--reports', scratch.dir, '--json'];
+      const lab = new Program(process.execPath, [MAIN, 'lab', 'run', 'upgrade', ...flags]);
+      t.after(() => lab.stop());
+      assert.equal((await lab.ended).code, 0, lab.output);
+      const record: RunRecord = JSON.parse(/^\{.*$/m.exec(lab.output)?.[0] ?? '');
+      const labels = record.events.flatMap((event) =>
+        event.type === 'fault' ? [event.label] : [],
+      );
+      assert.deepEqual(labels, [...SIDS.map(() => 'upgrade'), ...SIDS.map(() => 'rollback')]);
+    });
+  });
+}

@@ -1,0 +1,42 @@
+/** upgrade.yml goes from the package of each release to this version, and back. */
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { packageVersion } from '../../../node/cli/package-version.ts';
+import { buildReleased, RELEASES, type Release } from '../../helpers/released.ts';
+import { Load } from '../load.ts';
+import { Site } from '../site.ts';
+
+const site = await Site.start({ boards: 3 });
+after(() => site.rig.stop());
+
+async function addPackageOf(release: Release): Promise<void> {
+  const file = path.join(buildReleased(release).directory, 'dist/deploy/debian/make-package.js');
+  const { makePackage }: typeof import('../../../deploy/debian/make-package.ts') = await import(
+    pathToFileURL(file).href
+  );
+  const out = path.join(site.rig.dir, 'packages');
+  const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
+  await makePackage({ out, version: release.version, arch, isQuick: true });
+}
+
+async function install(playbook: string, version: string): Promise<void> {
+  await site.play(playbook, '-e', `picket_version=${version}`);
+  for (const report of await site.reports()) assert.ok(report.version.includes(version));
+}
+
+// 0.1.0 had no Debian package: the trial `takeover` starts from it.
+for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
+  test(`from ${release.version} and back, under load`, async (t) => {
+    await Promise.all(site.rig.boards.map((board) => board.newCard()));
+    await addPackageOf(release);
+    await install('site', release.version);
+    const seen = await Load.during(site, async (load) => {
+      await install('upgrade', packageVersion());
+      await install('upgrade', release.version);
+      assert.deepEqual(load.strayLosses, []);
+    });
+    t.diagnostic(seen);
+  });
+}
