@@ -6,6 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { EventStream } from './event-stream.ts';
 import { HttpError } from './http-error.ts';
+import { jsonMistake } from './json-mistake.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Caller, Logins } from './logins.ts';
 import { type Source, sourceOf } from './source.ts';
@@ -105,11 +106,12 @@ export class Exchange {
   async jsonBody(bytesMax: number): Promise<unknown> {
     const body = await this.body(bytesMax);
     if (!isUtf8(body)) throw new HttpError(400, 'The body must be encoded as UTF-8.');
+    // TextDecoder drops the byte order mark that Windows puts before a file.
+    const text = new TextDecoder().decode(body);
     try {
-      // TextDecoder drops the byte order mark that Windows puts before a file.
-      return body.length === 0 ? undefined : JSON.parse(new TextDecoder().decode(body));
+      return body.length === 0 ? undefined : JSON.parse(text);
     } catch {
-      throw new HttpError(400, 'The body is not JSON; names and texts need double quotes.');
+      throw new HttpError(400, `The body is not JSON at ${jsonMistake(text)}.`);
     }
   }
 

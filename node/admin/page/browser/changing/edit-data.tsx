@@ -4,6 +4,7 @@
  */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { jsonMistake } from '../../../../http/json-mistake.ts';
 import type { Content, ZnodeAnswer } from '../../answers.ts';
 import { textOf } from '../../content.ts';
 import { PAGE_LIMITS } from '../../limits.ts';
@@ -96,7 +97,11 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer
       )}
       <h3>What saving will change</h3>
       <Difference before={dataOf(latest)} after={draft} />
-      {breaksJson && <p class="note warn">The data were JSON, and the new data are not.</p>}
+      {breaksJson && (
+        <p class="note warn">
+          The data were JSON, and the new data are not: {jsonMistake(text) ?? 'no object or array'}.
+        </p>
+      )}
     </Form>
   );
 }

@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
+import { jsonMistake } from '../../../../http/json-mistake.ts';
 import type { Export, ImportPlan } from '../../answers.ts';
 import { PAGE_LIMITS } from '../../limits.ts';
 import { put } from '../api.ts';
@@ -78,13 +79,18 @@ async function jsonOf(file: File): Promise<unknown> {
     throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
   }
   const bytes = await file.arrayBuffer();
+  let text = '';
   try {
     // A lenient decoder would replace the letters of another encoding, and those would be stored.
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    return JSON.parse(text);
   } catch (error) {
     if (error instanceof TypeError) {
       throw new Error(`The file ${file.name} has another encoding: save it as UTF-8`);
     }
-    throw new Error(`The file ${file.name} is not JSON: choose one that Export has made`);
+    if (!/^\s*[{/#]/.test(text)) {
+      throw new Error(`The file ${file.name} is not JSON: choose one that Export has made`);
+    }
+    throw new Error(`The file ${file.name} is not JSON at ${jsonMistake(text)}`);
   }
 }

@@ -1,0 +1,99 @@
+/**
+ * Explains why a text is not JSON. The messages of `JSON.parse` differ between Node versions and
+ * browsers, and none names a trailing comma or a comment. The web UI uses this file too.
+ */
+
+type Expected = 'value' | 'name' | 'colon' | 'separator';
+
+const SPACE = /[ \t\n\r]*/y;
+const WORD = /[\w$.+-]+/y;
+const SCALAR = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+const QUOTES = 'names and strings need straight double quotes';
+
+/** The first mistake, as in "line 1, column 8: remove the trailing comma". Null for valid JSON. */
+export function jsonMistake(text: string): string | null {
+  const found = (at: number, problem: string): string => {
+    const lines = text.slice(0, at).split('\n');
+    return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}: ${problem}`;
+  };
+  const closers: string[] = [];
+  let expected: Expected = 'value';
+  let previous = -1;
+  for (let at = 0; ; ) {
+    at += matchAt(SPACE, text, at).length;
+    const char = text.charAt(at);
+    const closer = closers.at(-1);
+    const before = text.charAt(previous);
+    let end = at + 1;
+    if (char === '' && closer === undefined && expected === 'separator') return null;
+    if (char === closer && before === ',') return found(previous, 'remove the trailing comma');
+    if (char === closer && (expected === 'separator' || before === '{' || before === '[')) {
+      closers.pop();
+      expected = 'separator';
+    } else if (expected === 'separator' && char === ',' && closer !== undefined) {
+      expected = closer === '}' ? 'name' : 'value';
+    } else if (expected === 'colon' && char === ':') {
+      expected = 'value';
+    } else if (expected === 'value' && (char === '{' || char === '[')) {
+      closers.push(char === '{' ? '}' : ']');
+      expected = char === '{' ? 'name' : 'value';
+    } else if ((expected === 'name' || expected === 'value') && char === '"') {
+      end = stringEnd(text, at);
+      if (text[end] !== '"') return found(end === text.length ? at : end, stringProblem(text[end]));
+      end += 1;
+      expected = expected === 'name' ? 'colon' : 'separator';
+    } else {
+      const word = matchAt(WORD, text, at);
+      if (expected !== 'value' || !SCALAR.test(word)) {
+        return found(at, tokenProblem(word || text.slice(at, at + 2), expected, closer));
+      }
+      end = at + word.length;
+      expected = 'separator';
+    }
+    previous = at;
+    at = end;
+  }
+}
+
+function matchAt(pattern: RegExp, text: string, at: number): string {
+  pattern.lastIndex = at;
+  return pattern.exec(text)?.[0] ?? '';
+}
+
+/** The index of the closing quote, or of the first character that a string cannot contain. */
+function stringEnd(text: string, start: number): number {
+  for (let at = start + 1; ; ) {
+    const char = text.charAt(at);
+    const length = char === '\\' ? matchAt(ESCAPE, text, at).length : 1;
+    if (char === '"' || char < ' ' || length === 0) return at;
+    at += length;
+  }
+}
+
+function stringProblem(char: string | undefined): string {
+  if (char === undefined) return 'this string has no closing quote';
+  if (char === '\\') return 'invalid escape; write a backslash as \\\\';
+  if (char === '\n' || char === '\r') return 'close the string, or write the line break as \\n';
+  return 'write a control character as an escape, such as \\t';
+}
+
+function tokenProblem(token: string, expected: Expected, closer: string | undefined): string {
+  if (token === '') {
+    return closer === undefined ? 'expected a value' : `the text ends before the closing ${closer}`;
+  }
+  if (/^(?:\/[/*]|#)/.test(token)) return 'remove the comment';
+  if (/^[\s\p{C}]/u.test(token)) return 'remove the invisible character';
+  if (expected === 'colon') return 'expected a colon after the name';
+  if (expected === 'separator') {
+    return closer === undefined ? 'remove what follows the value' : `expected a comma or ${closer}`;
+  }
+  if (token.startsWith('\\"')) return 'remove the backslash before the quote';
+  if (/^[,:{}[\]]/.test(token)) return `expected a ${expected}`;
+  if (expected === 'name') return QUOTES;
+  if (/^(?:true|false|null|none|undefined)$/i.test(token)) return 'write true, false or null';
+  if (/^(?:[\d.+-]|NaN$|Infinity$)/.test(token)) {
+    return 'invalid number; write it like 12 or -0.5, or put it in double quotes';
+  }
+  return QUOTES;
+}
