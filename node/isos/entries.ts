@@ -23,10 +23,11 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
 import { FullTree } from './full-tree.ts';
 import { Gate } from './gate.ts';
-import { type JsonObject, valueIn } from './json.ts';
+import { SPRING_PAYLOAD } from './java-readers.ts';
+import { fieldsOf, type JsonObject, valueIn } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { ROOT } from './paths.ts';
-import { decodeInstance, encodeInstance, leaseIn, type Registration } from './service-instance.ts';
+import { encodeInstance, isStored, leaseIn, type Registration } from './service-instance.ts';
 
 export interface Lease extends Registration {
   readonly path: string;
@@ -64,7 +65,8 @@ export class Entries {
   }
 
   /** False if there is no such lease. No client operation touches, so the ACL is checked here. */
-  renew(caller: Caller, { path, ttlMs, endpoint, data }: Lease): boolean {
+  renew(caller: Caller, lease: Lease): boolean {
+    const { path, ttlMs } = lease;
     const node = this.tree.get(path);
     const { upstream } = this.runtime.clients;
     if (node === undefined || upstream === null) return false;
@@ -74,8 +76,7 @@ export class Entries {
     // At version 0 the owner itself has written the mark. Later, anybody may have put one on the
     // entry of a dead client, whose locks would then never go.
     if (node.version !== 0 || leaseIn(value) !== String(owner)) return false;
-    const known = decodeInstance('', value);
-    if (known.endpoint !== endpoint || !isDeepStrictEqual(known.data ?? {}, data)) return false;
+    if (!isStored(value, lease, this.payloadClassFor(lease))) return false;
     if (this.tree.sessions.get(owner) !== ttlMs) return false;
     upstream.touch(owner, ttlMs);
     return true;
@@ -98,6 +99,14 @@ export class Entries {
     await this.inner.clientFor(caller).delete(path);
   }
 
+  /** The payload class that the service is declared with; by default Spring's. */
+  payloadClassFor({ path, data }: Lease): string {
+    // Most renewals have no payload, and need not parse the declaration.
+    const service = 'payload' in data ? this.tree.get(parentOf(path)) : undefined;
+    const { payloadClass } = fieldsOf(valueIn(service?.dataView ?? null));
+    return typeof payloadClass === 'string' ? payloadClass : SPRING_PAYLOAD;
+  }
+
   private get tree(): DataTree {
     return this.runtime.replica.tree;
   }
@@ -113,7 +122,8 @@ export class Entries {
       await client.connect();
       // An equal request may have been faster, such as the caller's own at a slow board.
       if (this.renew(caller, lease)) return 'unchanged';
-      const text = encodeInstance(path, lease, String(SessionId.fromBigInt(client.sessionId)));
+      const session = String(SessionId.fromBigInt(client.sessionId));
+      const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));
       const removal = this.removalOfLease(caller, path);
       // One transaction, so that no look-up finds the instance missing.
       const ops = [...removal, ...this.creation(caller, path, text, CreateMode.ephemeral)];

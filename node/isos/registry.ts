@@ -16,6 +16,7 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
 import { Entries, type Lease, type Outcome } from './entries.ts';
 import { Gate } from './gate.ts';
+import { missingIdHint, payloadHint } from './hints.ts';
 import { checkedBody } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
@@ -70,11 +71,12 @@ export class Registry implements Site {
     if (levelOf(path) < Level.instance) {
       allowOnly(query);
       const result = await this.change(() => this.entries.declare(caller, path, body), isWanted);
-      return exchange.json(statusOf(result), { path, result });
+      return exchange.json(statusOf(result), { path, result, hint: missingIdHint(path, body) });
     }
     const lease = { path, ttlMs: this.granted(ttlMsIn(query)), ...registrationOf(body ?? {}) };
     const result = await this.register(caller, lease, isWanted);
-    exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000 });
+    const hint = payloadHint(lease, this.entries.payloadClassFor(lease));
+    exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
   }
 
   /** A lease is a session, so its time is held to the limits of sessions. */

@@ -3,9 +3,11 @@
  * each other's. What only the registry needs stands in the field `isos`, which Curator ignores.
  */
 import { isIPv6 } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { nameOf, parentOf } from '../core/tree/path.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Instance } from './answers.ts';
+import { classOf, expectReadable, javaUri } from './java-readers.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 
@@ -44,19 +46,30 @@ export function registrationOf({ endpoint, ...data }: JsonObject): Registration 
   if (enabled === false) {
     throw new HttpError(400, '"enabled" has no effect; DELETE the instance to take it out.');
   }
-  if (payload !== null && typeof fieldsOf(payload)['@class'] !== 'string') {
+  if (payload !== null && typeof classOf(payload) !== 'string') {
     throw new HttpError(
       400,
       'A payload is for Curator and needs "@class"; else name it otherwise.',
     );
   }
+  expectReadable(endpoint, data);
   return { endpoint, data };
 }
 
-/** `lease` is the id of the session that is to own the znode. */
-export function encodeInstance(path: string, registration: Registration, lease: string): string {
-  const { payload = null, ...data } = registration.data;
-  const url = new URL(registration.endpoint);
+/**
+ * `lease` is the id of the session that is to own the znode. Curator sees a payload only if it has
+ * `payloadClass`, the class that the readers of this service can load.
+ */
+export function encodeInstance(
+  path: string,
+  registration: Registration,
+  lease: string,
+  payloadClass: string,
+): string {
+  const { endpoint } = registration;
+  const { payload: _payload, ...data } = registration.data;
+  const { payload, uriSpec } = sharedFields(registration, payloadClass);
+  const url = new URL(endpoint);
   return JSON.stringify({
     name: nameOf(parentOf(path)),
     id: nameOf(path),
@@ -66,10 +79,39 @@ export function encodeInstance(path: string, registration: Registration, lease: 
     payload,
     registrationTimeUTC: Date.now(),
     serviceType: 'DYNAMIC',
-    uriSpec: { parts: [{ value: registration.endpoint, variable: false }] },
-    // A payload of null stays here, so that the registration reads back as it was sent.
-    isos: { lease, data: payload === null ? registration.data : data },
+    uriSpec,
+    // What Curator does not get unchanged stays here, so the registration reads back as it was sent.
+    isos: {
+      lease,
+      data: payload === null ? registration.data : data,
+      ...(javaUri(endpoint) === endpoint ? {} : { endpoint }),
+    },
   });
+}
+
+/** False also if Curator would see it differently, as when 0.2.0 stored it without encoding. */
+export function isStored(
+  value: unknown,
+  registration: Registration,
+  payloadClass: string,
+): boolean {
+  const { endpoint, data = {} } = decodeInstance('', value);
+  const { payload, uriSpec } = fieldsOf(value);
+  return (
+    endpoint === registration.endpoint &&
+    isDeepStrictEqual(data, registration.data) &&
+    isDeepStrictEqual({ payload, uriSpec }, sharedFields(registration, payloadClass))
+  );
+}
+
+function sharedFields(
+  { endpoint, data: { payload } }: Registration,
+  payloadClass: string,
+): JsonObject {
+  return {
+    payload: classOf(payload) === payloadClass ? payload : null,
+    uriSpec: { parts: [{ value: javaUri(endpoint), variable: false }] },
+  };
 }
 
 /** The session that the entry says it was registered in; undefined for Curator's own. */
@@ -82,12 +124,13 @@ export function leaseIn(value: unknown): unknown {
 export function decodeInstance(id: string, value: unknown): Instance {
   const fields = fieldsOf(value);
   const { isos, payload = null, enabled } = fields;
-  const { data: registered } = fieldsOf(isos);
+  const { data: registered, endpoint: sent } = fieldsOf(isos);
   const data = { ...fieldsOf(registered), ...(payload === null ? {} : { payload }) };
-  const { metadata } = fieldsOf(payload);
+  const { metadata } = fieldsOf(data.payload);
   const { instance_status: status } = fieldsOf(metadata);
   const isUp = enabled !== false && /^(up)?$/i.test(textOf(status));
-  const endpoint = endpointIn(fields);
+  const built = endpointIn(fields);
+  const endpoint = typeof sent === 'string' && javaUri(sent) === built ? sent : built;
   return {
     id,
     endpoint: isEndpoint(endpoint) ? endpoint : null,

@@ -8,6 +8,7 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
+import { SPRING_PAYLOAD } from '../../node/isos/java-readers.ts';
 import { adminPortOf } from '../helpers/admin-port.ts';
 import { awaitLeader } from '../helpers/ensemble.ts';
 import { serverReport } from '../helpers/four-letter.ts';
@@ -232,6 +233,7 @@ test('equal registrations that overlap do not replace each other', async () => {
 
 test('each mistake gets a status and a sentence that helps', async () => {
   const id = '/ISoS/a/b/c/d';
+  const spring = { '@class': SPRING_PAYLOAD };
   await at(1).put('/ISoS/Empty/C/S');
   await at(1).put('/ISoS/Empty/C/NoId', { endpoint });
   const mistakes: [string, string, unknown, number, RegExp][] = [
@@ -243,7 +245,14 @@ test('each mistake gets a status and a sentence that helps', async () => {
     ['PUT', id, { endpoint, ttl: 40 }, 400, /as in \?ttl=15/],
     ['PUT', id, { endpoint, enabled: false }, 400, /DELETE the instance/],
     ['PUT', id, { endpoint, payload: {} }, 400, /@class/],
+    ['PUT', id, { endpoint: 'http://{host}:80/' }, 400, /host of the endpoint cannot contain \{/],
+    ['PUT', id, { endpoint, payload: { ...spring, metadata: { a: [] } } }, 400, /metadata\.a/],
+    ['PUT', id, { endpoint, payload: { ...spring, metadata: null } }, 400, /needs an object/],
+    ['PUT', id, { endpoint, a: [{ ['n'.repeat(50_001)]: 1 }] }, 400, /at most 50000 bytes/],
+    ['PUT', id, { endpoint, '\ud800': 1 }, 400, /valid Unicode/],
     ['PUT', id, "{'endpoint':1}", 400, /double quotes/],
+    ['PUT', id, '{"endpoint":"x",}', 400, /line 1, column 16: remove the trailing comma/],
+    ['PUT', '/ISoS/a', '{\n// mine\n}', 400, /line 2, column 1: remove the comment/],
     ['PUT', `${id}?ttl=15s`, { endpoint }, 400, /number of seconds/],
     ['PUT', '/ISoS/a/b/c?ttl=15', { endpoint }, 400, /ends in its id/],
     ['PUT', '/ISoS/a', Buffer.from('{"room":"Küche"}', 'latin1'), 400, /UTF-8/],
@@ -273,6 +282,35 @@ test('each mistake gets a status and a sentence that helps', async () => {
   assert.equal((await foreign.put('/ISoS/a')).status, 403);
   const named = at(1).with({ headers: { Host: 'isos.example.org:2058' } });
   assert.equal((await named.get('/ISoS/a')).status, 404);
+});
+
+test('a registration without an instance id is answered with a hint', async () => {
+  const hintOf = async (path: string, body: object) => (await at(1).put(path, body)).body.hint;
+  const service = '/ISoS/Hint/C/S';
+  // A loop repeats the request, and an empty variable leaves a trailing slash.
+  for (const path of [service, service, `${service}/`]) {
+    assert.match(await hintOf(path, { endpoint }), /id is missing; .* \/ISoS\/Hint\/C\/S\/ID\.$/);
+  }
+  assert.match(await hintOf('/ISoS/Hint', { endpoint }), /\/ISoS\/Hint\/CES\/SERVICE\/ID/);
+  assert.match(await hintOf(service, { address: 'pi3', port: 80 }), /id is missing/);
+  assert.equal(await hintOf(service, { owner: 'group 7' }), undefined);
+  assert.equal(await hintOf(`${service}/i`, { endpoint }), undefined);
+});
+
+test('Curator sees a payload once the service is declared with its class', async () => {
+  const payload = { '@class': 'com.example.Details', load: 1 };
+  const path = '/ISoS/Payload/C/S/i';
+  const register = async () => {
+    const { result, hint } = (await at(1).put(path, { endpoint, payload })).body;
+    assert.deepEqual((await at(1).get(path)).body.data, { payload });
+    await client.sync(path);
+    const stored = JSON.parse(String((await client.getData(path)).data));
+    return [result, stored.payload, /"payloadClass"/.test(hint)];
+  };
+  assert.deepEqual(await register(), ['created', null, true]);
+  assert.deepEqual(await register(), ['unchanged', null, true]);
+  await at(1).put('/ISoS/Payload/C/S', { payloadClass: payload['@class'] });
+  assert.deepEqual(await register(), ['replaced', payload, false]);
 });
 
 test('a look-up says why an instance that lives cannot be called', async () => {

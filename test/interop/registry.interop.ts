@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
+import { SPRING_PAYLOAD } from '../../node/isos/java-readers.ts';
 import { collectionIn } from '../helpers/ansible.ts';
 import { ApacheEnsemble } from '../helpers/apache.ts';
 import { claimMembers } from '../helpers/picket.ts';
@@ -69,6 +70,32 @@ interopTest('the registry of the manual', ['curator', 'kazoo', 'adminServer'], a
     assert.equal((await at(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
     user.closeInput();
     await user.succeeded();
+  });
+
+  await t.test('no accepted registration keeps Curator from listing the service', async () => {
+    const marks = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
+    const endpoints = marks.flatMap((it) => [
+      `http://u${it}@[::1]:80/${it}{id}?${it}#${it}`,
+      `tcp://pi${it}3:80`,
+    ]);
+    const payloads = ['com.example.Unknown', 'java.util.HashMap', '', SPRING_PAYLOAD].flatMap(
+      (it) => [{ a: 1 }, { a: {} }, []].map((metadata) => ({ '@class': it, metadata })),
+    );
+    const bodies = [
+      ...endpoints.map((endpoint) => ({ endpoint })),
+      ...payloads.map((payload) => ({ endpoint: ENDPOINT, payload })),
+    ];
+    let accepted = 0;
+    for (const [i, body] of bodies.entries()) {
+      const id = encodeURIComponent(`${i} ${marks[i % marks.length]}`);
+      const { status } = await at(4).put(`${CES}/Odd%20%7Bname%7D/${id}?ttl=120`, body);
+      assert.ok(status === 201 || status === 400, `${status}`);
+      if (status === 201) accepted += 1;
+    }
+    assert.ok(accepted > bodies.length / 2);
+    const user = await curator('RegistryUser', [apache.connectString, CES, 'Odd {name}']);
+    user.closeInput();
+    assert.equal((await user.succeeded()).match(/^found /gm)?.length, accepted);
   });
 
   await t.test('the loop of the manual ends at a mistake, and says what it is', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { valueIn } from '../../../node/isos/json.ts';
-import { decodeInstance, encodeInstance } from '../../../node/isos/service-instance.ts';
+import { decodeInstance, encodeInstance, isStored } from '../../../node/isos/service-instance.ts';
 
 test('without a uriSpec the endpoint is made of address and port', () => {
   const endpointOf = (fields: object) => decodeInstance('i', fields).endpoint;
@@ -28,9 +28,32 @@ test('a znode with any other data is an instance without an endpoint', () => {
 
 test('a registration reads back as it was sent, or each renewal would write', () => {
   const endpoint = 'https://[fd00::1]/{x}?ä';
-  for (const data of [{ payload: null }, { payload: { '@class': 'a.B' }, isos: 1, port: 2 }]) {
-    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', { endpoint, data }, '0x1'));
+  for (const data of [
+    { payload: null },
+    { payload: { '@class': 'a.C' } },
+    { payload: { '@class': 'a.B' }, isos: 1, port: 2 },
+  ]) {
+    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', { endpoint, data }, '0x1', 'a.B'));
     assert.deepEqual(decodeInstance('i', stored), { id: 'i', endpoint, data });
     assert.deepEqual([stored.name, stored.address, stored.sslPort], ['c', 'fd00::1', 443]);
+  }
+});
+
+test('a renewal replaces what 0.2.0 stored in a form that Java cannot read', () => {
+  const payload = { '@class': 'a.Unknown' };
+  for (const sent of [
+    { endpoint: 'http://pi3:80/items/{id}', data: {} },
+    { endpoint: 'http://pi3:80/', data: { payload } },
+  ]) {
+    const stored = JSON.parse(encodeInstance('/ISoS/a/b/c/i', sent, '0x1', 'a.B'));
+    assert.ok(isStored(stored, sent, 'a.B'));
+    const old = {
+      ...stored,
+      payload: sent.data.payload ?? null,
+      uriSpec: { parts: [{ value: sent.endpoint, variable: false }] },
+      isos: { lease: '0x1', data: {} },
+    };
+    assert.equal(decodeInstance('i', old).endpoint, sent.endpoint);
+    assert.ok(!isStored(old, sent, 'a.B'));
   }
 });

@@ -1,3 +1,4 @@
+import java.net.URI;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryOneTime;
@@ -13,8 +14,9 @@ final class RegistryUser {
             try (var discovery = Discovery.discovery(client, args[1])) {
                 discovery.start();
                 for (var found : discovery.queryForInstances(args[2])) {
+                    // Spring's ZookeeperServiceInstance makes a URI of every instance.
                     System.out.printf("found %s %s %s %d %s%n", found.getName(), found.getId(),
-                            found.getAddress(), found.getPort(), found.buildUriSpec());
+                            found.getAddress(), found.getPort(), URI.create(found.buildUriSpec()));
                 }
                 discovery.registerService(Discovery.instance("spring", 8081));
                 System.out.println("registered");

@@ -1,0 +1,66 @@
+/**
+ * What Curator and Spring Cloud can read. They list a service in one call, which throws if a single
+ * instance is unreadable, so one careless registration would hide all the others.
+ */
+import { HttpError } from '../http/http-error.ts';
+import { fieldsOf, isObject, type JsonObject } from './json.ts';
+
+/** The only payload class that Spring accepts. */
+export const SPRING_PAYLOAD = 'org.springframework.cloud.zookeeper.discovery.ZookeeperInstance';
+/** Jackson's default limit since 2.16. It also applies to fields that a reader skips. */
+const FIELD_NAME_BYTES_MAX = 50_000;
+const URL_PARTS = /^([^:]*:\/\/)(?:([^/?#]*)@)?([^/?#]*)([^?#]*)([^#]*)(?:#(.*))?$/;
+const ILLEGAL = /["<>\\^`{|}#]|%(?![\da-f]{2})/gi;
+
+/** The endpoint with every character percent-encoded that `java.net.URI` rejects at its place. */
+export function javaUri(endpoint: string): string {
+  const [, scheme = '', user, host = '', path = '', query = '', fragment] =
+    URL_PARTS.exec(endpoint) ?? [];
+  const encoded = (part: string): string => part.replace(ILLEGAL, encodeURIComponent);
+  return [
+    scheme,
+    user === undefined ? '' : `${encoded(user).replace(/[@[\]]/g, encodeURIComponent)}@`,
+    encoded(host),
+    encoded(path).replace(/[[\]]/g, encodeURIComponent),
+    encoded(query),
+    fragment === undefined ? '' : `#${encoded(fragment)}`,
+  ].join('');
+}
+
+/** Throws 400 for what would break a Java reader and cannot be encoded. */
+export function expectReadable(endpoint: string, data: JsonObject): void {
+  const [, , user = '', host = ''] = URL_PARTS.exec(endpoint) ?? [];
+  // URL parsers disagree on whether a backslash ends the host.
+  const [character] = /["\\`{}]/.exec(host) ?? /\\/.exec(user) ?? [];
+  if (character !== undefined) {
+    const remedy = 'write a host name or an IP address';
+    throw new HttpError(400, `The host of the endpoint cannot contain ${character}; ${remedy}.`);
+  }
+  expectFieldNames(data);
+  const { payload } = data;
+  if (classOf(payload) !== SPRING_PAYLOAD) return;
+  const { id, name, metadata = {} } = fieldsOf(payload);
+  if (!isObject(metadata)) {
+    throw new HttpError(400, 'Spring needs an object in payload.metadata, such as {"zone":"a"}.');
+  }
+  const strings = Object.entries({ id, name });
+  for (const [key, value] of Object.entries(metadata)) strings.push([`metadata.${key}`, value]);
+  const [field] = strings.find(([, value]) => typeof value === 'object' && value !== null) ?? [];
+  if (field === undefined) return;
+  throw new HttpError(400, `Spring needs a string in payload.${field.slice(0, 60)}; send one.`);
+}
+
+export function classOf(payload: unknown): unknown {
+  return fieldsOf(payload)['@class'];
+}
+
+function expectFieldNames(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const [name, inner] of Object.entries(value)) {
+    if (Buffer.byteLength(name) > FIELD_NAME_BYTES_MAX || /\p{Cs}/u.test(name)) {
+      const rule = `valid Unicode of at most ${FIELD_NAME_BYTES_MAX} bytes`;
+      throw new HttpError(400, `Field names must be ${rule}; rename "${name.slice(0, 40)}".`);
+    }
+    expectFieldNames(inner);
+  }
+}
