@@ -4,7 +4,6 @@
  */
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
-import { printableLines } from '../core/printable.ts';
 import type { BenchOptions } from './bench-command.ts';
 import type { BoardOptions } from './board-command.ts';
 import { endWithOutput } from './closed-output.ts';
@@ -18,6 +17,7 @@ import type { SpareOptions } from './spare-command.ts';
 import type { StatusOptions } from './status-command.ts';
 import { addStorageCommands } from './storage-commands.ts';
 import { addUpCommand } from './up-options.ts';
+import { usageError } from './usage-error.ts';
 import { wholeNumber } from './whole-number.ts';
 
 /** `name` is the command as it is typed. `end` gets the exit code of the subcommand that has run. */
@@ -27,7 +27,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .version(packageVersion())
     .enablePositionalOptions()
     .exitOverride()
-    .configureOutput({ outputError: (text, write) => write(printableLines(text)) })
+    .configureOutput({ outputError: (text, write) => write(usageError(text)) })
     .hook('preAction', (_program, command) => {
       // A peer must go on when the reader of its log ends.
       if (!['server', 'host', 'up'].includes(command.name())) endWithOutput();

@@ -32,7 +32,7 @@ export function readDirectories(settings: Settings): Directories {
 
 function remedyForDataDir(settings: Settings): string {
   for (const [key, { line }] of settings.entries()) {
-    if (!/^\W*data[._-]?dir/i.test(key) || findKnownKey(key) !== undefined) continue;
+    if (!/^\W*data[._-]?dir(?!.*log)/i.test(key) || findKnownKey(key) !== undefined) continue;
     return `line ${line} has ${key}: did you mean dataDir?`;
   }
   return 'name the directory for the data, dataDir=/var/lib/picket';

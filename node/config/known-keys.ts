@@ -6,6 +6,7 @@
 
 import { LIMITS } from '../../firmware-host/signals/fault-table.ts';
 import { SIGNALS } from '../../firmware-host/signals/signal.ts';
+import { likelyMeant } from './spelling.ts';
 
 /** notYet: Picket may support it later. notApplicable: Picket has nothing that it could act on. */
 export type KeyStatus = 'supported' | 'notYet' | 'notApplicable';
@@ -179,21 +180,12 @@ export function canonicalKey(key: string): string {
 /** The known key that `key` was probably meant to be, or undefined when none is close. */
 export function nearestKnownKey(key: string): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined;
-  if (/^logdir$/i.test(key)) return 'dataLogDir';
   const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];
-  const family = FAMILIES.find(({ name }) => editDistance(`${stem}.`, name.toLowerCase()) <= 1);
-  if (family !== undefined) return `${family.name}${number}`;
-  let nearest: string | undefined;
-  let best = Math.max(2, Math.floor(key.length / 4)) + 1;
-  for (const { name } of KNOWN_KEYS) {
-    if (isFamily(name)) continue;
-    const distance = editDistance(key.toLowerCase(), name.toLowerCase());
-    if (distance < best) {
-      best = distance;
-      nearest = name;
-    }
-  }
-  return nearest;
+  const family = likelyMeant(
+    stem,
+    FAMILIES.map(({ name }) => name),
+  );
+  return family === undefined ? likelyMeant(key, [...EXACT.keys()]) : `${family}${number}`;
 }
 
 function isFamily(name: string): boolean {
@@ -211,19 +203,4 @@ function group(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>
       return { name, status, note, sameAs: same === undefined ? [] : [same] };
     }),
   );
-}
-
-/** Levenshtein's: insertions, deletions and replacements from `a` to `b`. */
-export function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, column) => column);
-  for (let row = 1; row <= a.length; row++) {
-    const current = [row];
-    for (let column = 1; column <= b.length; column++) {
-      const replaced = (previous[column - 1] ?? 0) + (a[row - 1] === b[column - 1] ? 0 : 1);
-      const inserted = (current[column - 1] ?? 0) + 1;
-      current.push(Math.min(replaced, inserted, (previous[column] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[b.length] ?? 0;
 }

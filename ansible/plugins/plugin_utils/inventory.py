@@ -146,6 +146,11 @@ def _refuse_typos(name: str, variables: Mapping) -> None:
     for variable in variables:
         if variable.startswith('picket_') and variable not in VARIABLES:
             for meant in difflib.get_close_matches(variable, VARIABLES, 1, 0.9):
+                # A long common prefix makes `picket_supervisor_host` close to `..._port`.
+                words, wanted = variable.split('_'), meant.split('_')
+                if len(words) == len(wanted) and not all(
+                        difflib.get_close_matches(a, [b], 1, 0.65) for a, b in zip(words, wanted)):
+                    raise Refusal(f'{name} has the unknown variable {variable}: remove it.')
                 raise Refusal(f'{name} has the unknown variable {variable}: did you mean {meant}?')
 
 

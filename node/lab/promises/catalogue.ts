@@ -36,9 +36,8 @@ export function promisesNamed(
       `this workload does not keep writing; remove ${quote(sentence)}, or use "workload: mixed"`,
     );
   if (isPause) return [sentence];
-  const known = isModel
-    ? promises
-    : [...promises, ...Object.values(Promised), 'writes pause for at most 2s'];
+  const pause = `writes pause for at most ${/\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s'}`;
+  const known = isModel ? promises : [...promises, ...Object.values(Promised), pause];
   const promise = known.find((it) => it.toLowerCase() === sentence);
   if (promise !== undefined) return [promise];
   throw new Mistake(

@@ -1,7 +1,7 @@
 /** Finds a scenario by its name among those that come with the program, or by its file. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { quote, suggestion } from './mistake.ts';
+import { didYouMean, quote, suggestion } from './mistake.ts';
 import { readScenario, ScenarioError } from './read-scenario.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -18,9 +18,9 @@ export function findScenario(folder: string, nameOrFile: string): Scenario {
   const names = namesIn(folder);
   if (names.includes(nameOrFile)) return readScenario(path.join(folder, `${nameOrFile}.yaml`));
   if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile)) return readScenario(nameOrFile);
-  const files = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].filter((file) => fs.existsSync(file));
+  const file = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].find((it) => fs.existsSync(it));
   throw new ScenarioError(
     `${quote(nameOrFile)} is neither a scenario nor a file; ` +
-      `${suggestion(nameOrFile, files.length > 0 ? files : names)}`,
+      (file === undefined ? suggestion(nameOrFile, names) : didYouMean(file)),
   );
 }

@@ -1,5 +1,5 @@
 /** A mistake in one value of a scenario file, and the search for what its author meant. */
-import { editDistance } from '../../config/known-keys.ts';
+import { likelyMeant } from '../../config/spelling.ts';
 
 const QUOTED_MAX = 80;
 
@@ -10,11 +10,12 @@ export function quote(text: string): string {
   return `"${text.length > QUOTED_MAX ? `${text.slice(0, QUOTED_MAX)}…` : text}"`;
 }
 
-/** Suggests the choice that is nearest to `text`, or lists all if none is near. */
+/** Suggests the choice that `text` misspells, or lists all of them. */
 export function suggestion(text: string, choices: readonly string[]): string {
-  const distances = choices.map((choice) => editDistance(text.slice(0, QUOTED_MAX), choice));
-  const least = Math.min(...distances);
-  const nearest = choices[distances.indexOf(least)] ?? '';
-  if (least <= Math.max(2, nearest.length / 2)) return `did you mean ${quote(nearest)}?`;
-  return `write one of ${choices.map(quote).join(', ')}`;
+  const meant = likelyMeant(text, choices);
+  return meant === undefined ? `write one of ${choices.map(quote).join(', ')}` : didYouMean(meant);
+}
+
+export function didYouMean(meant: string): string {
+  return `did you mean ${quote(meant)}?`;
 }

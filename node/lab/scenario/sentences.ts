@@ -1,6 +1,7 @@
 /** The sentences that a scenario may have as steps, and the fault that each of them stands for. */
+import { isTypo } from '../../config/spelling.ts';
 import type { BoardPlan } from '../boards/boards.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
@@ -8,7 +9,9 @@ import { parseTime, parseTimeRange } from './times.ts';
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
 const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
-/** Attempts to end a fault. The step that is nearest in spelling would do the opposite. */
+const WORDS_MAX = 30;
+const WAIT = /^wait (?:for )?([\d.-].*)$/;
+/** Attempts to end a fault. */
 const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restore|repair) /;
 
 interface FaultSentence {
@@ -136,7 +139,7 @@ export function parseAction(
 ): Action {
   const ownStep = own.find((step) => step.toLowerCase() === sentence);
   if (ownStep !== undefined) return { type: 'workload', sentence: ownStep };
-  const [, time] = /^wait (?:for )?([\d.-].*)$/.exec(sentence) ?? [];
+  const [, time] = WAIT.exec(sentence) ?? [];
   if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
   if (boards.length === 0) {
     throw new Mistake(
@@ -173,11 +176,32 @@ function parseFault(
     const remedy = 'to end a fault, give it a time such as "for 3s", or write "repair everything"';
     throw new Mistake(`${quote(deed)} is no step; ${remedy}`);
   }
+  const meant = correctedStep(deed) ?? correctedStep(sentence);
+  if (meant !== undefined) throw new Mistake(`${quote(deed)} is no step; ${didYouMean(meant)}`);
   // With the author's own board in the examples, the nearest one can be pasted.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
   throw new Mistake(`${quote(deed)} is no step; ${suggestion(deed, [...examples, ...own])}`);
+}
+
+/** The step with one word corrected. Its boards and amounts stay as the author wrote them. */
+function correctedStep(text: string): string | undefined {
+  const [, unplugged] = /^pull the plugs? (?:of|on) (.+)$/.exec(text) ?? [];
+  if (unplugged !== undefined) return `unplug ${unplugged}`;
+  const words = text.split(' ');
+  if (words.length > WORDS_MAX) return undefined;
+  const known = [...new Set(STEP_EXAMPLES.flatMap((example) => example.split(' ')))];
+  const candidates = words.flatMap((typed, at) =>
+    known.filter((word) => isTypo(typed, word)).map((word) => words.with(at, word).join(' ')),
+  );
+  const steps = candidates.filter(
+    (step) =>
+      WAIT.test(step) ||
+      FIXED_SENTENCES.some((fixed) => fixed === step) ||
+      FAULT_SENTENCES.some(({ pattern }) => pattern.test(step)),
+  );
+  return steps.length === 1 ? steps[0] : undefined;
 }
 
 function clockJump(amount: string, sign: number): FaultStep['faultOf'] {

@@ -51,7 +51,10 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   }
   const phrase = PHRASES.find((known) => known === text);
   if (phrase !== undefined) return phrase;
-  throw new Mistake(`${quote(text)} names no board; ${suggestion(text, ['board 1', ...PHRASES])}`);
+  // No phrase stands for all observers, and the singular would strike only one of them.
+  if (text.endsWith('observers')) throw new Mistake('name the observers by their numbers');
+  const choices = [`board ${/\d+/.exec(text)?.[0] ?? 1}`, ...PHRASES];
+  throw new Mistake(`${quote(text)} names no board; ${suggestion(text, choices)}`);
 }
 
 /** What the target names and these boards can never have, such as `board 4` or `follower`. */

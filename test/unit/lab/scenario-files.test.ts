@@ -98,7 +98,7 @@ test('all mistakes of a file are named at once, each with line and remedy', () =
     ['  - unplug rack a', /under "racks"/],
     ['  - cut board 1 from boards 1 and 2', /one side only/],
     ['  - wait: 2s', /takes no colon/],
-    ['must hold: no write is lost', /did you mean "no .*write is/],
+    ['must hold: no write is lost', /did you mean "no acknowledged write is lost"/],
   ];
   const found = mistakesIn(lines.map(([line]) => line).join('\n'));
   for (const [index, [, remedy]] of lines.entries()) {

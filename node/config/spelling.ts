@@ -1,0 +1,62 @@
+/**
+ * What somebody meant to type, for "did you mean". Only the spelling may differ: the nearest choice
+ * by edit distance is often its opposite, as `--forget` for `--force` or `max` for `min`.
+ */
+
+const ARTICLES = ['a', 'an', 'the'];
+/** Parts of a name or sentence whose absence leaves its meaning unchanged. */
+const OPTIONAL = [/^picket/, /acknowledged/, /(?:ms|file|name)$/];
+const LENGTH_MAX = 200;
+
+/** The one choice that `text` misspells. Undefined if there is none, or more than one. */
+export function likelyMeant(text: string, choices: readonly string[]): string | undefined {
+  if (text.length > LENGTH_MAX) return undefined;
+  const typed = wordsOf(text);
+  const letters = typed.join('');
+  if (letters === '') return undefined;
+  const tests: ((words: readonly string[]) => boolean)[] = [
+    (words) => words.join('') === letters,
+    (words) => OPTIONAL.some((part) => words.join('').replace(part, '') === letters),
+    (words) => hasOneTypo(letters, words),
+    (words) =>
+      words.length === typed.length &&
+      typed.every((word, i) => word === words[i] || isTypo(word, words[i] ?? '')),
+  ];
+  for (const fits of tests) {
+    const found = new Set(choices.filter((choice) => fits(wordsOf(choice))));
+    if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
+  }
+  return undefined;
+}
+
+/**
+ * One letter is missing, extra, wrong or swapped with the next. Numbers and units (`Mb`, `Gb`) are
+ * never typos, and another first letter usually makes another word.
+ */
+export function isTypo(typed: string, word: string): boolean {
+  if (typed === word || Math.min(typed.length, word.length) < 3) return false;
+  if (/\d/.test(typed + word)) return false;
+  let at = 0;
+  while (typed[at] === word[at]) at += 1;
+  const [rest, wanted] = [typed.slice(at), word.slice(at)];
+  return (
+    rest === wanted.slice(1) ||
+    rest.slice(1) === wanted ||
+    (at > 0 && rest.slice(1) === wanted.slice(1)) ||
+    rest === `${wanted[1]}${wanted[0]}${wanted.slice(2)}`
+  );
+}
+
+/** It works on letters, because people also run words together or split them elsewhere. */
+function hasOneTypo(letters: string, words: readonly string[]): boolean {
+  return words.some((word, i) => {
+    const [before, after] = [words.slice(0, i).join(''), words.slice(i + 1).join('')];
+    const typed = letters.slice(before.length, letters.length - after.length);
+    return `${before}${typed}${after}` === letters && isTypo(typed, word);
+  });
+}
+
+function wordsOf(text: string): string[] {
+  const spaced = text.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
+  return (spaced.match(/-?\d[\d.]*|\p{L}+/gu) ?? []).filter((word) => !ARTICLES.includes(word));
+}
