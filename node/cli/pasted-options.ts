@@ -1,7 +1,8 @@
 /**
  * Reads options that were copied from a slide or a word processor, which turn `-` and `--` into
  * long dashes and bend the quotes. Only what names a known option is changed, with its value where
- * that is a number or a server. Paths and all other arguments stay as they are.
+ * that is a number or a server. A long option may also have one dash, as in zkCli.
+ * Paths and all other arguments stay as they are.
  */
 import type { Command, Option } from 'commander';
 import { plainPunctuation } from '../config/written-text.ts';
@@ -38,8 +39,8 @@ export function plainValue(word: string): string {
 
 function optionOf(command: Command, typed: string): { flag: string; option: Option } | undefined {
   const plain = plainPunctuation(typed);
-  // One long dash stands for one plain dash or for two.
-  const flags = plain === typed ? [plain] : [plain, plain.replace(/^-+/, '--')];
+  // One long dash stands for one plain dash or for two, and zkCli's users write `-server`.
+  const flags = [plain, plain.replace(plain === typed ? /^-(?!-)/ : /^-+/, '--')];
   for (const option of command.createHelp().visibleOptions(command)) {
     const flag = flags.find((it) => it === option.long || it === option.short);
     if (flag !== undefined) return { flag, option };

@@ -3,6 +3,7 @@
  * how long it takes to give up.
  */
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
+import { refusalReason } from '../refusal-reason.ts';
 import { LoadSession } from './load-session.ts';
 
 export interface AnsweringServers {
@@ -17,20 +18,21 @@ export async function answeringServers(hosts: readonly HostPort[]): Promise<Answ
     servers: hosts.filter((_, index) => reasons[index] === null),
     problems: hosts.flatMap((host, index) => {
       const reason = reasons[index] ?? null;
-      return reason === null ? [] : [`${formatHostPort(host)}: ${reason.message}`];
+      return reason === null ? [] : [`${formatHostPort(host)}: ${reason}`];
     }),
   };
 }
 
 /** Resolves to null when the server takes a session, else to the reason. */
-function whyNot(host: HostPort): Promise<Error | null> {
+function whyNot(host: HostPort): Promise<string | null> {
   return new Promise((resolve) => {
+    const fail = (error: Error): void => resolve(refusalReason(host, error));
     const session = new LoadSession(host, {
-      ready: () => session.close().then(() => resolve(null), resolve),
+      ready: () => session.close().then(() => resolve(null), fail),
       replies: () => undefined,
       event: () => undefined,
       turnOver: () => undefined,
-      lost: resolve,
+      lost: fail,
     });
   });
 }

@@ -1,4 +1,4 @@
-/** The options of `picket cli`: zkCli's, with one dash, before an optional command. */
+/** The options of `picket cli`: zkCli's, with one dash or two, before an optional command. */
 
 import { plainPunctuation } from '../../config/written-text.ts';
 import { ownCommand } from '../invocation.ts';
@@ -36,13 +36,17 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
   let clientConfiguration: string | undefined;
   let at = 0;
   for (; at < argv.length; at += 1) {
-    const option = plainPunctuation(argv[at] ?? '');
+    const [, name = '', joined] = /^([^=]*)(?:=(.*))?$/s.exec(argv[at] ?? '') ?? [];
+    const option = plainPunctuation(name).replace(/^--(?=\w)/, '-');
     if (!option.startsWith('-')) break;
-    if (option === '-h' || option === '-help' || option === '--help') return { kind: 'help' };
+    if (joined !== undefined && !VALUED.has(option)) {
+      return failure(`unknown option ${argv[at]}; usage: ${CLI_USAGE}`);
+    }
+    if (option === '-h' || option === '-help') return { kind: 'help' };
     if (option === '-r') readOnly = true;
     else if (VALUED.has(option)) {
-      at += 1;
-      const typed = argv[at];
+      if (joined === undefined) at += 1;
+      const typed = joined ?? argv[at];
       if (typed === undefined) return failure(`no argument found for option ${option}`);
       const value = plainValue(typed);
       if (option === '-server') server = value;
@@ -55,7 +59,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
       }
     } else if (option !== '-waitforconnection') {
       // This CLI always waits for the connection, so zkCli's option for that changes nothing.
-      return failure(`unknown option ${option}; usage: ${CLI_USAGE}`);
+      return failure(`unknown option ${name}; usage: ${CLI_USAGE}`);
     }
   }
   const file = clientConfiguration === undefined ? {} : { clientConfiguration };

@@ -9,10 +9,12 @@
 
 import { hasCode } from '../../client/client-error.ts';
 import type { SessionEvent } from '../../client/client-session.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
 import type { WatchEventType } from '../../client/watch-registry.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { packageVersion } from '../package-version.ts';
+import { refusalReason } from '../refusal-reason.ts';
 import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-error.ts';
 import { type CliOutput, type Command, runCommand } from './command.ts';
 import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
@@ -68,6 +70,8 @@ export class Shell {
   private status = 0;
   private hasQuit = false;
   private readonly failuresTold = new Set<string>();
+  private readonly beingAsked = new Set<string>();
+  private readonly disposal = new AbortController();
 
   /** Begins to connect. Throws an Error on an invalid connect string. */
   constructor(options: CliOptions, output: CliOutput) {
@@ -159,6 +163,7 @@ export class Shell {
   /** Ends the session without a message, because the input is over. */
   async dispose(): Promise<void> {
     this.isSilent = true;
+    this.disposal.abort();
     await this.client.close();
   }
 
@@ -262,7 +267,7 @@ export class Shell {
       canBeReadOnly: this.options.readOnly,
       onState: (event) => this.show(event, 'None', null),
       onWatch: ({ type, path }) => this.show('SyncConnected', type, path),
-      onConnectFailure: (server, reason) => this.tellFailure(server, reason),
+      onConnectFailure: (server, reason) => void this.tellFailure(server, reason),
     });
     // Each command waits for the connection itself and reports a failure.
     client.connect().catch(() => undefined);
@@ -277,9 +282,13 @@ export class Shell {
   }
 
   /** Prints each failure once for each server and reason, because the client goes on trying. */
-  private tellFailure(server: string, reason: Error): void {
-    if (this.isSilent) return;
-    const line = `Cannot connect to ${server}: ${reason.message}; still trying`;
+  private async tellFailure(server: string, failure: Error): Promise<void> {
+    const [address] = parseConnectString(server).hosts;
+    if (this.isSilent || address === undefined || this.beingAsked.has(server)) return;
+    this.beingAsked.add(server);
+    const reason = await refusalReason(address, failure, this.disposal.signal);
+    this.beingAsked.delete(server);
+    const line = `Cannot connect to ${server}: ${reason}; still trying`;
     if (this.failuresTold.has(line)) return;
     this.failuresTold.add(line);
     this.output.err(line);

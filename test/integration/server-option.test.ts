@@ -1,0 +1,57 @@
+/** What the commands that take a server have in common: its spellings, and a missing quorum. */
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { fourLetter } from '../helpers/four-letter.ts';
+import { claimMembers, PicketEnsemble } from '../helpers/picket.ts';
+import { Program, until } from '../helpers/processes.ts';
+import { endOf, MAIN } from '../helpers/server-home.ts';
+
+function picket(t: TestContext, line: string): Program {
+  const program = new Program(process.execPath, [MAIN, ...line.split(' ')]);
+  t.after(() => program.stop());
+  return program;
+}
+
+/** One server of three, once its answer to `srvr` shows `state`. */
+async function alone(t: TestContext, state: RegExp, config: string[] = []): Promise<string> {
+  const foreign = await claimMembers(2, 2);
+  const ensemble = await PicketEnsemble.start(1, { foreign, config, wait: false });
+  t.after(() => ensemble.stop());
+  const { clientPort } = ensemble.server(1);
+  await until(`${state}`, 30_000, async () => state.test(await fourLetter(clientPort, 'srvr')));
+  return ensemble.connectString;
+}
+
+describe('commands that take a server', { concurrency: true }, () => {
+  test('options work with one dash and with two', async (t) => {
+    const ensemble = await PicketEnsemble.start(1);
+    t.after(() => ensemble.stop());
+    const server = ensemble.connectString;
+    const lines: [string, RegExp][] = [
+      [`cli --server ${server} ls /`, /\[zookeeper]/],
+      [`cli --timeout=20000 --server=${server} ls /`, /\[zookeeper]/],
+      [`status -server ${server} -json`, /"leaderSid"/],
+      [`spare 7 -server=${server}`, /\b7\b/],
+      [`bench -server ${server} nothing`, /there is no load 'nothing'/],
+    ];
+    for (const [line, printed] of lines) {
+      assert.match((await endOf(picket(t, line))).output, printed, line);
+    }
+  });
+
+  test('cli and bench report a missing quorum', async (t) => {
+    const server = await alone(t, /Reason/);
+    const reason = /the server has no quorum \(1 of 3 servers reachable/;
+    const cli = picket(t, `cli -server ${server} ls /`);
+    await cli.waitFor(/still trying/);
+    assert.match(cli.output, reason);
+    assert.match((await endOf(picket(t, `bench --server ${server}`))).output, reason);
+  });
+
+  test('cli reports read-only mode', async (t) => {
+    const server = await alone(t, /Mode: read-only/, ['readonlymode.enabled=true']);
+    const cli = picket(t, `cli -server ${server} ls /`);
+    await cli.waitFor(/still trying/);
+    assert.match(cli.output, /no quorum and accepts only read-only clients/);
+  });
+});
