@@ -165,7 +165,13 @@ function endpointIn(fields: JsonObject): string {
 
 function isEndpoint(text: string): boolean {
   if (text.length > REGISTRY_LIMITS.endpointLengthMax || /[\s\p{C}]/u.test(text)) return false;
-  return /^[a-z][\w+.-]*:\/\/[^/?#]/i.test(text) && URL.canParse(text);
+  if (!/^[a-z][\w+.-]*:\/\/[^/?#]/i.test(text)) return false;
+  // Once it is optimised, `URL.canParse` of Node 20 rejects hosts such as küche.local.
+  try {
+    return new URL(text).protocol !== '';
+  } catch {
+    return false;
+  }
 }
 
 function portOf({ port, protocol }: URL): number | undefined {

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { valueIn } from '../../../node/isos/json.ts';
-import { decodeInstance, encodeInstance, isStored } from '../../../node/isos/service-instance.ts';
+import {
+  decodeInstance,
+  encodeInstance,
+  isStored,
+  registrationOf,
+} from '../../../node/isos/service-instance.ts';
 
 test('without a uriSpec the endpoint is made of address and port', () => {
   const endpointOf = (fields: object) => decodeInstance('i', fields).endpoint;
@@ -56,4 +61,8 @@ test('a renewal replaces what 0.2.0 stored in a form that Java cannot read', () 
     assert.equal(decodeInstance('i', old).endpoint, sent.endpoint);
     assert.ok(!isStored(old, sent, 'a.B'));
   }
+});
+
+test('a host with an umlaut is accepted however often it renews', () => {
+  for (let i = 0; i < 30_000; i += 1) registrationOf({ endpoint: 'http://küche.local:80/' });
 });
