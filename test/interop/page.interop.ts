@@ -51,6 +51,10 @@ async function editing(t: TestContext): Promise<void> {
   await ana.sees('"id": 72057681102635009');
   await ana.click('Edit');
   await ana.logIn();
+  await ana.fill(/^Data/, '{"id":1,}');
+  await ana.click('Review');
+  await ana.sees('line 1, column 8: remove the trailing comma');
+  await ana.click('Back');
   await ana.fill(/^Data/, '{"id":1}');
   await client.setData('/json', '{"id":2}');
   await ana.click('Indent JSON', 'Review');
@@ -106,6 +110,10 @@ async function subtrees(t: TestContext): Promise<void> {
   await ana.page.getByLabel('A file').setInputFiles({ name: 'a.json', mimeType: '', buffer });
   await ana.click('Review');
   await ana.sees('save it as UTF-8');
+  const commented = { name: 'b.json', mimeType: '', buffer: Buffer.from('{\n// mine\n}') };
+  await ana.page.getByLabel('A file').setInputFiles(commented);
+  await ana.click('Review');
+  await ana.sees('line 2, column 1: remove the comment');
   await ana.page.getByLabel('A file').setInputFiles(await download.path());
   await ana.click('Review');
   await ana.sees('1 new');
