@@ -3,9 +3,17 @@
  * the answers, and the terminal closes with their headlines.
  */
 import type { RunRecord } from '../record.ts';
-import { eventsOf, faultSpans, leaderSpans, lengthOf, longestFirst, type Span } from './spans.ts';
+import {
+  type BoardSpan,
+  eventsOf,
+  faultSpans,
+  leaderSpans,
+  lengthOf,
+  longestFirst,
+  type Span,
+} from './spans.ts';
 import { isOwnStop, storyLine } from './story.ts';
-import { clientNames, clientWaits, latenciesOf, WAIT_MS_MIN, writeGaps } from './waits.ts';
+import { clientNames, clientWaits, latenciesOf, writeGaps } from './waits.ts';
 import { capitalised, counted, duration, moment, sentence, type Tone } from './words.ts';
 
 export interface Answer {
@@ -41,7 +49,7 @@ function whatFailed(record: RunRecord): Answer {
   const labels = [...new Set(faults.map(({ label }) => label))].join('; ');
   const headline =
     faults.length <= FAULTS_NAMED_MAX
-      ? [...named].join('; ')
+      ? [...named].join('; ') + (named.size < faults.length ? ', twice' : '')
       : `${faults.length} faults (${labels})`;
   const stops = record.events.filter(isOwnStop);
   const times = stops.length > 1 ? `, ${stops.length} times` : '';
@@ -60,13 +68,15 @@ function whatFailed(record: RunRecord): Answer {
 
 function whoLed(record: RunRecord): Answer {
   const spans = leaderSpans(record);
-  const turns = spans.filter(({ board }, index) => board !== spans[index - 1]?.board);
+  const turns = turnsOf(spans.filter((span) => !isDeposed(span, spans)));
   const details = spans.map((span) => {
     const epoch = span.epoch === undefined ? '' : `, epoch ${span.epoch}`;
-    return `${period(span)}: board ${span.board}${epoch}`;
+    const remark = isDeposed(span, spans) ? ', deposed but not yet aware of it' : '';
+    return `${period(span)}: board ${span.board}${epoch}${remark}`;
   });
-  const overlapMs = Math.max(
-    ...spans.map(({ atMs, endMs }, index) => Math.min(endMs, spans[index - 1]?.endMs ?? 0) - atMs),
+  const overlapMs = spans.reduce(
+    (most, span, at) => Math.max(most, ...spans.slice(0, at).map((it) => overlapOf(it, span))),
+    0,
   );
   if (overlapMs > 0) {
     details.push(
@@ -74,11 +84,41 @@ function whoLed(record: RunRecord): Answer {
         'acknowledge a write only with a majority of the boards in its server list.',
     );
   }
-  const named = turns.map(({ board }) => `board ${board}`).join(', then ') || 'nobody';
-  const many = `${turns.length - 1} changes of leader, board ${turns.at(-1)?.board} last`;
+  const named = turns.join(', then ') || 'nobody';
+  const many = `${turns.length - 1} changes of leader, ${turns.at(-1)} last`;
   const both = overlapMs >= OVERLAP_MS_MIN ? `; two at once for ${duration(overlapMs)}` : '';
   const headline = capitalised(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
   return { question: 'Who led when?', headline, details, tone: 'plain' };
+}
+
+/** A leader that was frozen wakes up in its old epoch, and leads until it notices its successor. */
+function isDeposed(span: BoardSpan, spans: readonly BoardSpan[]): boolean {
+  const before = spans.findLast(({ board, atMs }) => board === span.board && atMs < span.atMs);
+  if (before === undefined || (span.epoch ?? before.epoch) !== before.epoch) return false;
+  return spans.some((it) => before.atMs < it.atMs && it.atMs < span.atMs && span.endMs <= it.endMs);
+}
+
+/** The successive leaders. Those of a split ensemble lead side by side, and share a turn. */
+function turnsOf(spans: readonly BoardSpan[]): string[] {
+  const turns: BoardSpan[][] = [];
+  for (const span of spans) {
+    const last = turns.at(-1);
+    const isBeside = (other: Span): boolean =>
+      span.endMs <= other.endMs ||
+      (span.atMs - other.atMs < OVERLAP_MS_MIN && overlapOf(span, other) >= OVERLAP_MS_MIN);
+    if (last?.some(isBeside)) last.push(span);
+    else turns.push([span]);
+  }
+  const names = turns.map((turn) => {
+    const boards = [...new Set(turn.map(({ board }) => board))];
+    const final = boards.pop();
+    return boards.length === 0 ? `board ${final}` : `boards ${boards.join(', ')} and ${final}`;
+  });
+  return names.filter((name, index) => name !== names[index - 1]);
+}
+
+function overlapOf(a: Span, b: Span): number {
+  return Math.min(a.endMs, b.endMs) - Math.max(a.atMs, b.atMs);
 }
 
 function whatWasLost({ promises }: RunRecord): Answer {
@@ -112,15 +152,14 @@ function whoWaited(record: RunRecord): Answer {
   const [wait] = longestFirst(
     clientNames(record).flatMap((name) => clientWaits(record, name).map((it) => ({ ...it, name }))),
   );
-  const [gap] = writeGaps(requests);
+  const [gap] = writeGaps(requests, record);
   const details = [
     wait && `${wait.name} waited from ${period(wait)}`,
     gap && `all writes stood still for ${duration(lengthOf(gap))}, at ${moment(gap.atMs)}`,
     medianMs !== undefined && `half of all answers came within ${duration(medianMs)}`,
     unanswered > 0 && `${counted(unanswered, 'request')} got no answer; that is not a loss`,
   ].flatMap((text) => (text ? sentence(text) : []));
-  const mostMs = Math.max(longestMs, ...[wait, gap].map((span) => (span ? lengthOf(span) : 0)));
   // One client at a dead board may wait long while all the others go on.
-  const who = wait !== undefined && lengthOf(wait) >= mostMs - WAIT_MS_MIN ? ` (${wait.name})` : '';
-  return { question, headline: `Up to ${duration(mostMs)}${who}`, details, tone: 'plain' };
+  const most = wait ? `${duration(lengthOf(wait))} (${wait.name})` : duration(longestMs);
+  return { question, headline: `Up to ${most}`, details, tone: 'plain' };
 }

@@ -134,7 +134,7 @@ function latencySection(record: RunRecord): Content {
 }
 
 function gapsSection(record: RunRecord): Content {
-  const gaps = writeGaps(record.requests);
+  const gaps = writeGaps(record.requests, record);
   const faults = faultSpans(record);
   const rows = gaps.slice(0, GAPS_MAX).map((gap) => {
     const during = faults.filter(({ atMs, endMs }) => atMs <= gap.endMs && endMs >= gap.atMs);

@@ -1,6 +1,6 @@
 /** How long the clients of a run waited: latencies, and gaps in which no write was answered. */
 import type { RunRecord, TimedRequest } from '../record.ts';
-import { clientSpans, eventsOf, lengthOf, longestFirst, type Span } from './spans.ts';
+import { clientSpans, eventsOf, type History, lengthOf, longestFirst, type Span } from './spans.ts';
 import { byName } from './words.ts';
 
 /** A shorter wait is ordinary latency, and is not shown by itself. */
@@ -21,20 +21,18 @@ export function spanOf({ atMs, tookMs }: TimedRequest): Span {
 
 /**
  * When a client waited for an answer or a connection, in order of time. Requests that overlap are
- * one wait, until one of them is answered.
+ * one wait, until one of them is answered. Where waits overlap, the longer one stays whole.
  */
 export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests
     .filter((it) => it.client === name && (it.tookMs >= WAIT_MS_MIN || !isAnswered(it)))
     .map((request) => ({ ...spanOf(request), isOver: isAnswered(request) }));
-  const cutOff = clientSpans(record, name)
-    .filter(({ state }) => state === 'disconnected' || state === 'expired')
-    .map((span) => ({ ...span, isOver: false }));
+  const cutOff = cutOffSpans(record, name).map((span) => ({ ...span, isOver: false }));
   const waits: { atMs: number; endMs: number; isOver: boolean }[] = [];
   for (const { atMs, endMs, isOver } of [...slow, ...cutOff].sort((a, b) => a.atMs - b.atMs)) {
     const last = waits.at(-1);
     if (last === undefined || last.isOver || atMs > last.endMs + WAIT_MS_MIN) {
-      const fromMs = Math.max(atMs, last?.endMs ?? 0);
+      const fromMs = makeWayFor({ atMs, endMs }, waits);
       if (endMs > fromMs) waits.push({ atMs: fromMs, endMs, isOver });
     } else {
       last.endMs = Math.max(last.endMs, endMs);
@@ -46,11 +44,30 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
     .filter((wait) => lengthOf(wait) >= WAIT_MS_MIN);
 }
 
+/** Shortens the last waits where `span` is longer and overlaps them. Returns where it can begin. */
+function makeWayFor(span: Span, waits: { atMs: number; endMs: number }[]): number {
+  for (let last = waits.at(-1); last !== undefined && last.endMs > span.atMs; last = waits.at(-1)) {
+    if (lengthOf(last) >= lengthOf(span)) return last.endMs;
+    if (last.atMs < span.atMs) last.endMs = span.atMs;
+    else waits.pop();
+  }
+  return span.atMs;
+}
+
+function cutOffSpans(history: History, name: string): Span[] {
+  return clientSpans(history, name).filter(
+    ({ state }) => state === 'disconnected' || state === 'expired',
+  );
+}
+
 /**
  * The times in which clients waited and no write of any client was answered, the longest first.
  * A time in which nobody asked is no gap. `requests` are in the order in which they ended.
  */
-export function writeGaps(requests: readonly TimedRequest[]): Span[] {
+export function writeGaps(
+  requests: readonly TimedRequest[],
+  history: History = { events: [], durationMs: 0 },
+): Span[] {
   const gaps: Span[] = [];
   let endMs: number | undefined;
   let askedMs = Number.POSITIVE_INFINITY;
@@ -67,7 +84,41 @@ export function writeGaps(requests: readonly TimedRequest[]): Span[] {
     askedMs = Math.min(askedMs, request.atMs);
   }
   if (endMs !== undefined) gaps.push({ atMs: askedMs, endMs });
-  return longestFirst(gaps.filter((gap) => lengthOf(gap) >= WAIT_MS_MIN));
+  const isLong = (span: Span): boolean => lengthOf(span) >= WAIT_MS_MIN;
+  const waiting = joined([...writers].flatMap((name) => waitingSpans(requests, history, name)));
+  const parts = gaps
+    .filter(isLong)
+    .flatMap((gap) =>
+      waiting
+        .filter(({ atMs, endMs }) => atMs < gap.endMs && endMs > gap.atMs)
+        .map((it) => ({ atMs: Math.max(it.atMs, gap.atMs), endMs: Math.min(it.endMs, gap.endMs) })),
+    );
+  return longestFirst(parts.filter(isLong));
+}
+
+/** A client that has lost a request goes on waiting until it asks again or its state changes. */
+function waitingSpans(requests: readonly TimedRequest[], history: History, name: string): Span[] {
+  const own = requests.filter(({ client }) => client === name);
+  const states = clientSpans(history, name);
+  const spans = own.map((request, index) => {
+    const { atMs, endMs } = spanOf(request);
+    const next = own[index + 1];
+    if (isAnswered(request) || next === undefined) return { atMs, endMs };
+    const changeMs = states.find((state) => state.atMs >= endMs)?.atMs ?? next.atMs;
+    return { atMs, endMs: Math.max(endMs, Math.min(next.atMs, changeMs)) };
+  });
+  return [...spans, ...cutOffSpans(history, name)];
+}
+
+/** A pause shorter than a wait does not end one. */
+function joined(spans: readonly Span[]): Span[] {
+  const all: { atMs: number; endMs: number }[] = [];
+  for (const { atMs, endMs } of spans.toSorted((a, b) => a.atMs - b.atMs)) {
+    const last = all.at(-1);
+    if (last === undefined || atMs > last.endMs + WAIT_MS_MIN) all.push({ atMs, endMs });
+    else last.endMs = Math.max(last.endMs, endMs);
+  }
+  return all;
 }
 
 export interface Latencies {

@@ -55,7 +55,10 @@ export class BoardStates {
     const leaders = [...this.seen].filter(
       ([sid, { state }]) => state === 'leading' && this.serves(sid, sinceMs),
     );
-    return leaders.sort(([, a], [, b]) => b.event.atMs - a.event.atMs)[0]?.[0];
+    // A frozen leader that wakes up is the last to be seen leading, but in an older epoch.
+    const epoch = ({ zxid = 0 }: Seen): number => epochOf(zxid);
+    leaders.sort(([, a], [, b]) => epoch(b) - epoch(a) || b.event.atMs - a.event.atMs);
+    return leaders[0]?.[0];
   }
 
   /** The newest transaction that a board which serves has applied. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { JudgedPromise, RunEvent, Verdict } from '../../../node/lab/record.ts';
+import type { JudgedPromise, RunEvent, TimedRequest, Verdict } from '../../../node/lab/record.ts';
 import { answersOf } from '../../../node/lab/report/answers.ts';
 import { htmlReport } from '../../../node/lab/report/html-report.ts';
 import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
@@ -92,4 +92,64 @@ test('the report of a long run stays small, and that of an empty one has no hole
   assert.ok(htmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
   const empty = { events: [], requests: [], promises: [], exhibits: [], durationMs: 0 };
   assert.doesNotMatch(htmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
+});
+
+/** Each entry is a board, the times from and to which it leads, and its epoch. */
+function whoLed(...terms: [number, number, number, number?][]): string | undefined {
+  const events = terms.flatMap(([board, atMs, endMs, epoch]): RunEvent[] => [
+    { type: 'board', board, atMs, state: 'leading', ...(epoch === undefined ? {} : { epoch }) },
+    { type: 'board', board, atMs: endMs, state: 'silent' },
+  ]);
+  events.sort((a, b) => a.atMs - b.atMs);
+  return answersOf({ ...sampleRecord(), events })[1]?.headline;
+}
+
+test('a deposed leader that wakes up is not the next leader', () => {
+  assert.equal(
+    whoLed([3, 0, 2000, 1], [2, 2500, 9000, 2], [3, 5000, 5200]),
+    'Board 3, then board 2',
+  );
+  assert.equal(
+    whoLed([3, 0, 2000, 1], [2, 2500, 5400, 2], [3, 5000, 9000, 3]),
+    'Board 3, then board 2, then board 3',
+  );
+});
+
+test('leaders of a split ensemble are named together, with their longest overlap', () => {
+  assert.equal(
+    whoLed([3, 0, 5000], [5, 100, 5400], [4, 6000, 9000]),
+    'Boards 3 and 5, then board 4; two at once for 4.9 s',
+  );
+  assert.equal(
+    whoLed([3, 0, 9000], [5, 1000, 2000], [4, 3000, 8000]),
+    'Boards 3, 5 and 4; two at once for 5.0 s',
+  );
+});
+
+test('idle time after a slow read or a lost write is no wait', () => {
+  const waited = (requests: TimedRequest[], events: RunEvent[] = []) => {
+    const { headline, details } = answersOf({ ...sampleRecord(), events, requests })[3] ?? {};
+    return [headline, details?.find((line) => line.startsWith('All writes'))];
+  };
+  const expected = ['Up to 600 ms (client 1)', 'All writes stood still for 600 ms, at 0.0 s.'];
+  assert.deepEqual(waited([write(0, 600, { type: 'read' }), write(2290, 10)]), expected);
+  const lost = write(0, 600, unknown);
+  assert.deepEqual(waited([lost, write(2290, 10, { client: 'client 2' })]), expected);
+  const events: RunEvent[] = [
+    { atMs: 300, type: 'client', client: 'client 1', state: 'disconnected' },
+    { atMs: 600, type: 'client', client: 'client 1', state: 'connected', board: 2 },
+  ];
+  assert.deepEqual(waited([write(0, 300, unknown), write(2290, 10)], events), expected);
+});
+
+test('the longest wait of the headline is one bar of the timeline', () => {
+  const record = { ...sampleRecord(), events: [], requests: [write(0, 3100), write(50, 3500)] };
+  assert.deepEqual(clientWaits(record, 'client 1'), [{ atMs: 50, endMs: 3550 }]);
+  assert.equal(answersOf(record)[3]?.headline, 'Up to 3.5 s (client 1)');
+});
+
+test('a fault that is made twice is counted twice', () => {
+  const fault = { type: 'fault', boards: [1], label: 'no power', text: '' } as const;
+  const events = [1, 2].map((id) => ({ ...fault, id, atMs: 1000 * id }));
+  assert.equal(answersOf({ ...sampleRecord(), events })[0]?.headline, 'Board 1: no power, twice');
 });

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { test } from 'node:test';
+import type { Board } from '../../../node/lab/boards/boards.ts';
+import { BoardStates } from '../../../node/lab/run/board-states.ts';
+import { Recorder } from '../../../node/lab/run/recorder.ts';
+import { RunClock } from '../../../node/lab/run/run-clock.ts';
+import { until } from '../../helpers/processes.ts';
+
+test('"the leader" is not a deposed one that has just woken up', async (t) => {
+  const clock = new RunClock(t.signal);
+  const states = new BoardStates(clock, new Recorder(clock, () => undefined));
+  t.after(() => states.freeze());
+  const lead = async (sid: number, zxid: string): Promise<void> => {
+    const server = net.createServer((socket) => {
+      socket.on('error', () => undefined);
+      socket.once('data', () => socket.end(`Zxid: ${zxid}\nMode: leader\n`));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => server.close());
+    const { port } = server.address() as net.AddressInfo;
+    states.switched(sid, false, 0);
+    states.switched(sid, true, 0);
+    void states.watch({ sid, client: { host: '127.0.0.1', port } } as Board);
+    await until(`board ${sid} to lead`, 30_000, () => states.serves(sid));
+  };
+  await lead(2, '0x200000001');
+  await lead(3, '0x100000009');
+  assert.equal(states.leader(), 2);
+});
