@@ -150,7 +150,7 @@ def _refuse_typos(name: str, variables: Mapping) -> None:
                 words, wanted = variable.split('_'), meant.split('_')
                 if len(words) == len(wanted) and not all(
                         difflib.get_close_matches(a, [b], 1, 0.65) for a, b in zip(words, wanted)):
-                    raise Refusal(f'{name} has the unknown variable {variable}: remove it.')
+                    raise Refusal(f'{name} has the unknown variable {variable}: check its name.')
                 raise Refusal(f'{name} has the unknown variable {variable}: did you mean {meant}?')
 
 

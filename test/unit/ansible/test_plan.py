@@ -143,7 +143,7 @@ class Plans(unittest.TestCase):
             'write picket_id=3': {'picket_id': 4},
             'voter, observer or gone': {'picket_role': 'leader'},
             'did you mean picket_role': {'picket_rol': 'observer'},
-            'picket_supervisor_host: remove it': {'picket_supervisor_host': 'b1'},
+            'picket_supervisor_host: check its name': {'picket_supervisor_host': 'b1'},
             'did you mean picket_version': {'picket_verison': '1'},
             'picket.cluster.reconfigure': {'picket_role': 'observer'},
             'but the board has 10.0.0.3': {'picket_address': '10.0.0.7'},
