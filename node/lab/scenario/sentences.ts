@@ -1,6 +1,7 @@
 /** The sentences that a scenario may have as steps, and the fault that each of them stands for. */
+import { isTypo } from '../../config/spelling.ts';
 import type { BoardPlan } from '../boards/boards.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
 import { type Action, type FaultStep, FIXED_SENTENCES } from './scenario.ts';
 import { parseTarget } from './targets.ts';
 import { parseTime, parseTimeRange } from './times.ts';
@@ -8,14 +9,16 @@ import { parseTime, parseTimeRange } from './times.ts';
 const CELSIUS_MAX = 125;
 const CARD_DELAY_MS_MAX = 10_000;
 const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
-/** Attempts to end a fault. The step that is nearest in spelling would do the opposite. */
+const WORDS_MAX = 30;
+const WAIT = /^wait (?:for )?([\d.-].*)$/;
+/** Attempts to end a fault. */
 const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restore|repair) /;
 
 interface FaultSentence {
   readonly example: string;
   /** Groups: `who` is struck, `other` is the far side of a cut, `amount` goes to `read`. */
   readonly pattern: RegExp;
-  readonly read: (amount: string) => FaultStep['faultOf'];
+  readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['faultOf'];
   /** Repaired at once, unless the sentence gives a time. */
   readonly isBrief?: true;
 }
@@ -74,6 +77,17 @@ const FAULT_SENTENCES: readonly FaultSentence[] = [
     isBrief: true,
   },
   {
+    example: 'roll back the leader',
+    pattern: /^roll back (?<who>.+)$/,
+    read: (_amount, boards) => {
+      if (!boards.some(({ program }) => program === 'other')) {
+        throw new Mistake('there is no version to roll back to; add "software: {board 1: other}"');
+      }
+      return (sids) => ({ kind: 'stop', sids, change: { program: 'other' } });
+    },
+    isBrief: true,
+  },
+  {
     example: 'heat the leader to 90 degrees',
     pattern: /^heat (?<who>.+) to (?<amount>\d+) ?(?:[°º]? ?c|degrees)$/,
     read: (amount) => {
@@ -125,7 +139,7 @@ export function parseAction(
 ): Action {
   const ownStep = own.find((step) => step.toLowerCase() === sentence);
   if (ownStep !== undefined) return { type: 'workload', sentence: ownStep };
-  const [, time] = /^wait (?:for )?([\d.-].*)$/.exec(sentence) ?? [];
+  const [, time] = WAIT.exec(sentence) ?? [];
   if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
   if (boards.length === 0) {
     throw new Mistake(
@@ -151,7 +165,7 @@ function parseFault(
       sentence,
       target: parseTarget(who, boards),
       other: other === undefined ? [] : parseTarget(other, boards),
-      faultOf: read(amount),
+      faultOf: read(amount, boards),
       ...(time === undefined ? {} : { time: parseTimeRange(time) }),
     };
     const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
@@ -162,11 +176,32 @@ function parseFault(
     const remedy = 'to end a fault, give it a time such as "for 3s", or write "repair everything"';
     throw new Mistake(`${quote(deed)} is no step; ${remedy}`);
   }
+  const meant = correctedStep(deed) ?? correctedStep(sentence);
+  if (meant !== undefined) throw new Mistake(`${quote(deed)} is no step; ${didYouMean(meant)}`);
   // With the author's own board in the examples, the nearest one can be pasted.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
   throw new Mistake(`${quote(deed)} is no step; ${suggestion(deed, [...examples, ...own])}`);
+}
+
+/** The step with one word corrected. Its boards and amounts stay as the author wrote them. */
+function correctedStep(text: string): string | undefined {
+  const [, unplugged] = /^pull the plugs? (?:of|on) (.+)$/.exec(text) ?? [];
+  if (unplugged !== undefined) return `unplug ${unplugged}`;
+  const words = text.split(' ');
+  if (words.length > WORDS_MAX) return undefined;
+  const known = [...new Set(STEP_EXAMPLES.flatMap((example) => example.split(' ')))];
+  const candidates = words.flatMap((typed, at) =>
+    known.filter((word) => isTypo(typed, word)).map((word) => words.with(at, word).join(' ')),
+  );
+  const steps = candidates.filter(
+    (step) =>
+      WAIT.test(step) ||
+      FIXED_SENTENCES.some((fixed) => fixed === step) ||
+      FAULT_SENTENCES.some(({ pattern }) => pattern.test(step)),
+  );
+  return steps.length === 1 ? steps[0] : undefined;
 }
 
 function clockJump(amount: string, sign: number): FaultStep['faultOf'] {

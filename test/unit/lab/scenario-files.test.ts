@@ -98,7 +98,7 @@ test('all mistakes of a file are named at once, each with line and remedy', () =
     ['  - unplug rack a', /under "racks"/],
     ['  - cut board 1 from boards 1 and 2', /one side only/],
     ['  - wait: 2s', /takes no colon/],
-    ['must hold: no write is lost', /did you mean "no .*write is/],
+    ['must hold: no write is lost', /did you mean "no acknowledged write is lost"/],
   ];
   const found = mistakesIn(lines.map(([line]) => line).join('\n'));
   for (const [index, [, remedy]] of lines.entries()) {
@@ -207,7 +207,10 @@ test('the manual has every key, step, promise and scenario, and its examples are
   const examples = blocksOf(page)
     .filter(({ language }) => language === 'yaml')
     .map(({ text }) => text);
-  examples.push(JSON.stringify({ steps: listed('step'), 'must hold': listed('promise') }));
+  const software = { 'board 1': 'other' };
+  examples.push(
+    JSON.stringify({ software, steps: listed('step'), 'must hold': listed('promise') }),
+  );
   assert.deepEqual(examples.flatMap(mistakesIn), []);
   const manual = pages()
     .map(({ text }) => text)
