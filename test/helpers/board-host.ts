@@ -4,6 +4,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { Ensemble } from './ensemble.ts';
 import { FORGETS_FAULTS } from './forgets-faults.ts';
+import { assertNoPoweroff } from './no-poweroff.ts';
 import { claimPorts, Program, SOURCE_MAPS } from './processes.ts';
 import { MAIN } from './server-home.ts';
 
@@ -12,6 +13,7 @@ export function startHost(
   options: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
 ): Program {
+  assertNoPoweroff(file);
   const args = [...SOURCE_MAPS, MAIN, 'host', ...options, file];
   return new Program(process.execPath, args, { env: { ...FORGETS_FAULTS, ...env } });
 }

@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { assertNoPoweroff } from './no-poweroff.ts';
 import { Program } from './processes.ts';
 import { MAIN, ServerHome } from './server-home.ts';
 
@@ -67,6 +68,7 @@ export class LateBoard {
   }
 
   picket(args: readonly string[], env: Record<string, string> = {}): Program {
+    if (args[0] === 'host') assertNoPoweroff(this.home.configFile);
     return this.start([process.execPath, MAIN, ...args], env);
   }
 

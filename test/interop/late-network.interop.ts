@@ -44,7 +44,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
   it('three boards with a broker serve, hear last words and find a new address', async (t) => {
     const boards = await threeBoards();
     const [one, two, three] = boards;
-    const shared = [...SERVERS, keyLine(one), 'picket.mqtt.url=mqtt://board2'];
+    const shared = [...SERVERS, keyLine(one), 'picket.mqtt.url=mqtt://board2', 'picket.trial=true'];
     one.configure(1, [...shared, 'clientPortAddress=board1']);
     two.configure(2, [...shared, 'clientPortAddress=board2', ...metricsAt('board2')]);
     three.configure(3, [...shared, 'clientPortAddress=localhost']);

@@ -12,6 +12,7 @@ import { addressOf, onBoard, setCable } from '../../node/lab/boards/virtual/netw
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { FORGETS_FAULTS } from '../helpers/forgets-faults.ts';
 import { fourLetter, parseSrvr } from '../helpers/four-letter.ts';
+import { assertNoPoweroff } from '../helpers/no-poweroff.ts';
 import { REPO_DIR } from '../helpers/picket.ts';
 import { endWithUs, SOURCE_MAPS, until } from '../helpers/processes.ts';
 import { SupervisorBoard } from '../helpers/supervisor-board.ts';
@@ -66,6 +67,7 @@ export class SupervisedBoard {
   }
 
   startHost(): void {
+    assertNoPoweroff(this.configFile);
     const how = this.hasOwnPeer ? ['--watch'] : [];
     this.host = this.spawn('host', ...how);
   }
@@ -200,6 +202,7 @@ export class SupervisedBoards {
       `dataDir=${dataDir}`,
       `clientPort=${CLIENT_PORT}`,
       'maxClientCnxns=0',
+      'picket.trial=true',
       ...this.boards.map((board) => `server.${board.sid}=${board.address}:2888:3888`),
       `picket.cluster.keyFile=${path.join(this.root, 'key')}`,
       ...(port === undefined ? [] : [`picket.supervisor.port=${port}`, ...power]),
