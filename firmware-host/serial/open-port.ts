@@ -3,16 +3,21 @@
  * what is written to a closed port and sends it after the next opening, and so would cut the power
  * of a board for a command that was given up long ago.
  */
+import { execFile } from 'node:child_process';
+import process from 'node:process';
 import type { SerialPort } from 'serialport';
 
 /** Bytes that the kernel has not taken yet. More means that the device takes none. */
 const WAITING_BYTES_MAX = 256;
 const READ_BYTES = 4096;
+const STTY_MS_MAX = 5000;
 
 export interface PortEvents {
   onData(bytes: Uint8Array): void;
   /** Once, when the device has gone or the port was closed; never before `openPort` resolves. */
   onClose(reason: string): void;
+  /** The port works, but closing it will hang up the line. */
+  onHangUpKept?(reason: string): void;
 }
 
 export class OpenPort {
@@ -70,7 +75,21 @@ export async function openPort(
   await new Promise<void>((resolve, reject) => {
     port.open((error) => (error ? reject(error) : resolve()));
   });
+  const problem = await clearHangUp(path);
+  if (problem !== undefined) events.onHangUpKept?.(problem);
   port.once('close', (error: Error | null) => events.onClose(error?.message ?? 'closed'));
   port.on('data', (bytes: Buffer) => events.onData(bytes));
   return new OpenPort(port);
+}
+
+/**
+ * On Linux, serialport sets HUPCL but never clears it, and the kernel starts every port with it.
+ * Resolves to the reason if it could not be cleared.
+ */
+async function clearHangUp(path: string): Promise<string | undefined> {
+  if (process.platform !== 'linux') return undefined;
+  const options = { timeout: STTY_MS_MAX, killSignal: 'SIGKILL' } as const;
+  return await new Promise((resolve) => {
+    execFile('stty', ['-F', path, '-hupcl'], options, (error) => resolve(error?.message.trim()));
+  });
 }

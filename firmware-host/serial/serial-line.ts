@@ -72,6 +72,10 @@ export class SerialLine {
       this.port = await this.ports.open(path, baudRate, {
         onData,
         onClose: (reason) => this.lost(reason),
+        onHangUpKept: (reason) => {
+          const effect = 'a supervisor on USB will reset when the host agent restarts';
+          log.warn(`stty cannot clear HUPCL: ${effect}`, { path, reason });
+        },
       });
     } catch (error) {
       this.lost(error instanceof Error ? error.message : String(error));
