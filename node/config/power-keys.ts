@@ -205,6 +205,6 @@ function switchOf(line: PowerLine): string {
 
 function nameUnsteadyPort(settings: Settings, key: string, line: PowerLine): void {
   if (!('port' in line) || !/^\/dev\/tty(?:USB|ACM)\d+$/.test(line.port)) return;
-  const remedy = 'take its name in /dev/serial/by-id';
+  const remedy = `take its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
   settings.warn(key, `${line.port} may be another device after a restart; ${remedy}`);
 }

@@ -21,6 +21,12 @@ export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerC
     const what = 'without picket.cluster.keyFile, no host switches another board';
     lines.push(`warning: ${file}: picket.power: ${what}: see docs/host.md, "Who may switch what"`);
   }
+  for (const [sid, line] of power) {
+    if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;
+    const what = 'an LCUS has no serial number, so other USB devices can get this name too';
+    const remedy = 'use its name in /dev/serial/by-path';
+    lines.push(`warning: ${file}: picket.power.${sid}: ${what}; ${remedy}`);
+  }
   return lines;
 }
 

@@ -100,6 +100,16 @@ describe('picket check', () => {
     assert.doesNotMatch(picket('check', config).text, /there is no program/);
   });
 
+  it('advises by-path for an LCUS, which has no serial number', () => {
+    const lcus = (port: string): string => `picket.power.2=lcus,port=${port},relay=1,contact=nc`;
+    for (const port of ['/dev/serial/by-id/usb-1a86_USB_Serial-if00-port0', '/dev/ttyUSB0']) {
+      configure(lcus(port));
+      assert.match(picket('check', config).text, /picket\.power\.2.* \/dev\/serial\/by-path/);
+    }
+    configure(lcus('/dev/serial/by-path/platform-usb-0:1.2:1.0-port0'));
+    assert.doesNotMatch(picket('check', config).text, /by-path/);
+  });
+
   it('says what relays lack without a key', () => {
     configure(relay);
     assert.match(picket('check', config).text, /without .*keyFile, no host switches another board/);
