@@ -4,30 +4,42 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 
-/** The header `Authorization`; undefined where the challenge asks for another kind of login. */
-export function digestLogin(
-  challenge: string | undefined,
-  method: string,
-  path: string,
-  username: string,
-  password: string,
-): string | undefined {
-  if (challenge === undefined || !/^digest\s/i.test(challenge)) return undefined;
-  const fields = fieldsOf(challenge);
-  const algorithm = fields.get('algorithm') ?? 'MD5';
-  const hash = (...parts: string[]): string => {
-    const name = algorithm.toUpperCase() === 'SHA-256' ? 'sha256' : 'md5';
-    return createHash(name).update(parts.join(':')).digest('hex');
-  };
-  const realm = fields.get('realm') ?? '';
-  const nonce = fields.get('nonce') ?? '';
-  const count = '00000001';
-  const cnonce = randomBytes(8).toString('hex');
-  const secret = hash(username, realm, password);
-  const response = hash(secret, nonce, count, cnonce, 'auth', hash(method, path));
-  const quoted = { username, realm, nonce, uri: path, response, cnonce };
-  const said = Object.entries(quoted).map(([name, value]) => `${name}="${value}"`);
-  return `Digest ${said.join(', ')}, algorithm=${algorithm}, qop=auth, nc=${count}`;
+/**
+ * Reuses the nonce of a device until the device refuses it. Shelly's firmware 2.0 has room for 32
+ * nonces, and answers 429 to a request for another one while none is free.
+ */
+export class DigestLogin {
+  private fields: ReadonlyMap<string, string> | null = null;
+  private uses = 0;
+
+  /** Takes the header `WWW-Authenticate`. False if it asks for another kind of login. */
+  accept(challenge: string | undefined): boolean {
+    const isDigest = challenge !== undefined && /^digest\s/i.test(challenge);
+    this.fields = isDigest ? fieldsOf(challenge) : null;
+    this.uses = 0;
+    return isDigest;
+  }
+
+  /** The header `Authorization` for one request; undefined without a challenge. */
+  header(method: string, path: string, username: string, password: string): string | undefined {
+    const { fields } = this;
+    if (fields === null) return undefined;
+    const algorithm = fields.get('algorithm') ?? 'MD5';
+    const hash = (...parts: string[]): string => {
+      const name = algorithm.toUpperCase() === 'SHA-256' ? 'sha256' : 'md5';
+      return createHash(name).update(parts.join(':')).digest('hex');
+    };
+    const realm = fields.get('realm') ?? '';
+    const nonce = fields.get('nonce') ?? '';
+    this.uses += 1;
+    const count = this.uses.toString(16).padStart(8, '0');
+    const cnonce = randomBytes(8).toString('hex');
+    const secret = hash(username, realm, password);
+    const response = hash(secret, nonce, count, cnonce, 'auth', hash(method, path));
+    const quoted = { username, realm, nonce, uri: path, response, cnonce };
+    const said = Object.entries(quoted).map(([name, value]) => `${name}="${value}"`);
+    return `Digest ${said.join(', ')}, algorithm=${algorithm}, qop=auth, nc=${count}`;
+  }
 }
 
 function fieldsOf(challenge: string): ReadonlyMap<string, string> {

@@ -1,13 +1,17 @@
 /** One question to a device that is a small web server, on a connection of its own. */
 import http from 'node:http';
 import https from 'node:https';
-import { digestLogin } from './digest-login.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
 import { reasonOf } from './said.ts';
 
 const ANSWER_MS = 5000;
 const ANSWER_BYTES_MAX = 65_536;
+/** Too Many Requests and Service Unavailable: the device has not carried the request out. */
+const BUSY: ReadonlySet<number> = new Set([429, 503]);
+const BUSY_PAUSE_MS = 1000;
+/** Shelly's firmware 2.0 throttles for two seconds at a time. */
+const BUSY_RETRIES = 5;
 const LOOK = 'look whether it has switched, and ';
 
 export interface HttpQuestion {
@@ -28,17 +32,22 @@ interface HttpAnswer {
 
 /** The JSON that the device answers. Rejects with a RelayError. */
 export async function askOverHttp(device: NetworkDevice, question: HttpQuestion): Promise<unknown> {
-  const { username = 'admin', password, url } = device;
-  let answer = await answered(device, question, undefined);
-  if (answer.status === 401 && password !== undefined) {
-    // What was refused was not carried out, so it is asked for the first time now.
-    const method = question.body === undefined ? 'GET' : 'POST';
-    const login = digestLogin(answer.challenge, method, question.path, username, password);
-    const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
-    answer = await answered(device, question, login ?? basic);
+  const { password, timers, url } = device;
+  let answer = await loggedIn(device, question);
+  for (let retry = 0; BUSY.has(answer.status) && retry < BUSY_RETRIES; retry += 1) {
+    await new Promise<void>((resolve) => timers.after(BUSY_PAUSE_MS, resolve));
+    answer = await loggedIn(device, question);
+  }
+  if (BUSY.has(answer.status)) {
+    const remedy = 'check its password, and whether another program floods it with requests';
+    throw new RelayError(`${url} stays busy (status ${answer.status}); ${remedy}`);
   }
   if (answer.status === 401) {
-    throw new RelayError(`${url} wants a password; name its file with passwordFile=…`);
+    throw new RelayError(
+      password === undefined
+        ? `${url} wants a password; name its file with passwordFile=…`
+        : `${url} refuses the login; check username=… and the password in passwordFile=…`,
+    );
   }
   try {
     return JSON.parse(answer.text);
@@ -46,6 +55,25 @@ export async function askOverHttp(device: NetworkDevice, question: HttpQuestion)
     const remedy = 'see whether this is the device of zoo.cfg';
     throw new RelayError(`${url} answers with status ${answer.status} and no JSON; ${remedy}`);
   }
+}
+
+/** Answers a challenge once. A refused request was not carried out, so it is safe to repeat. */
+async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<HttpAnswer> {
+  const { username = 'admin', password, digest } = device;
+  if (password === undefined) return await answered(device, question, undefined);
+  const method = question.body === undefined ? 'GET' : 'POST';
+  const header = (): string | undefined => digest.header(method, question.path, username, password);
+  const answer = await answered(device, question, header());
+  if (answer.status !== 401) return answer;
+  const basic = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
+  const second = await answered(
+    device,
+    question,
+    digest.accept(answer.challenge) ? header() : basic,
+  );
+  // Devices lock a client out after too many failed logins, so a wrong one is not sent unasked.
+  if (second.status === 401) digest.accept(undefined);
+  return second;
 }
 
 async function answered(

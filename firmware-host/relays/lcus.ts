@@ -11,16 +11,18 @@ const START = 0xa0;
 const SETTLE_MS = 100;
 
 export function lcusOutput(port: string, relay: number, timers: Timers): Output {
+  const device = { port, baudRate: 9600, timers };
   return {
     name: `relay ${relay} of the LCUS at ${port}`,
     hasTimer: false,
-    read: async () => null,
+    // Opening the port is the only evidence that the relay is plugged into this board.
+    read: () => talkTo(device, async () => null),
     set: async (isOn) => {
       const operation = isOn ? 1 : 0;
       const sum = (START + relay + operation) & 0xff;
       const command = Uint8Array.of(START, relay, operation, sum);
-      await talkTo({ port, baudRate: 9600, timers }, async (device) => {
-        await device.say(command);
+      await talkTo(device, async (to) => {
+        await to.say(command);
         await new Promise<void>((resolve) => timers.after(SETTLE_MS, resolve));
       });
     },

@@ -32,8 +32,14 @@ export async function askOverMqtt<Answer>(
 ): Promise<Answer> {
   const client = await connected(device);
   try {
-    const answer = heardBy(client, device, question);
-    await client.subscribeAsync(question.answers, { qos: 0 });
+    let isAsked = false;
+    const answer = heardBy(client, device, {
+      ...question,
+      read: (payload) => (isAsked ? question.read(payload) : undefined),
+    });
+    // The time limit of the answer also covers a broker that never confirms the subscription.
+    await Promise.race([client.subscribeAsync(question.answers, { qos: 0 }), answer]);
+    isAsked = true;
     await client.publishAsync(question.topic, question.payload, { qos: 0, retain: false });
     return await answer;
   } catch (error) {

@@ -2,6 +2,7 @@
 import type { NetworkAccess } from '../../node/config/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
+import { DigestLogin } from './digest-login.ts';
 import { RelayError } from './relay.ts';
 import { reasonOf } from './said.ts';
 
@@ -11,12 +12,14 @@ export interface NetworkDevice {
   readonly topic: string | undefined;
   readonly username: string | undefined;
   readonly password: string | undefined;
+  readonly digest: DigestLogin;
   readonly timers: Timers;
 }
 
 export function networkDevice(access: NetworkAccess, timers: Timers): NetworkDevice {
   const { url, topic, username, passwordFile } = access;
-  return { url, topic, username, password: readPassword(passwordFile), timers };
+  const password = readPassword(passwordFile);
+  return { url, topic, username, password, digest: new DigestLogin(), timers };
 }
 
 /** For people. */

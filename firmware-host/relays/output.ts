@@ -11,6 +11,8 @@ export interface Output {
   readonly hasTimer: boolean;
   /** Null where the device cannot say. */
   read(): Promise<boolean | null>;
+  /** See `Relay.checkOff`. */
+  checkOff?(): Promise<void>;
   /** With a time, a device that has a timer goes back to the other state after it. */
   set(isOn: boolean, forMs: number | null): Promise<void>;
 }
@@ -25,6 +27,7 @@ export function relayOf(output: Output, contact: Contact): Relay {
       const isOn = await output.read();
       return isOn === null ? null : isOn === powered;
     },
+    checkOff: async () => await output.checkOff?.(),
     on: () => output.set(powered, null),
     off: async (forMs) => {
       if (!(forMs > 0)) throw new RelayError(`${output.name}: say for how long it shall be off`);

@@ -16,6 +16,8 @@ export interface Relay {
   readonly hasTimer: boolean;
   /** Null where the device cannot say. Rejects with a RelayError when it does not answer. */
   isOn(): Promise<boolean | null>;
+  /** Rejects with a RelayError if the device answers but would refuse `off`. Switches nothing. */
+  checkOff?(): Promise<void>;
   /** Resolves when the device has done it, as far as it can say so. */
   on(): Promise<void>;
   /** Without a timer, the caller has to switch the power on again after `forMs`. */

@@ -9,10 +9,12 @@ export function supervisorRelay(link: SupervisorLink, board: number): Relay {
     hasTimer: true,
     isOn: async () => {
       const power = link.state?.boards[board - 1];
-      if (power !== undefined) return power.state !== 'off';
-      throw new RelayError(
-        `the supervisor at ${link.path} is silent; see its supply and its cable`,
-      );
+      if (power !== undefined && link.isHeard) return power.state !== 'off';
+      const what =
+        power === undefined
+          ? 'is silent; see its supply and its cable'
+          : 'does not receive from this board; check the wire from TXD and the optocoupler';
+      throw new RelayError(`the supervisor at ${link.path} ${what}`);
     },
     on: () => link.on(board),
     off: (forMs) => link.off(board, forMs),

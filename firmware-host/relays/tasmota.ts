@@ -11,15 +11,35 @@ import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
 import { said } from './said.ts';
 
-/** What the device says of the relay; null: it does not know the command. */
-type Answer = boolean | null;
+/** The `PowerOnState` with which the device ignores every command to switch. */
+const ALWAYS_ON = 4;
 
 export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
   const name = `relay ${relay} of the Tasmota ${placeOf(device)}`;
+  const tooOld = (command: string): RelayError => {
+    return new RelayError(`${name} does not know ${command}; update it to Tasmota 13.4 or later`);
+  };
   const order = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
-    const answer = await ask(device, relay, `${command}${relay}`, argument, wanted);
-    if (answer !== null) return answer;
-    throw new RelayError(`${name} does not know ${command}; update it to Tasmota 13.4 or later`);
+    const answer = await ask(device, `${command}${relay}`, argument, (json) => {
+      const state = stateIn(json, relay);
+      // Over MQTT, others may have asked it, too: only an answer with the wanted state counts.
+      return device.topic === undefined || state === (wanted ?? state) ? state : undefined;
+    });
+    if (answer === null) throw tooOld(command);
+    return answer;
+  };
+  const checkOff = async (): Promise<void> => {
+    // Without an index and an argument, TimedPower only lists the running timers.
+    const timers = await ask(device, 'TimedPower', '', (json) => fieldOf(json, 'TimedPower'));
+    if (timers === null) throw tooOld('TimedPower');
+    const status = await ask(device, 'Status', '', (json) => fieldOf(json, 'Status'));
+    if (fieldOf(status, 'PowerOnState') === ALWAYS_ON) {
+      throw new RelayError(`${name} is locked on; set PowerOnState 1`);
+    }
+    // One binary digit for each relay, the first one last.
+    if (String(fieldOf(status, 'PowerLock')).at(-relay) === '1') {
+      throw new RelayError(`${name} is locked; set PowerLock${relay} 0`);
+    }
   };
   const set = async (isOn: boolean, forMs: number | null): Promise<void> => {
     const state = isOn ? '1' : '0';
@@ -33,18 +53,21 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
     name,
     hasTimer: true,
     read: () => inTurn(placeOf(device), device.timers, () => order('Power', '')),
+    checkOff: () => inTurn(placeOf(device), device.timers, checkOff),
     set: (isOn, forMs) => inTurn(placeOf(device), device.timers, () => set(isOn, forMs)),
   };
 }
 
-/** Over MQTT, others may have asked it, too: only an answer with the wanted state counts. */
-async function ask(
+/** `read` returns undefined for what is no answer. Null: the device does not know the command. */
+async function ask<Answer>(
   device: NetworkDevice,
-  relay: number,
   command: string,
   argument: string,
-  wanted: boolean | undefined,
-): Promise<Answer> {
+  read: (json: unknown) => Answer | undefined,
+): Promise<Answer | null> {
+  const answerIn = (json: unknown): Answer | null | undefined => {
+    return fieldOf(json, 'Command') === 'Unknown' ? null : read(json);
+  };
   const { topic, username = 'admin', password } = device;
   const isOrder = argument !== '';
   if (topic !== undefined) {
@@ -53,10 +76,7 @@ async function ask(
       payload: argument,
       isOrder,
       answers: `stat/${topic}/+`,
-      read: (payload) => {
-        const answer = answerIn(parsed(payload), relay);
-        return answer === null || wanted === undefined || answer === wanted ? answer : undefined;
-      },
+      read: (payload) => answerIn(parsed(payload)),
     });
   }
   const query = new URLSearchParams({
@@ -66,15 +86,14 @@ async function ask(
   // Tasmota takes + for itself, not for a space.
   const path = `/cm?${query.toString().replaceAll('+', '%20')}`;
   const json = await askOverHttp(device, { path, isOrder });
-  const answer = answerIn(json, relay);
+  const answer = answerIn(json);
   if (answer !== undefined) return answer;
   const words = said(JSON.stringify(json));
   throw new RelayError(`${device.url} answers ${words}; see its password and which relays it has`);
 }
 
 /** Undefined for what says nothing of this relay. */
-function answerIn(json: unknown, relay: number): Answer | undefined {
-  if (fieldOf(json, 'Command') === 'Unknown') return null;
+function stateIn(json: unknown, relay: number): boolean | undefined {
   const state = fieldOf(json, `POWER${relay}`) ?? (relay === 1 ? fieldOf(json, 'POWER') : null);
   if (state === 'ON') return true;
   return state === 'OFF' ? false : undefined;

@@ -28,6 +28,8 @@ import { inTurn } from './turns.ts';
 const BAUD_RATE = 115_200;
 const HELLO_MS = 500;
 const SILENCE_MS = 1500;
+/** Six greetings: one may collide with that of the other host agent. */
+const UNHEARD_MS = 3000;
 /** A timer that runs so much later shows that this process was held up, not the supervisor. */
 const HELD_UP_MS = 100;
 const ANSWER_MS = 100;
@@ -92,6 +94,7 @@ export class SupervisorLink {
   private readonly watch = new FallWatch();
   private known: SupervisorState | null = null;
   private heardMs = 0;
+  private answeredMs = Number.NEGATIVE_INFINITY;
   /** Begins anywhere, so that no answer to an earlier process fits. */
   private seq: number;
   private greeting = { seq: -1, atMs: 0 };
@@ -119,6 +122,11 @@ export class SupervisorLink {
   /** Null while the supervisor is silent. */
   get state(): SupervisorState | null {
     return this.known;
+  }
+
+  /** The supervisor reports unasked, so only its answers prove that commands would reach it. */
+  get isHeard(): boolean {
+    return this.heardMs - this.answeredMs < UNHEARD_MS;
   }
 
   start(): void {
@@ -241,6 +249,7 @@ export class SupervisorLink {
     const { boot, errors, boards, to, seq } = status;
     const { greeting, heardMs, options } = this;
     const isAnswer = to === options.sid && seq === greeting.seq;
+    if (to === options.sid && seq !== 0) this.answeredMs = heardMs;
     const isFresh = isAnswer && heardMs - greeting.atMs < FRESH_MS;
     for (const board of this.watch.status(status, heardMs, isFresh)) options.onFell(board);
     // It may have waited for long: the answer to the next question tells.

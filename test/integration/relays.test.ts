@@ -1,5 +1,6 @@
 /** Every driver against a device that answers as its documentation says. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -83,6 +84,15 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     }
   });
 
+  it('leaves the port of a relay without HUPCL', async (test) => {
+    const device = await UsbDevice.start('numato');
+    test.after(() => device.stop());
+    const { path: port } = device.cable;
+    execFileSync('stty', ['-F', port, 'hupcl']);
+    await (await openRelay(lines.numato(port, 'no'), context)).isOn();
+    assert.match(execFileSync('stty', ['-F', port, '-a'], { encoding: 'utf8' }), /-hupcl/);
+  });
+
   it('says which relay a device does not have', async (test) => {
     const device = await UsbDevice.start('numato');
     test.after(() => device.stop());
@@ -136,9 +146,68 @@ describe('relays in the network', () => {
       device.isOld = true;
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
       const relay = await openRelay({ ...line, access: accessTo(device) }, context);
+      await assert.rejects(async () => relay.checkOff?.(), /does not know TimedPower/);
       await assert.rejects(relay.off(1000), /does not know TimedPower; update it to Tasmota 13\.4/);
       assert.equal(device.isOn, true);
     }
+  });
+
+  it('finds out beforehand that a Tasmota is locked', async (test) => {
+    for (const device of [new Tasmota(broker.url), new Tasmota()]) {
+      await device.comeBack();
+      test.after(() => device.stop());
+      const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
+      const relay = await openRelay({ ...line, access: accessTo(device) }, context);
+      device.status.PowerLock = '10';
+      await relay.checkOff?.();
+      device.status.PowerLock = '01';
+      await assert.rejects(async () => relay.checkOff?.(), /is locked; set PowerLock1 0/);
+      device.status.PowerOnState = 4;
+      await assert.rejects(async () => relay.checkOff?.(), /is locked on; set PowerOnState 1/);
+      assert.deepEqual(device.orders, []);
+    }
+  });
+
+  it('gives up on a broker that falls silent after the login', {
+    timeout: 20_000,
+  }, async (test) => {
+    const silent = await RawServer.listen();
+    test.after(() => silent.close());
+    const access = accessTo({ url: `mqtt://127.0.0.1:${silent.port}`, topic: 'plug4' });
+    const timers = { ...systemTimers, after: quickly };
+    const line = { driver: 'tasmota', relay: 1, contact: 'no', access } as const;
+    const state = (await openRelay(line, { ...context, timers })).isOn();
+    const { socket } = await until('the connection', 10_000, () => silent.accepted[0]);
+    const CONNACK = Uint8Array.of(0x20, 2, 0, 0);
+    socket.write(CONNACK);
+    await assert.rejects(state, /does not answer \(for 5 s\)/);
+  });
+
+  it("reuses a Shelly's nonce, and waits while it refuses a new one", async (test) => {
+    const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
+    test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
+    const device = new Shelly();
+    await device.comeBack();
+    test.after(() => device.stop());
+    device.password = 'sesame';
+    fs.writeFileSync(passwordFile, 'sesame\n');
+    const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
+    const after: Timers['after'] = (ms, action) => systemTimers.after(ms < 5000 ? 1 : ms, action);
+    const relay = await openRelay(
+      { ...line, access: { ...accessTo(device), passwordFile } },
+      { ...context, timers: { ...systemTimers, after } },
+    );
+    for (let count = 0; count < 6; count += 1) await relay.on();
+    assert.deepEqual([...device.nonces.values()], [12]);
+
+    device.nonces.clear();
+    device.throttles = 3;
+    await relay.off(60_000);
+    assert.equal(device.isOn, false);
+
+    device.nonces.clear();
+    device.throttles = 100;
+    await assert.rejects(relay.on(), /stays busy \(status 429\)/);
   });
 
   it('says of a silent device that it may have switched, if it was to', async (test) => {
@@ -230,6 +299,33 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
       hasPower: () => supervisor.states[1] !== 3,
       changes: () => changesIn(supervisor.switched.map(([, isOff]) => isOff === 0)),
     };
+  });
+
+  it('is not relied on when it reports but no longer receives', async (test) => {
+    const cable = new SerialCable();
+    const supervisor = new PretendedSupervisor(cable);
+    const { relay, stop } = await supervisorOn(cable);
+    test.after(stop);
+    supervisor.isSilent = true;
+    const reports = setInterval(() => supervisor.status(), 100);
+    test.after(() => clearInterval(reports));
+    const problem = () => relay.isOn().then(() => undefined, String);
+    assert.match(await until('the refusal', 20_000, problem), /does not receive|is silent/);
+  });
+
+  it('leaves its port without HUPCL, so that a restart does not reset the Arduino', async (test) => {
+    const cable = new SerialCable();
+    new PretendedSupervisor(cable);
+    const { plug } = cable;
+    // The kernel starts a real port with this flag, and a pseudo-terminal without.
+    cable.plug = async () => {
+      await plug.call(cable);
+      execFileSync('stty', ['-F', cable.path, 'hupcl']);
+    };
+    const { stop } = await supervisorOn(cable);
+    test.after(stop);
+    const flags = () => execFileSync('stty', ['-F', cable.path, '-a'], { encoding: 'utf8' });
+    assert.match(flags(), /-hupcl/);
   });
 
   it('cannot be had without the link', async () => {

@@ -104,6 +104,7 @@ export class Tasmota extends NetworkDevice {
   ];
   /** As before version 13.4. */
   isOld = false;
+  readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;
 
   protected hear(topic: string, payload: string): [string, string][] {
@@ -123,6 +124,8 @@ export class Tasmota extends NetworkDevice {
   }
 
   private obey(command: string, argument: string): unknown {
+    if (command === 'Status') return { Status: this.status };
+    if (command === 'TimedPower' && !this.isOld) return { TimedPower: 'Empty' };
     if (command === 'TimedPower1' && !this.isOld) {
       const [ms, state] = argument.split(',');
       this.output.set(state !== '0', Number(ms));
@@ -136,6 +139,11 @@ export class Tasmota extends NetworkDevice {
 export class Shelly extends NetworkDevice {
   protected readonly filter = `${TOPIC}/rpc`;
   password: string | undefined;
+  /** The valid nonces, each with the count of its last use, as firmware 2.0 keeps them. */
+  readonly nonces = new Map<string, number>();
+  /** How many requests for a new nonce get status 429. */
+  throttles = 0;
+  private issued = 0;
 
   protected hear(_topic: string, payload: string): [string, string][] {
     const { src } = JSON.parse(payload);
@@ -145,7 +153,10 @@ export class Shelly extends NetworkDevice {
   protected respond(request: http.IncomingMessage, body: string): HttpReply {
     if (request.url !== '/rpc' || request.method !== 'POST') return { status: 404 };
     if (this.password !== undefined && !this.isLogin(request.headers.authorization)) {
-      const challenge = 'Digest qop="auth", realm="shelly-1", nonce="60dc2d5b", algorithm=SHA-256';
+      if (this.throttles-- > 0) return { status: 429 };
+      const nonce = `${this.issued++}/Q==`;
+      this.nonces.set(nonce, 0);
+      const challenge = `Digest qop="auth", realm="shelly-1", nonce="${nonce}", algorithm=SHA-256`;
       return { status: 401, challenge };
     }
     return { json: this.obey(body) };
@@ -155,9 +166,13 @@ export class Shelly extends NetworkDevice {
     const field = (name: string) => new RegExp(`\\b${name}="?([^",]+)`).exec(header)?.[1] ?? '';
     const hash = (...parts: string[]) => createHash('sha256').update(parts.join(':')).digest('hex');
     const secret = hash('admin', 'shelly-1', this.password ?? '');
-    const [count, cnonce] = [field('nc'), field('cnonce')];
-    const right = hash(secret, '60dc2d5b', count, cnonce, 'auth', hash('POST', '/rpc'));
-    return cnonce !== '' && field('response') === right;
+    const [nonce, count, cnonce] = [field('nonce'), field('nc'), field('cnonce')];
+    const right = hash(secret, nonce, count, cnonce, 'auth', hash('POST', '/rpc'));
+    const uses = Number.parseInt(count, 16);
+    if (cnonce === '' || field('response') !== right) return false;
+    if (this.nonces.get(nonce) !== uses - 1) return false;
+    this.nonces.set(nonce, uses);
+    return true;
   }
 
   private obey(body: string): unknown {
