@@ -77,8 +77,9 @@ export async function runPower(
   if (typeof order === 'string') return fail(order, ExitCode.invalidInvocation);
   let outcome: Outcome;
   try {
-    outcome = await askOwnHost(config, order, (text) => {
-      printError(`${text}\n`);
+    outcome = await askOwnHost(config, order, (text, isProgress) => {
+      // With --json, programs take the last line of standard error for the last step.
+      if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
     return fail(error instanceof Error ? error.message : String(error), ExitCode.notSwitched);

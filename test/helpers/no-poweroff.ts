@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 
 /**
- * Throws if a host agent with this zoo.cfg would run the system's shutdown command. Network and user
- * namespaces are no protection: `systemctl` still reaches the machine's service manager.
+ * Throws if a host agent with this zoo.cfg would run the system's shutdown command. A network
+ * namespace is no protection: `systemctl` still reaches the machine's service manager.
  */
 export function assertNoPoweroff(configFile: string): void {
   const text = fs.existsSync(configFile) ? fs.readFileSync(configFile, 'utf8') : '';

@@ -35,6 +35,8 @@ export interface HostPlan {
   readonly key?: Uint8Array | undefined;
   readonly paces?: Partial<Paces>;
   readonly clock?: Clock;
+  /** Its shutdown command succeeds, but the board does not halt. */
+  readonly keepsRunning?: boolean;
 }
 
 /** For tests in which a time passes and nothing else takes any. */
@@ -94,7 +96,8 @@ export class PowerBoards {
   }
 
   async startHost(sid: number, plan: HostPlan = {}): Promise<PowerPart> {
-    const { config } = loadConfigFile(this.configOf(sid));
+    const { config: own } = loadConfigFile(this.configOf(sid));
+    const config = plan.keepsRunning ? { ...own, host: { ...own.host, poweroff: ['true'] } } : own;
     const relays: RelayOpeners = new Map(
       [...(plan.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
     );

@@ -6,11 +6,16 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
 import { after, afterEach, before, describe, it } from 'node:test';
+import { openRelay } from '../../firmware-host/relays/open-relay.ts';
+import { runPower } from '../../node/cli/power-command.ts';
 import { askSpare } from '../../node/cli/spare/spare-answer.ts';
+import { systemTimers } from '../../node/net/system-clock.ts';
 import { awaitLeader } from '../helpers/ensemble.ts';
 import { PlugRelay, type PlugRelayOptions } from '../helpers/plug-relay.ts';
 import { KEY, PowerBoards, QUICK_CLOCK } from '../helpers/power-boards.ts';
 import { until } from '../helpers/processes.ts';
+import { UsbDevice } from '../helpers/relays/usb-devices.ts';
+import { NO_SOCAT } from '../helpers/serial-cable.ts';
 
 const WAIT_MS = 20_000;
 const NOW = { now: true };
@@ -83,6 +88,50 @@ describe('picket power', () => {
       (await boards.power(switching, 'status')).text,
       new RegExp(`^${leader} .* on `, 'm'),
     );
+  });
+
+  it('passes the command to the board that has the LCUS', { skip: NO_SOCAT }, async (test) => {
+    const [switching, asked, other] = await roles();
+    const device = await UsbDevice.start('lcus');
+    test.after(() => device.stop());
+    const lcusAt = async (port: string) => {
+      const line = { driver: 'lcus', port, relay: 2, contact: 'no' } as const;
+      const relay = await openRelay(line, { timers: systemTimers, supervisor: null });
+      return { relays: new Map([[other, relay]]) };
+    };
+    await boards.startHost(other);
+    await boards.startHost(asked, await lcusAt(`${device.cable.path}.absent`));
+    const nowhere = await boards.power(asked, 'off', other);
+    assert.match(nowhere.text, /absent cannot be opened/);
+    assert.ok(fs.existsSync(boards.kernelOf(other)), 'the board was shut down');
+
+    await boards.startHost(switching, await lcusAt(device.cable.path));
+    const { code, text } = await boards.power(asked, 'off', other);
+    assert.equal(code, 0, text);
+    await until('the cut', WAIT_MS, () => !device.isOn);
+  });
+
+  it('cancels from another board that reaches the relay too, and forwards progress', async () => {
+    const [, asked, other] = await roles();
+    const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
+    const relay = relayOf(other);
+    const plan = { relays: new Map([[other, relay]]), paces: { lookMs: 10, downMsMax: 60_000 } };
+    await boards.startHost(other, { keepsRunning: true });
+    await boards.startHost(asked, plan);
+    await boards.startHost(third, plan);
+    let output = '';
+    const print = (text: string): void => {
+      output += text;
+    };
+    const options = { config: boards.configOf(other), now: false, json: false };
+    const off = runPower('off', `${other}`, options, { print, printError: print });
+    await until('progress', WAIT_MS, () => /^After \d+ s: waiting .* To cancel/m.test(output));
+    // The board passes its own command to the first other one.
+    const on = await boards.power(Math.max(asked, third), 'on', other);
+    assert.equal(on.code, 0, on.text);
+    assert.equal(await off, 36);
+    assert.match(output, /^Cancelled: the power is not cut/m);
+    assert.deepEqual(relay.told, []);
   });
 
   it('pulls the plug with --now, and gives power back after a cycle', async () => {

@@ -11,6 +11,8 @@ import {
   type Outcome,
   POWER_SOCKET,
   type Say,
+  SILENCE_MS,
+  wordOf,
 } from './orders.ts';
 
 export interface CommandPortOptions {
@@ -51,17 +53,21 @@ export class CommandPort {
 
   private accept(socket: net.Socket): void {
     let hasOrder = false;
+    const cancel = this.options.timers.after(SILENCE_MS, () => socket.destroy());
     const link = new LocalLink(socket, (fields: Fields) => {
+      cancel();
       const order = decodeOrder(fields);
       if (order === null || hasOrder) return link.close();
       hasOrder = true;
-      void this.obey(link, order);
+      void this.obey(link, order).then(() => socket.destroySoon());
     });
     this.links.add(link);
-    socket.on('close', () => this.links.delete(link));
+    socket.on('close', () => {
+      cancel();
+      this.links.delete(link);
+    });
   }
 
-  /** The command closes the link when it has read the outcome. */
   private async obey(link: LocalLink, order: Order): Promise<void> {
     const { carryOut, timers } = this.options;
     let cancel = (): void => undefined;
@@ -70,7 +76,7 @@ export class CommandPort {
       cancel = timers.after(BEAT_MS, beat);
     };
     beat();
-    const result = await carryOut(order, (text) => link.send({ type: 'step', text }));
+    const result = await carryOut(order, (text, isProgress) => link.send(wordOf(text, isProgress)));
     cancel();
     link.send({ type: 'outcome', outcome: result });
   }

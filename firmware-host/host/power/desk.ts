@@ -4,8 +4,10 @@
  */
 import type { Log } from '../../../node/core/log-sink.ts';
 import type { HostContext } from '../part.ts';
+import { howToCancel, Job } from './job.ts';
 import {
   OFF_MS_MAX,
+  OFF_MS_MIN,
   type Order,
   type Outcome,
   outcome,
@@ -15,7 +17,7 @@ import {
 } from './orders.ts';
 import { HostSilentError, LOOK_MS_MAX } from './other-hosts.ts';
 import { shutDown } from './shut-down.ts';
-import { switchOff } from './switch-off.ts';
+import { restartText, switchOff } from './switch-off.ts';
 import { switchOn } from './switch-on.ts';
 import { type Asker, whyNot } from './who-may.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
@@ -27,8 +29,8 @@ export class Desk {
   private readonly context: HostContext;
   private readonly bench: Workbench;
   private readonly log: Log;
-  /** The board that is being switched; one at a time. */
-  private switching: number | null = null;
+  /** One board is switched at a time. */
+  private running: { readonly job: Job; readonly result: Promise<Outcome> } | null = null;
 
   constructor(context: HostContext, bench: Workbench) {
     this.context = context;
@@ -45,7 +47,8 @@ export class Desk {
     if (objection !== null) return outcome('failed', objection);
     try {
       if (deed === 'status') return await this.status(asker);
-      if (deed === 'busy') return outcome('done', '', { switching: this.switching });
+      const switching = this.running?.job.order.sid ?? null;
+      if (deed === 'busy') return outcome('done', '', { switching });
       const result =
         deed === 'shutDown' ? await shutDown(this.context) : await this.pass(order, asker, say);
       this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker, end: result.end });
@@ -59,37 +62,73 @@ export class Desk {
 
   /** Here, or at the first other host that reaches the relay. An order is passed on once. */
   private async pass(order: Order, asker: Asker, say: Say): Promise<Outcome> {
-    const own = await this.here(order, say);
-    if (own.end !== 'notHere' || asker === 'host') return own;
-    const problems = [own.text];
-    for (const sid of this.bench.others.sids) {
-      // A board cannot cut its own power once it is down.
-      if (sid === order.sid) continue;
+    // A board cannot cut its own power once it is down.
+    const others = this.bench.others.sids.filter((sid) => sid !== order.sid);
+    const busy = asker === 'host' ? undefined : await this.hostToCancel(order, others);
+    const own = busy === undefined ? await this.here(order, say) : null;
+    if (own !== null && (own.end !== 'notHere' || asker === 'host')) return own;
+    const problems = own === null ? [] : [own.text];
+    for (const sid of busy === undefined ? others : [busy]) {
       try {
-        const result = await this.bench.others.ask(sid, order, say);
+        const result = await this.bench.others.command(sid, order, say);
         if (result.end !== 'notHere') return result;
         problems.push(result.text);
       } catch (error) {
         if (!(error instanceof HostSilentError)) throw error;
-        if (error.hasBegun)
-          return outcome('failed', `${error.message} See \`picket power status\`.`);
+        if (error.hasBegun) return outcome('failed', `${error.message} ${doubtText(order)}`);
         problems.push(error.message);
       }
     }
     return outcome('failed', [...new Set(problems)].join(' '));
   }
 
+  /** Several host agents may reach one relay, but only the one that runs a command can cancel it. */
+  private async hostToCancel(order: Order, sids: readonly number[]): Promise<number | undefined> {
+    if (this.running !== null || !(order.deed === 'on' || order.isNow)) return undefined;
+    const boards = await Promise.all(sids.map((sid) => this.bench.others.switchingAt(sid)));
+    return sids[boards.indexOf(order.sid)];
+  }
+
   private async here(order: Order, say: Say): Promise<Outcome> {
-    if (this.switching !== null) {
-      return outcome('failed', `Board ${this.switching} is being switched. Try again after that.`);
+    const earlier = this.running;
+    if (earlier !== null && !earlier.job.yieldsTo(order)) {
+      const { sid, deed } = earlier.job.order;
+      const cancel = deed === 'on' ? '' : ` ${howToCancel(sid)}`;
+      return outcome('failed', `Board ${sid} is being switched. Try again after that.${cancel}`);
     }
-    this.switching = order.sid;
-    try {
+    const job = new Job(order, this.bench, say);
+    const run = async (): Promise<Outcome> => {
+      const end = earlier === null ? null : await this.takeOver(earlier.job, earlier.result, job);
+      if (end !== null) return end;
       const obstacle = await this.obstacleHere(order);
-      return obstacle === null ? await this.switch(order, say) : outcome('notHere', obstacle);
+      return obstacle === null ? await this.switch(job) : outcome('notHere', obstacle);
+    };
+    const running = { job, result: run() };
+    this.running = running;
+    try {
+      return await running.result;
     } finally {
-      this.switching = null;
+      if (this.running === running) this.running = null;
     }
+  }
+
+  /** Cancels the earlier command and waits for its end. Null if `job` still has work to do. */
+  private async takeOver(
+    earlier: Job,
+    result: Promise<Outcome>,
+    job: Job,
+  ): Promise<Outcome | null> {
+    const { sid, deed } = job.order;
+    job.say(`Cancelling \`picket power ${earlier.order.deed} ${sid}\`.`);
+    earlier.cancel();
+    const ended = await job.during('waiting for it to end.', () => result.catch(() => null));
+    if (deed !== 'on') return null;
+    // The board has power, and its server will not return by itself: there is nothing to wait for.
+    if (earlier.isLeftRunning && ended !== null) return outcome('done', ended.text);
+    // After a shorter cut, a halted board might not start.
+    const offForMs = this.bench.times.of(sid)?.offForMs ?? OFF_MS_MIN;
+    await pause(this.bench.clock, Math.max(0, OFF_MS_MIN - offForMs));
+    return null;
   }
 
   /** Why another host has to do it, in a sentence; null when this one can. */
@@ -106,23 +145,26 @@ export class Desk {
     }
   }
 
-  private async switch(order: Order, say: Say): Promise<Outcome> {
+  private async switch(job: Job): Promise<Outcome> {
+    const { order } = job;
     const { sid, deed, forMs } = order;
-    if (deed === 'on') return await switchOn(sid, this.bench, say);
-    if (deed === 'off') return await switchOff(order, this.bench, say);
+    if (deed === 'on') return await switchOn(sid, this.bench, job);
+    if (deed === 'off') return await switchOff(order, this.bench, job);
     const longerMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
-    const { clock, paces, times } = this.bench;
+    const { paces, times } = this.bench;
     // The others see that it is gone while its time runs, and need not have seen it when that ends.
     const quick = { ...paces, seenMsMax: Math.min(paces.seenMsMax, forMs) };
     const off = await switchOff(
       { ...order, forMs: longerMs },
       { ...this.bench, paces: quick },
-      say,
+      job,
     );
     if (off.end !== 'done') return off;
-    say(`Board ${sid} is off for ${inWords(forMs)}.`);
-    await pause(clock, Math.max(0, forMs - (times.of(sid)?.offForMs ?? 0)));
-    return await switchOn(sid, this.bench, say);
+    job.say(`Board ${sid} is off for ${inWords(forMs)}.`);
+    const leftMs = Math.max(0, forMs - (times.of(sid)?.offForMs ?? 0));
+    await job.during(`board ${sid} is off. ${howToCancel(sid)}`, () => job.pause(leftMs));
+    if (job.isCancelled) return outcome('failed', `Cancelled by another command for board ${sid}.`);
+    return await switchOn(sid, this.bench, job);
   }
 
   private async status(asker: Asker): Promise<Outcome> {
@@ -167,6 +209,13 @@ export class Desk {
       throw error;
     }
   }
+}
+
+/** For an order whose host agent has fallen silent. */
+function doubtText({ sid, deed, isNow }: Order): string {
+  const see = 'See `picket power status`.';
+  if (deed === 'on' || isNow) return see;
+  return `${see} Board ${sid} may be halted with its power on: then ${restartText(sid)}.`;
 }
 
 /** Who reaches the relay knows more, and most of all who has switched it. */

@@ -7,7 +7,15 @@ import type { Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { Listener, type ListenPolicy } from '../../../node/net/listener.ts';
 import { LogBurst } from '../../../node/net/log-burst.ts';
-import { BEAT_MS, type Order, type Outcome, outcome, type Say, type Word } from './orders.ts';
+import {
+  BEAT_MS,
+  type Order,
+  type Outcome,
+  outcome,
+  type Say,
+  type Word,
+  wordOf,
+} from './orders.ts';
 import { FrameCutter, newChallenge, ORDER_BYTES_MAX, openOrder, sealWord } from './sealed.ts';
 
 export interface OrderPortOptions {
@@ -26,6 +34,15 @@ const STRANGER_MS = 2000;
 const STRANGERS_MAX = 16;
 /** Orders that may be carried out at a time. */
 const ORDERS_MAX = 8;
+/** The latest orders, whose outcome is kept for a sender that dials again. */
+const RESUMABLE_MAX = 64;
+
+/** An order with an id, and the connection that receives its words. */
+interface Resumable {
+  readonly result: Promise<Outcome>;
+  send: (word: Word) => void;
+  socket: net.Socket;
+}
 
 export class OrderPort {
   private readonly options: OrderPortOptions;
@@ -34,6 +51,7 @@ export class OrderPort {
   /** Connections without a valid order, oldest first. */
   private readonly strangers = new Set<net.Socket>();
   private readonly known = new Set<net.Socket>();
+  private readonly resumable = new Map<number, Resumable>();
 
   constructor(options: OrderPortOptions) {
     this.options = options;
@@ -99,7 +117,7 @@ export class OrderPort {
   }
 
   private async obey(socket: net.Socket, order: Order, mac: Buffer): Promise<void> {
-    const { carryOut, key, timers } = this.options;
+    const { key, timers } = this.options;
     let count = 0;
     const send = (word: Word): void => {
       if (!socket.destroyed) socket.write(sealWord(word, count++, mac, key));
@@ -110,12 +128,33 @@ export class OrderPort {
       cancel = timers.after(BEAT_MS, beat);
     };
     beat();
-    const isTooMuch = this.known.size > ORDERS_MAX;
-    const result = isTooMuch
-      ? outcome('failed', 'This host has too many orders at a time; try it again.')
-      : await carryOut(order, (text) => send({ type: 'step', text }));
+    const result = await this.outcomeOf(order, socket, send);
     cancel();
     send({ type: 'outcome', outcome: result });
-    socket.end();
+    // A sender that has lost its power never closes its end, and must not keep its slot.
+    socket.destroySoon();
+  }
+
+  private outcomeOf(order: Order, socket: net.Socket, send: Resumable['send']): Promise<Outcome> {
+    const { carryOut } = this.options;
+    const { id, deed } = order;
+    const earlier = id === undefined ? undefined : this.resumable.get(id);
+    if (earlier !== undefined) {
+      earlier.socket.destroy();
+      Object.assign(earlier, { socket, send });
+      return earlier.result;
+    }
+    if (this.known.size > ORDERS_MAX) {
+      const text = 'This host has too many orders at a time; try it again.';
+      return Promise.resolve(outcome('failed', text));
+    }
+    const receiver = { socket, send };
+    const result = carryOut(order, (text, isProgress) => receiver.send(wordOf(text, isProgress)));
+    if (id !== undefined && deed !== 'busy') {
+      this.resumable.set(id, Object.assign(receiver, { result }));
+      const [oldest = id] = this.resumable.keys();
+      if (this.resumable.size > RESUMABLE_MAX) this.resumable.delete(oldest);
+    }
+    return result;
   }
 }

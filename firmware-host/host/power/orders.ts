@@ -30,6 +30,11 @@ export interface Order {
   readonly isNow: boolean;
   /** The number that a refusal gave, from somebody who means it. */
   readonly anyway: number | null;
+  /**
+   * Between host agents: names an order, so that its sender can resume it on a new connection, by
+   * sending `busy` with the same id. 0.2.0 ignores the field, and answers `busy` without a text.
+   */
+  readonly id?: number;
 }
 
 /** How the power of one board is. Null: not known. */
@@ -67,11 +72,12 @@ export interface Outcome {
 export type Word =
   /** What is being done now, for people. */
   | { readonly type: 'step'; readonly text: string }
-  /** It is still being done. */
-  | { readonly type: 'beat' }
+  /** It is still being done. Progress travels here, because 0.2.0 hangs up on a new type. */
+  | { readonly type: 'beat'; readonly text?: string }
   | { readonly type: 'outcome'; readonly outcome: Outcome };
 
-export type Say = (text: string) => void;
+/** `isProgress`: the text repeats what is being waited for, and is no new step. */
+export type Say = (text: string, isProgress?: boolean) => void;
 
 /** How often a host that is at work says so, and after how long silence means that it hangs. */
 export const BEAT_MS = 1000;
@@ -88,6 +94,15 @@ export function outcome(end: End, text: string, more: Partial<Outcome> = {}): Ou
   return { end, text, number: null, boards: [], switching: null, ...more };
 }
 
+export function wordOf(text: string, isProgress = false): Word {
+  return { type: isProgress ? 'beat' : 'step', text };
+}
+
+/** Passes on the text of a step or of a progress report. */
+export function forward(word: Word, say: Say): void {
+  if (word.type !== 'outcome' && word.text !== undefined) say(word.text, word.type === 'beat');
+}
+
 /** Null for an order that is none, or that a later version has. */
 export function decodeOrder(fields: Fields): Order | null {
   const deed = DEEDS.find((known) => known === fields.get('deed'));
@@ -98,14 +113,16 @@ export function decodeOrder(fields: Fields): Order | null {
     return null;
   const isCut = deed === 'off' || deed === 'cycle';
   if (isCut && forMs < OFF_MS_MIN) return null;
-  return { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
+  const order = { deed, sid, forMs, isNow, anyway: countOf(fields.get('anyway')) };
+  const id = countOf(fields.get('id'));
+  return id === null ? order : { ...order, id };
 }
 
 /** Null for a word of another version. */
 export function decodeWord(fields: Fields): Word | null {
   switch (fields.get('type')) {
     case 'beat':
-      return { type: 'beat' };
+      return fields.has('text') ? wordOf(textOf(fields.get('text')), true) : { type: 'beat' };
     case 'step':
       return { type: 'step', text: textOf(fields.get('text')) };
     case 'outcome': {

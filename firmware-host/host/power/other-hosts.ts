@@ -1,9 +1,18 @@
 /** Gives orders to the hosts of other boards. Only a host with the cluster key has any. */
 
+import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';
 import { dial } from '../../../node/net/names.ts';
 import type { HostPort } from '../../../node/net/sockets.ts';
-import { type Order, type Outcome, type Say, SILENCE_MS } from './orders.ts';
+import {
+  BEAT_MS,
+  forward,
+  type Order,
+  type Outcome,
+  plainOrder,
+  type Say,
+  SILENCE_MS,
+} from './orders.ts';
 import { CHALLENGE_BYTES, FrameCutter, openWord, sealOrder, WORD_BYTES_MAX } from './sealed.ts';
 
 export interface OtherHostsOptions {
@@ -17,13 +26,16 @@ export interface OtherHostsOptions {
 /** For what is only looked up: a board that is off must not hold the others up. */
 export const LOOK_MS_MAX = 2000;
 
+/** How often one order is resumed on a new connection. */
+const REDIALS_MAX = 3;
+
 const REFUSES =
   'refuses orders from this board: the file of picket.cluster.keyFile has to hold the same on both';
 
 /** No answer, or none any more. */
 export class HostSilentError extends Error {
   override readonly name = 'HostSilentError';
-  /** It had begun: nobody knows how far it came. */
+  /** It may have begun: nobody knows how far it came. */
   readonly hasBegun: boolean;
   /** It runs, and has closed the connection on the order. */
   readonly isRefused: boolean;
@@ -45,6 +57,38 @@ export class OtherHosts {
   /** Empty without a key. */
   get sids(): readonly number[] {
     return this.options.key === undefined ? [] : [...this.options.places.keys()];
+  }
+
+  /** The board that host agent `sid` is switching; null if none, or if it is silent. */
+  async switchingAt(sid: number): Promise<number | null> {
+    try {
+      return (await this.ask(sid, plainOrder('busy'), undefined, LOOK_MS_MAX)).switching;
+    } catch (error) {
+      if (error instanceof HostSilentError) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * As `ask`, for an order that switches a board. If the connection falls silent, it dials again and
+   * resumes the order, which is never sent twice.
+   */
+  async command(sid: number, order: Order, say: Say): Promise<Outcome> {
+    const id = randomInt(2 ** 32);
+    try {
+      return await this.ask(sid, { ...order, id }, say);
+    } catch (error) {
+      if (!(error instanceof HostSilentError && error.hasBegun)) throw error;
+      for (let redial = 0; redial < REDIALS_MAX; redial += 1) {
+        say(`${error.message} Dialling it again.`, true);
+        await new Promise<void>((resolve) => this.options.timers.after(BEAT_MS, resolve));
+        const resumed = await this.ask(sid, { ...plainOrder('busy'), id }, say).catch(() => null);
+        // No text: it has restarted, never got the order, or is of version 0.2.0.
+        if (resumed?.text === '') break;
+        if (resumed !== null) return resumed;
+      }
+      throw error;
+    }
   }
 
   /**
@@ -79,7 +123,7 @@ export class OtherHosts {
           hasBegun = true;
           cancel();
           cancel = timers.after(SILENCE_MS, giveUp);
-          if (word.type === 'step') say(word.text);
+          forward(word, say);
           if (word.type !== 'outcome') continue;
           resolve(word.outcome);
           return giveUp();
@@ -90,6 +134,8 @@ export class OtherHosts {
       socket.on('close', () => {
         cancel();
         const isRefused = answer.isAsked && !hasBegun && !isGivenUp;
+        // An order that was sent may have arrived although no answer did.
+        hasBegun ||= answer.isAsked && !isRefused;
         const what = isRefused ? REFUSES : `does not answer${hasBegun ? ' any more' : ''}`;
         const message = `The host of board ${sid} ${what}.`;
         reject(new HostSilentError(message, { hasBegun, isRefused }));

@@ -6,6 +6,7 @@
  * `who-may.ts`.
  */
 import type { HostContext, HostPart } from '../part.ts';
+import { brokerOnBoard } from './broker-place.ts';
 import { CommandPort } from './command-port.ts';
 import { Desk } from './desk.ts';
 import type { Ensemble } from './ensemble.ts';
@@ -57,6 +58,7 @@ export class PowerPart implements HostPart {
       ensemble: options.ensemble,
       others: new OtherHosts({ sid, key, places: others, timers: clock }),
       findMachine: options.findMachine ?? machineOf,
+      brokerOn: (board) => brokerOnBoard(config, board),
       runOf: (board) => context.peer.word?.runs.get(board) ?? null,
       paces: { ...PACES, ...options.paces },
     });

@@ -20,7 +20,7 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Outc
   const command = host.poweroff.join(' ');
   log.warn(`the peer has stopped, and the board shuts down: ${command}`);
   try {
-    await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX });
+    await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX, killSignal: 'SIGKILL' });
     return outcome('done', `Board ${sid} shuts down.`);
   } catch (error) {
     const [why = ''] = (error instanceof Error ? error.message : String(error))

@@ -16,6 +16,8 @@ export interface Workbench {
   readonly ensemble: Ensemble;
   readonly others: OtherHosts;
   readonly findMachine: (sid: number) => Promise<Machine>;
+  /** The URL of the MQTT broker that switches a board, if it runs on that board. */
+  readonly brokerOn: (sid: number) => Promise<string | null>;
   /** The name of the last run of a board's peer, as the peer of this board knows it. */
   readonly runOf: (sid: number) => string | null;
   readonly paces: Paces;
@@ -28,6 +30,8 @@ export interface Paces {
   readonly haltMs: number;
   /** systemd gives a service 90 seconds to stop. */
   readonly downMsMax: number;
+  /** How long the cut of a halted board is retried. */
+  readonly cutMsMax: number;
   /** How long the ensemble may take to see that a board has gone. */
   readonly seenMsMax: number;
   /** From power to a peer at work. */
@@ -38,6 +42,7 @@ export const PACES: Paces = {
   lookMs: 500,
   haltMs: 10_000,
   downMsMax: 120_000,
+  cutMsMax: 30_000,
   seenMsMax: 15_000,
   startMsMax: 180_000,
 };

@@ -3,6 +3,7 @@ import net from 'node:net';
 import path from 'node:path';
 import {
   decodeWord,
+  forward,
   type Order,
   type Outcome,
   POWER_SOCKET,
@@ -26,7 +27,7 @@ export function askOwnHost(place: Place, order: Order, say: Say): Promise<Outcom
       clearTimeout(timer);
       timer = setTimeout(() => socket.destroy(), SILENCE_MS);
       const word = decodeWord(fields);
-      if (word?.type === 'step') say(word.text);
+      if (word !== null) forward(word, say);
       if (word?.type !== 'outcome') return;
       resolve(word.outcome);
       link.close();

@@ -10,7 +10,13 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { Desk } from '../../../firmware-host/host/power/desk.ts';
 import type { Sight } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
-import { type Deed, type Outcome, plainOrder } from '../../../firmware-host/host/power/orders.ts';
+import {
+  type Deed,
+  type Order,
+  type Outcome,
+  outcome,
+  plainOrder,
+} from '../../../firmware-host/host/power/orders.ts';
 import { OtherHosts } from '../../../firmware-host/host/power/other-hosts.ts';
 import { Refusals } from '../../../firmware-host/host/power/refusals.ts';
 import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
@@ -25,6 +31,7 @@ const BOOT_MS = 1000;
 /** Beside Apache's servers, the others miss a board as late as that. */
 const MISS_MS = 10_000;
 const STEP_MS = 50;
+const CYCLE_NOW = { forMs: 5000, isNow: true };
 const KEY = Buffer.from('the key of these boards');
 
 /** Board 2. */
@@ -33,6 +40,12 @@ class SwitchedBoard {
   /** When the relay was switched, and how. */
   readonly told: (readonly [number, 'on' | 'off'])[] = [];
   run = 1;
+  /** How long it keeps answering after it was told to shut down. */
+  haltsAfterMs = 3000;
+  shutDownMs: number | null = null;
+  /** The relay refuses to cut the power until then. */
+  refusesUntilMs = 0;
+  broker: string | null = null;
   private hasPower = true;
   private bootedMs = 0;
   /** When the others miss it, unless it is back by then. */
@@ -48,7 +61,10 @@ class SwitchedBoard {
     hasTimer: false,
     isOn: async () => null,
     on: async () => this.switch('on'),
-    off: async () => this.switch('off'),
+    off: async () => {
+      if (this.clock.nowMs() < this.refusesUntilMs) throw new Error('it is busy');
+      this.switch('off');
+    },
     close: async () => undefined,
   };
 
@@ -59,11 +75,21 @@ class SwitchedBoard {
     if (!hasPower) this.missedMs = this.clock.nowMs() + MISS_MS;
     else this.bootedMs = this.clock.nowMs() + BOOT_MS;
     if (hasPower) this.run += 1;
+    this.shutDownMs = null;
+  }
+
+  get isUp(): boolean {
+    const haltMs = (this.shutDownMs ?? Number.POSITIVE_INFINITY) + this.haltsAfterMs;
+    return this.hasPower && this.clock.nowMs() < haltMs;
+  }
+
+  get orders(): string[] {
+    return this.told.map(([, to]) => to);
   }
 
   look(): Sight {
     const nowMs = this.clock.nowMs();
-    const answers = this.hasPower && nowMs >= this.bootedMs;
+    const answers = this.hasPower && nowMs >= this.bootedMs && this.shutDownMs === null;
     return { answers, isAtWork: answers || nowMs < this.missedMs, away: [] };
   }
 
@@ -82,8 +108,7 @@ describe('switching a board', () => {
 
   afterEach(() => fs.rmSync(directory, { recursive: true }));
 
-  /** With `--now`. Ends when the order is carried out. */
-  async function order(deed: Deed, forMs: number, board: SwitchedBoard): Promise<Outcome> {
+  function deskFor(board: SwitchedBoard): Desk {
     const { clock, relay } = board;
     const log = new RecordingLog();
     const text = `dataDir=${directory}\npicket.trial=true`;
@@ -97,7 +122,12 @@ describe('switching a board', () => {
     };
     const context = { config, clock, log, clusterKey: KEY, peer };
     const restore = (): Promise<void> => relay.on();
-    const desk = new Desk(context, {
+    const others = new OtherHosts({ sid: 1, key: KEY, places: new Map(), timers: clock });
+    others.ask = async () => {
+      board.shutDownMs = clock.nowMs();
+      return outcome('done', 'Board 2 shuts down.');
+    };
+    return new Desk(context, {
       ownSid: 1,
       clock,
       relays: new RelayBank(new Map([[2, async () => relay]])),
@@ -107,22 +137,38 @@ describe('switching a board', () => {
         maySpare: async () => ({ isSpare: true, text: 'Yes.' }),
         lookAt: async () => board.look(),
       },
-      others: new OtherHosts({ sid: 1, key: KEY, places: new Map(), timers: clock }),
-      findMachine: async () => ({ answers: async () => false }),
+      others,
+      findMachine: async () => ({ answers: async () => board.isUp }),
+      brokerOn: async () => board.broker,
       runOf: () => `run ${board.run}`,
       paces: PACES,
     });
+  }
+
+  /** Starts an order. `end` lets time pass until it is over. */
+  function begin(desk: Desk, board: SwitchedBoard, deed: Deed, more: Partial<Order> = {}) {
     const ends: Outcome[] = [];
-    const asked = { ...plainOrder(deed, 2), forMs, isNow: true };
-    void desk.carryOut(asked, 'person', () => undefined).then((end) => ends.push(end));
-    for (let ms = 0; ends.length === 0; ms += STEP_MS) {
-      assert.ok(ms < 300_000, 'the order has no end');
+    const lines: string[] = [];
+    const asked = { ...plainOrder(deed, 2), forMs: 600_000, ...more };
+    void desk.carryOut(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
+    const end = async (): Promise<Outcome> => {
+      await pass(board, 300_000, () => ends.length > 0);
+      assert.ok(ends[0] !== undefined, 'the order has no end');
+      return ends[0];
+    };
+    return { lines, end };
+  }
+
+  async function pass({ clock }: SwitchedBoard, ms: number, isOver = () => false): Promise<void> {
+    for (let goneMs = 0; goneMs < ms && !isOver(); goneMs += STEP_MS) {
       await turns(2);
       clock.time.runFor(STEP_MS);
     }
-    const [end] = ends;
-    assert.ok(end !== undefined);
-    return end;
+  }
+
+  /** With `--now`. Ends when the order is carried out. */
+  function order(deed: Deed, forMs: number, board: SwitchedBoard): Promise<Outcome> {
+    return begin(deskFor(board), board, deed, { forMs, isNow: true }).end();
   }
 
   it('blames no wiring where the board is back before the others have missed it', async () => {
@@ -157,5 +203,95 @@ describe('switching a board', () => {
     assert.equal(end, 'done', text);
     const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
     assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 5500, `off for ${backMs - cutMs} ms`);
+  });
+
+  it('retries the cut of a halted board', async () => {
+    const board = new SwitchedBoard();
+    board.refusesUntilMs = 25_000;
+    const { end, text } = await begin(deskFor(board), board, 'off').end();
+    assert.equal(end, 'done', text);
+    assert.deepEqual(board.orders, ['off']);
+  });
+
+  it('reports a board that stays halted, with a command that starts it', async () => {
+    const board = new SwitchedBoard();
+    const desk = deskFor(board);
+    board.refusesUntilMs = 100_000;
+    const { end, text } = await begin(desk, board, 'off').end();
+    assert.equal(end, 'failed');
+    assert.match(text, /^Board 2 is halted\. .*it is busy.*`picket power cycle 2 --now`/);
+    board.refusesUntilMs = 0;
+    assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
+    assert.equal(board.run, 2);
+  });
+
+  it('cuts the power of a board that halts just before the time limit', async () => {
+    const board = new SwitchedBoard();
+    board.haltsAfterMs = PACES.downMsMax - 2000;
+    await begin(deskFor(board), board, 'off').end();
+    assert.deepEqual(board.orders, ['off']);
+  });
+
+  it('shuts no board down whose relay would refuse, or depends on that board', async () => {
+    const [locked, hosting] = [new SwitchedBoard(), new SwitchedBoard()];
+    locked.relay.checkOff = () => Promise.reject(new Error('it is locked'));
+    hosting.broker = 'mqtt://board2';
+    for (const [board, why] of [
+      [locked, /^Board 2 is not shut down: it is locked/],
+      [hosting, /^Board 2 is not shut down: .* mqtt:\/\/board2, which runs on that board/],
+    ] as const) {
+      assert.match((await begin(deskFor(board), board, 'off').end()).text, why);
+      assert.deepEqual([board.shutDownMs, board.orders], [null, []]);
+    }
+  });
+
+  it('reports progress while a board keeps answering, and lets `on` cancel', async () => {
+    const board = new SwitchedBoard();
+    const desk = deskFor(board);
+    board.haltsAfterMs = Number.POSITIVE_INFINITY;
+    const off = begin(desk, board, 'off');
+    await pass(board, 25_000);
+    const progress = off.lines.filter((line) => /To cancel, run `picket power on 2`/.test(line));
+    assert.equal(progress.length, 2, off.lines.join('\n'));
+    assert.match((await begin(desk, board, 'off').end()).text, /being switched.* To cancel/);
+    assert.equal((await begin(desk, board, 'on').end()).end, 'done');
+    assert.match((await off.end()).text, /^Cancelled: the power is not cut\. .* cycle 2 --now/);
+    assert.ok(board.clock.nowMs() < 30_000);
+    await pass(board, 1000);
+    board.clock.time.runFor(3_600_000);
+    assert.deepEqual(board.orders, []);
+  });
+
+  it('restarts a board that has halted already when `on` cancels', async () => {
+    const board = new SwitchedBoard();
+    const desk = deskFor(board);
+    begin(desk, board, 'off');
+    await pass(board, 5000);
+    const { end, text } = await begin(desk, board, 'on').end();
+    assert.equal(end, 'done', text);
+    assert.deepEqual([board.orders, board.run], [['off', 'on'], 2]);
+  });
+
+  it('lets `on` end a long cycle, but not before the board was off for five seconds', async () => {
+    const board = new SwitchedBoard();
+    const desk = deskFor(board);
+    board.look = () => ({ answers: board.isUp, isAtWork: board.isUp, away: [] });
+    const cycle = begin(desk, board, 'cycle', { forMs: 3_600_000, isNow: true });
+    await pass(board, 1000);
+    assert.equal((await begin(desk, board, 'on').end()).end, 'done');
+    assert.match((await cycle.end()).text, /^Cancelled/);
+    const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
+    assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 6000, `off for ${backMs - cutMs} ms`);
+  });
+
+  it('reports progress while a server does not start, and lets `--now` take over', async () => {
+    const board = new SwitchedBoard();
+    const desk = deskFor(board);
+    board.shutDownMs = 0;
+    const on = begin(desk, board, 'on');
+    await pass(board, 15_000);
+    assert.match(on.lines.join('\n'), /^After 10 s: waiting for server 2 to start/m);
+    assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
+    assert.match((await on.end()).text, /^Cancelled/);
   });
 });

@@ -1,0 +1,116 @@
+/** Connections between host agents that fall silent without closing, as behind a rebooted router. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { it, type TestContext } from 'node:test';
+import { OrderPort } from '../../firmware-host/host/power/order-port.ts';
+import {
+  type Order,
+  type Outcome,
+  outcome,
+  plainOrder,
+  SILENCE_MS,
+} from '../../firmware-host/host/power/orders.ts';
+import { OtherHosts } from '../../firmware-host/host/power/other-hosts.ts';
+import { sealOrder } from '../../firmware-host/host/power/sealed.ts';
+import { eventually, ManualTimers, RecordingLog } from '../helpers/ports.ts';
+import { claimPorts } from '../helpers/processes.ts';
+
+const key = Buffer.from('the key of these two boards');
+const OFF: Order = { ...plainOrder('off', 3), forMs: 60_000 };
+const host = '127.0.0.1';
+
+/** The host agent of board 2. An `off` lasts until `finish` is called. */
+async function agent(test: TestContext) {
+  const [port = 0] = await claimPorts(1);
+  const deeds: string[] = [];
+  let finish = (_: Outcome): void => undefined;
+  const finished = new Promise<Outcome>((resolve) => {
+    finish = resolve;
+  });
+  const orders = new OrderPort({
+    sid: 2,
+    key,
+    listenHost: host,
+    listenPort: port,
+    timers: new ManualTimers(),
+    log: new RecordingLog(),
+    carryOut: async ({ deed }, say) => {
+      deeds.push(deed);
+      if (deed !== 'off') return outcome('done', '');
+      say('It has begun.');
+      return await finished;
+    },
+  });
+  await orders.start();
+  test.after(() => orders.stop());
+  return { port, deeds, finish };
+}
+
+/** Forwards connections to `port`, and can forget them without telling either side. */
+async function router(test: TestContext, port: number) {
+  const sockets: net.Socket[] = [];
+  const route = { port };
+  const server = net.createServer((near) => {
+    const far = net.connect(route.port, host);
+    for (const socket of [near, far]) sockets.push(socket.on('error', () => undefined));
+    near.pipe(far).pipe(near);
+  });
+  const [own = 0] = await claimPorts(1);
+  await once(server.listen(own, host), 'listening');
+  test.after(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  const forget = (): void => {
+    for (const socket of sockets) socket.unpipe();
+  };
+  return { port: own, route, forget };
+}
+
+function sender(port: number, timers = new ManualTimers()): OtherHosts {
+  return new OtherHosts({ sid: 1, key, places: new Map([[2, { host, port }]]), timers });
+}
+
+/** Sends an `off`, and lets the router forget its connection while the order runs. */
+async function interrupted(test: TestContext, port: number, nextPort = port) {
+  const way = await router(test, port);
+  const timers = new ManualTimers();
+  const lines: string[] = [];
+  const result = sender(way.port, timers).command(2, OFF, (text) => lines.push(text));
+  await eventually('the first step', () => lines.length === 1);
+  way.forget();
+  way.route.port = nextPort;
+  timers.advance(SILENCE_MS);
+  await eventually('the silence to be noticed', () => /Dialling it again/.test(lines.join()));
+  timers.advance(1000);
+  return { result };
+}
+
+it('dials again after a silence, and gets the outcome without repeating the order', async (test) => {
+  const { port, deeds, finish } = await agent(test);
+  const { result } = await interrupted(test, port);
+  finish(outcome('done', 'Board 3 is off.'));
+  assert.equal((await result).text, 'Board 3 is off.');
+  assert.deepEqual(deeds, ['off']);
+});
+
+it('reports the silence if the agent does not know the order, as with 0.2.0', async (test) => {
+  const [first, second] = [await agent(test), await agent(test)];
+  const { result } = await interrupted(test, first.port, second.port);
+  await assert.rejects(result, { hasBegun: true, message: /does not answer any more/ });
+  assert.deepEqual(second.deeds, ['busy']);
+});
+
+it('keeps no slot for senders that never close their connections', async (test) => {
+  const { port } = await agent(test);
+  for (let count = 0; count < 9; count += 1) {
+    const socket = net.connect({ host, port, allowHalfOpen: true });
+    test.after(() => socket.destroy());
+    const [challenge] = await once(socket, 'data');
+    socket.write(sealOrder(plainOrder('status'), [1, 2], challenge, key).frame);
+    await once(socket.resume(), 'end');
+  }
+  const { end, text } = await sender(port).ask(2, plainOrder('status'));
+  assert.equal(end, 'done', text);
+});
