@@ -25,6 +25,10 @@ options:
     description: Users that may only subscribe, as a dictionary from name to password.
     type: raw
     default: {}
+  plugs:
+    description: Logins of Tasmota and Shelly plugs, as a dictionary from topic to password.
+    type: raw
+    default: {}
   anonymous:
     description: Whether clients may subscribe without a password.
     type: bool
@@ -58,6 +62,7 @@ OPTIONS = {
     'username': {'type': 'str', 'default': 'picket'},
     'password': {'type': 'raw', 'no_log': True},
     'readers': {'type': 'raw', 'default': {}, 'no_log': True},
+    'plugs': {'type': 'raw', 'default': {}, 'no_log': True},
     'anonymous': {'type': 'bool', 'default': False},
     'persistence': {'type': 'bool', 'default': False},
 }

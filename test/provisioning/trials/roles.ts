@@ -59,7 +59,11 @@ await pi.sh(`${STICK_LINKS_SCRIPT}
   apt-get download dphys-swapfile
   dpkg-deb --extract dphys-swapfile*.deb swap
   systemctl enable "$(find "$PWD/swap" -name dphys-swapfile.service)"
-  systemctl disable fstrim.timer`);
+  systemctl disable fstrim.timer
+  mkdir -p /usr/lib/systemd/{system,journald}.conf.d
+  printf '[Manager]\\nRuntimeWatchdogSec=1m\\n' >/usr/lib/systemd/system.conf.d/40-rpi.conf
+  printf '[Journal]\\nStorage=volatile\\n' >/usr/lib/systemd/journald.conf.d/40-rpi.conf
+  systemctl daemon-reexec`);
 
 function start(options: string): Play {
   const args = options.split(' ');
@@ -128,6 +132,9 @@ test('base sets up both boards, and only the Pi asks for a reboot', async () => 
   await assert.rejects(pi.sh('systemctl is-enabled dphys-swapfile'));
   await plain.sh('test ! -e /run/reboot-required; ls /run/log/journal/*/system.journal');
   assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=14s/);
+  assert.match(await pi.sh('systemctl show -p RuntimeWatchdogUSec'), /=1min/);
+  assert.match(await pi.sh('cat /etc/default/chrony'), /^DAEMON_OPTS="-F 1 -s"$/m);
+  await pi.sh('test -e /var/lib/chrony/chrony.drift');
 });
 
 test('the broker lets the peers publish, other users connect, and nobody else in', async () => {
@@ -180,6 +187,7 @@ test('changed variables take effect, and the peer runs on', async () => {
   assert.match(await pi.sh('systemctl show picket-host'), /ActiveState=inactive.*State=disabled/s);
   assert.match(await plain.sh('systemctl show -p RuntimeWatchdogUSec'), /=0/);
   assert.equal(await plain.sh('chronyc -c sources; ls /run/log/journal'), '');
+  assert.equal(await pi.sh('ls /run/log/journal'), '');
   await assert.rejects(publish({}, 1884), /Publish/);
 });
 

@@ -1,4 +1,6 @@
 """The texts that the roles base, host and mosquitto write, and how they resume after a cut."""
+import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -11,8 +13,11 @@ from ansible_collections.picket.cluster.plugins.module_utils.setup import (
     changes,
     clock,
     flash,
+    kernel,
     serial_line,
 )
+
+MOSQUITTO = '/usr/sbin/mosquitto'
 
 
 class BootFiles(unittest.TestCase):
@@ -59,6 +64,38 @@ class Clock(unittest.TestCase):
             clock.settings_for([], ['a b'])
 
 
+class Trixie(unittest.TestCase):
+    """Raspberry Pi OS trixie enables the watchdog, has a volatile journal, and no fake-hwclock."""
+
+    def written(self, work, config=''):
+        run = mock.Mock()
+        with mock.patch.object(kernel.system, 'run', return_value=config):
+            work(run)
+        return run.configure.call_args.args[1]
+
+    def test_a_watchdog_of_the_image_is_kept(self):
+        main = '# /etc/systemd/system.conf\n[Manager]\n#RuntimeWatchdogSec=off\n\n'
+        image = '# /usr/lib/systemd/system.conf.d/40-rpi.conf\n[Manager]\nRuntimeWatchdogSec={}\n\n'
+        own = '# /etc/systemd/system.conf.d/picket-watchdog.conf\nRuntimeWatchdogSec=14s\n'
+        for config, is_kept in [(main, False), (main + own, False), (image.format('0'), False),
+                                (main + image.format('1m') + own, True)]:
+            [file] = self.written(lambda run: kernel.set_watchdog(run, True), config)
+            self.assertEqual(file.state == 'absent', is_kept, config)
+
+    def test_the_log_is_kept_when_it_is_not_to_be_in_memory(self):
+        [file] = self.written(lambda run: flash.set_log_in_memory(run, False, '32M'))
+        self.assertIn('Storage=persistent', file.content)
+
+    def test_chronyd_restores_the_date_and_keeps_its_other_options(self):
+        for before, after in {
+            '# DAEMON_OPTS=\nDAEMON_OPTS="-F 1"\n': '# DAEMON_OPTS=\nDAEMON_OPTS="-F 1 -s"\n',
+            'DAEMON_OPTS=-4\nA=b\n': 'DAEMON_OPTS="-4 -s"\nA=b\n',
+            '': '\nDAEMON_OPTS="-s"\n',
+        }.items():
+            for text in (before, after):
+                self.assertEqual(clock.with_restore_option(text), after)
+
+
 class SerialLine(unittest.TestCase):
     def test_settings_by_model(self) -> None:
         for model, last in {
@@ -86,6 +123,32 @@ class BrokerUsers(unittest.TestCase):
         after = broker_users.password_file({'a': '1', 'b': 'new'}, before)
         self.assertEqual([line in before for line in after.splitlines()], [True, False])
 
+    @unittest.skipUnless(shutil.which(MOSQUITTO) and shutil.which('mosquitto_pub'), 'no mosquitto')
+    def test_a_plug_may_answer_and_nothing_else(self):
+        plugs = {'plug2': 'x', 'plug3': 'x'}
+        users = broker_users.checked_users('picket', 'x', {'panel': 'x'}, plugs)
+        with tempfile.TemporaryDirectory() as top:
+            Path(top, 'passwords').write_text(broker_users.password_file(users, ''))
+            Path(top, 'acl').write_text(broker_users.rights_file('picket', users, plugs))
+            Path(top, 'conf').write_text(f'user root\nlistener 0 {top}/socket\n'
+                                         f'password_file {top}/passwords\nacl_file {top}/acl\n')
+
+            def may_publish(topic):
+                login = ['--unix', f'{top}/socket', '-u', 'plug2', '-P', 'x', '-V', '5', '-q', '1']
+                done = subprocess.run(['mosquitto_pub', *login, '-t', topic, '-n'],
+                                      capture_output=True, check=True)
+                return b'Not authorized' not in done.stderr
+
+            command = [MOSQUITTO, '-c', f'{top}/conf']
+            with subprocess.Popen(command, stderr=subprocess.PIPE) as broker:
+                try:
+                    next(line for line in broker.stderr if b'running' in line)
+                    answers = ['stat/plug2/RESULT', 'tele/plug2/LWT', 'picket-power-1f/rpc']
+                    others = ['picket/cursor', 'cmnd/plug3/Power', 'stat/plug3/RESULT', 'plug3/rpc']
+                    self.assertEqual(list(filter(may_publish, answers + others)), answers)
+                finally:
+                    broker.kill()
+
     def test_refusals_name_the_variable(self) -> None:
         for arguments, why in [
             (('a', None, {}), 'picket_mqtt_password is not set'),
@@ -93,6 +156,8 @@ class BrokerUsers(unittest.TestCase):
             (('a:b', 'x', {}), 'picket_mqtt_username'),
             (('a', 'x', ['b']), 'picket_mqtt_users is no dictionary'),
             (('a', 'x', {'a': 'y'}), 'the user of the peers'),
+            (('a', 'x', {'b': 'y'}, {'b': 'z'}), 'picket_mqtt_plugs has "b"'),
+            (('a', 'x', {}, {'#': 'z'}), 'a name in picket_mqtt_plugs'),
             (('a', 'x', {'b': 'y\nz'}), 'picket_mqtt_users.b is not one line'),
         ]:
             with self.assertRaisesRegex(Failure, why):

@@ -17,8 +17,8 @@ ACCESS_KEY = re.compile(
 
 
 def set_up(changes: Changes, port: int, username: str, password: object, readers: object,
-           anonymous: bool, persistence: bool) -> None:
-    users = broker_users.checked_users(username, password, readers)
+           plugs: object, anonymous: bool, persistence: bool) -> None:
+    users = broker_users.checked_users(username, password, readers, plugs)
     if not 1024 <= port <= 65535:
         raise Failure(f'picket_mqtt_port is {port}: choose a port from 1024 to 65535')
     _refuse_foreign_broker()
@@ -27,7 +27,7 @@ def set_up(changes: Changes, port: int, username: str, password: object, readers
     passwords = broker_users.password_file(users, durable.read_text(PASSWORDS) or '')
     files = [
         WantedFile(PASSWORDS, passwords, secret=True, **private),
-        WantedFile(RIGHTS, HEADER + broker_users.rights_file(username, users), **private),
+        WantedFile(RIGHTS, HEADER + broker_users.rights_file(username, users, plugs), **private),
         # Last, so that the files which it names are there whenever the broker starts.
         settings_file(
             SETTINGS,

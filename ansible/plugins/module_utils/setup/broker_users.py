@@ -7,7 +7,7 @@ import base64
 import hashlib
 import os
 import re
-from typing import Any
+from typing import Any, Collection
 
 from ..peer.system import Failure
 
@@ -16,18 +16,23 @@ ITERATIONS = 101
 SALT_BYTES = 12
 
 
-def checked_users(username: str, password: Any, readers: Any) -> dict[str, str]:
+def checked_users(username: str, password: Any, readers: Any, plugs: Any = None) -> dict[str, str]:
     """All users with their passwords. No message quotes a password."""
-    if not isinstance(readers, dict):
-        raise Failure('picket_mqtt_users is no dictionary: write it as {NAME: PASSWORD}')
-    if username in readers:
-        raise Failure(f'picket_mqtt_users has "{username}", the user of the peers: rename it')
     _check_name('picket_mqtt_username', username)
     _check_password('picket_mqtt_password', password)
-    for name, secret in readers.items():
-        _check_name('a name in picket_mqtt_users', name)
-        _check_password(f'picket_mqtt_users.{name}', secret)
-    return {username: password, **readers}
+    users = {username: password}
+    groups = {'picket_mqtt_users': readers, 'picket_mqtt_plugs': {} if plugs is None else plugs}
+    for field, group in groups.items():
+        if not isinstance(group, dict):
+            raise Failure(f'{field} is no dictionary: write it as {{NAME: PASSWORD}}')
+        for name, secret in group.items():
+            if name in users:
+                owner = 'the user of the peers' if name == username else 'as picket_mqtt_users does'
+                raise Failure(f'{field} has "{name}", {owner}: rename it')
+            _check_name(f'a name in {field}', name)
+            _check_password(f'{field}.{name}', secret)
+            users[name] = secret
+    return users
 
 
 def password_file(users: dict[str, str], present: str) -> str:
@@ -41,14 +46,30 @@ def password_file(users: dict[str, str], present: str) -> str:
     return ''.join(lines)
 
 
-def rights_file(writer: str, users: dict[str, str]) -> str:
-    """Only the peers publish, so that nobody can forge what they report."""
+def rights_file(writer: str, users: dict[str, str], plugs: Collection[str] = ()) -> str:
+    """Only the servers publish everywhere, so that nobody can forge what they report."""
     # Lines before the first user are for anonymous clients, where those are let in.
     lines = ['topic read #']
     for name in sorted(users):
+        if name in plugs:
+            lines += ['', f'user {name}', *_rights_of_plug(name, plugs)]
+            continue
         right = 'readwrite' if name == writer else 'read'
         lines += ['', f'user {name}', f'topic {right} #', 'topic read $SYS/#']
     return '\n'.join(lines) + '\n'
+
+
+def _rights_of_plug(name: str, plugs: Collection[str]) -> list[str]:
+    """The topics of a Tasmota and of a Shelly whose own topic is `name`."""
+    return [
+        f'topic read cmnd/{name}/#',
+        f'topic write stat/{name}/#',
+        f'topic write tele/{name}/#',
+        f'topic readwrite {name}/#',
+        # A Shelly answers on CALLER/rpc, and takes its commands on NAME/rpc.
+        'topic write +/rpc',
+        *(f'topic deny {other}/rpc' for other in sorted(plugs) if other != name),
+    ]
 
 
 def _line(name: str, password: str, salt: bytes) -> str:

@@ -14,6 +14,8 @@ MAIN_AS_SHIPPED = '/usr/share/chrony/chrony.conf'
 # Not in conf.d: chrony.conf reads that first, and would then override makestep.
 SETTINGS = '/etc/chrony/picket.conf'
 INCLUDE = f'include {SETTINGS}\n'
+OPTIONS = '/etc/default/chrony'
+DROP_IN = '/etc/systemd/system/chrony.service.d/picket.conf'
 
 
 def set_up(changes: Changes, other_boards: list[str], servers: list[str]) -> None:
@@ -23,7 +25,7 @@ def set_up(changes: Changes, other_boards: list[str], servers: list[str]) -> Non
     main = (durable.read_text(MAIN) or '').strip('\0') or durable.read_text(MAIN_AS_SHIPPED) or ''
     if INCLUDE not in main:
         main += f'\n{INCLUDE}'
-    _configure(changes, [settings, WantedFile(MAIN, main)])
+    _configure(changes, [settings, WantedFile(MAIN, main), *_restoring_the_date()])
     services.keep_running(changes, UNIT)
 
 
@@ -50,5 +52,37 @@ def settings_for(other_boards: list[str], servers: list[str]) -> list[str]:
     ]
 
 
+def with_restore_option(options: str) -> str:
+    """The text of /etc/default/chrony with -s among the options of chronyd."""
+    lines = list(re.finditer(r'''(?m)^DAEMON_OPTS=(["']?)(.*?)\1[ \t]*(?:#.*)?$''', options))
+    if not lines:
+        return f'{options}\nDAEMON_OPTS="-s"\n'
+    line = lines[-1]
+    words = line[2].split()
+    if '-s' in words:
+        return options
+    return f'{options[:line.start()]}DAEMON_OPTS="{" ".join([*words, "-s"])}"{options[line.end():]}'
+
+
+def _restoring_the_date() -> list[WantedFile]:
+    """Replaces what systemd-timesyncd does for a board without a battery-backed clock.
+
+    With -s, chronyd advances the clock to the modification time of its drift file.
+    """
+    drop_in = settings_file(
+        DROP_IN,
+        '[Unit]',
+        'Before=picket.service picket-host.service',
+        '[Service]',
+        '# chronyd writes this file only once it has synchronised with a time server.',
+        'ExecStopPost=-/usr/bin/touch /var/lib/chrony/chrony.drift')
+    options = (durable.read_text(OPTIONS) or '').strip('\0')
+    return [drop_in, WantedFile(OPTIONS, with_restore_option(options))]
+
+
 def _configure(changes: Changes, files: list[WantedFile]) -> None:
-    changes.configure('chrony', files, lambda: services.restart_if_running(UNIT))
+    def restart() -> None:
+        services.reload_units()
+        services.restart_if_running(UNIT)
+
+    changes.configure('chrony', files, restart)

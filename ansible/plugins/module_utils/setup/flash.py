@@ -15,9 +15,9 @@ ROOT_LINE = re.compile(r'(?m)^([ \t]*[^#\s]\S*[ \t]+/[ \t]+\S+[ \t]+)(\S+)')
 def set_log_in_memory(changes: Changes, is_wanted: bool, size: str) -> None:
     if not re.fullmatch(r'[1-9]\d*[KMG]', size):
         raise system.Failure(f'picket_base_journald_size is "{size}": give a size such as 32M')
-    file = settings_file(
-        '/etc/systemd/journald.conf.d/picket.conf',
-        '[Journal]', 'Storage=volatile', f'RuntimeMaxUse={size}', is_wanted=is_wanted)
+    # Removing the file would not do: Raspberry Pi OS trixie makes the journal volatile itself.
+    lines = ['Storage=volatile', f'RuntimeMaxUse={size}'] if is_wanted else ['Storage=persistent']
+    file = settings_file('/etc/systemd/journald.conf.d/picket.conf', '[Journal]', *lines)
     changes.configure('journald', [file], _restart_journald)
 
 

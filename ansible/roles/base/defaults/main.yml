@@ -11,7 +11,7 @@ picket_base_watchdog: true
 # Switch on memory limits and pressure readings in the cmdline.txt of a Pi.
 picket_base_cgroups: true
 
-# Keep the system's log in memory. It is then lost at each boot.
+# Keep the system's log in memory. It is then lost at each boot. With false it is kept on the card.
 picket_base_journald: true
 
 # How much memory the log may take.

@@ -8,6 +8,9 @@ picket_mqtt_username: picket
 # Users that may only subscribe, as {NAME: PASSWORD}.
 picket_mqtt_users: {}
 
+# Logins of Tasmota and Shelly plugs, as {TOPIC: PASSWORD}. Each may use only its own topics.
+picket_mqtt_plugs: {}
+
 # Whether clients may subscribe without a password.
 picket_mqtt_anonymous: false
 

@@ -5,5 +5,6 @@
     username: "{{ picket_mqtt_username }}"
     password: "{{ picket_mqtt_password | default('') }}"
     readers: "{{ picket_mqtt_users }}"
+    plugs: "{{ picket_mqtt_plugs }}"
     anonymous: "{{ picket_mqtt_anonymous }}"
     persistence: "{{ picket_mqtt_persistence }}"
