@@ -23,6 +23,11 @@ options:
     description: The part of the plan that is for this board.
     type: dict
     required: true
+  names:
+    description: The lines that C(/etc/hosts) is about to get. C(checked) takes their names as known.
+    type: list
+    elements: str
+    default: []
   cluster_key:
     description: The file with the secret that all peers share, in base64.
     type: str
@@ -67,6 +72,7 @@ def main() -> None:
         argument_spec={
             'state': {'type': 'str', 'required': True, 'choices': STATES},
             'plan': {'type': 'dict', 'required': True},
+            'names': {'type': 'list', 'elements': 'str', 'default': []},
             'cluster_key': {'type': 'str', 'required': True, 'no_log': True},
             'mqtt_password': {'type': 'str', 'no_log': True},
         },
@@ -75,13 +81,13 @@ def main() -> None:
     system.conclude(module, lambda: work(module, **module.params))
 
 
-def work(module: AnsibleModule, state: str, plan: dict, cluster_key: str,
+def work(module: AnsibleModule, state: str, plan: dict, names: list, cluster_key: str,
          mqtt_password: str) -> dict:
     board = Board(plan['checkout_config'])
     key = base64.b64decode(cluster_key).decode('utf-8', 'surrogateescape')
     wanted = installation.Installation(board, plan, key, mqtt_password)
     if state == 'checked':
-        return check(module, wanted)
+        return check(module, wanted, names)
     # A server that served when the plan was made may only be in an election now.
     is_idle = not board.running or (plan['is_idle'] and board.is_idle())
     if state == 'started' and not is_idle:
@@ -96,11 +102,11 @@ def work(module: AnsibleModule, state: str, plan: dict, cluster_key: str,
     return {'changed': True, 'needs_restart': False, 'diff': diff}
 
 
-def check(module: AnsibleModule, wanted: installation.Installation) -> dict:
+def check(module: AnsibleModule, wanted: installation.Installation, names: list) -> dict:
     if module.check_mode and wanted.package:
         module.warn('Check mode copies no package, so the new version has not seen zoo.cfg yet.')
     elif wanted.needs_restart():
-        for warning in wanted.check():
+        for warning in wanted.check(names):
             module.warn(warning)
     return {'changed': False}
 

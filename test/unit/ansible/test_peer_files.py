@@ -32,6 +32,14 @@ class Configuration(unittest.TestCase):
         said = 'warning: zoo.cfg: server.1: b1 leads to 127.0.1.1 here (see /etc/hosts), which\n'
         self.assertEqual(warnings_in(said, '/trial', False), [])
 
+    def test_only_names_that_hosts_is_about_to_get_count_as_known(self):
+        for reason in ('the name {} is not known (ENOTFOUND)', 'no name server answers for {}',
+                       '{} (10.9.9.9, fd00::9) is not an address of this machine'):
+            ours, typo = (f'zoo.cfg: clientPortAddress: {reason.format(name)}; a start would wait'
+                          for name in ('b1', 'b7'))
+            said = f'warning: {ours}\nwarning: {typo}\n'
+            self.assertEqual(warnings_in(said, '/trial', False, ['10.0.0.1 b1.lan b1']), [typo])
+
     def test_it_is_read_as_java_does(self):
         for data in saved(BY_HAND):
             self.assertEqual(zoo_cfg.settings_of(written_text.decode(data)), {

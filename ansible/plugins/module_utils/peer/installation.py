@@ -7,7 +7,7 @@ import os
 import re
 import tempfile
 from pathlib import Path
-from typing import Optional
+from typing import Optional, Sequence
 
 from .. import durable, written_text, zoo_cfg
 from ..wanted_file import WantedFile
@@ -18,6 +18,8 @@ from .data import Data, is_open_to_service
 DROP_IN = 'data-directories.conf'
 # The check comes before the task that leads the names of the server lines to the boards.
 _NAME_ON_LOOPBACK = re.compile(r'server\.\d+: \S+ leads to \S+ here')
+_NAME_NOT_OURS = re.compile(r'the name (\S+) is not known|no name server answers for ([^\s;]+)'
+                            r'|(\S+) \([^)]*\) is not an address of this machine')
 
 
 class Installation:
@@ -45,7 +47,7 @@ class Installation:
         is_outdated = said is not None and f'-picket-{board.version},' not in said
         return bool(self.package or board.is_foreign or is_outdated or self.differing_files())
 
-    def check(self) -> list:
+    def check(self, hosts_lines: list) -> list:
         """Lets the version that is to run judge the files that it is to get. Returns warnings."""
         for directory in self.data.directories:
             if not is_open_to_service(directory):
@@ -76,7 +78,7 @@ class Installation:
                 'picket check refuses the configuration that this board would get, so no peer was '
                 f'touched. Correct the inventory, or the zoo.cfg of the board. {errors}'
             )
-        return warnings_in(said, trial, bool(self.board.running))
+        return warnings_in(said, trial, bool(self.board.running), hosts_lines)
 
     def install(self) -> None:
         """Leaves the peer stopped."""
@@ -150,12 +152,14 @@ class Installation:
         return WantedFile(path, text)
 
 
-def warnings_in(said: str, trial: str, is_running: bool) -> list:
+def warnings_in(said: str, trial: str, is_running: bool, hosts_lines: Sequence[str] = ()) -> list:
     """Without those about the trial's directory, the running server's ports, or /etc/hosts."""
+    names = {name for line in hosts_lines for name in line.split()[1:]}
     return [
         line for line in re.findall('(?m)^warning: (.*)', said)
         if trial not in line and not (is_running and line.endswith(' is taken now'))
         and not _NAME_ON_LOOPBACK.search(line)
+        and not ((found := _NAME_NOT_OURS.search(line)) and names.intersection(found.groups()))
     ]
 
 

@@ -29,6 +29,7 @@
 - name: Let the version that is to run check its configuration
   picket.cluster.picket_peer:
     state: checked
+    names: "{{ peer_plan.names[inventory_hostname] }}"
     plan: "{{ peer_own }}"
     cluster_key: "{{ peer_key }}"
     mqtt_password: "{{ picket_mqtt_password | default(omit) }}"
