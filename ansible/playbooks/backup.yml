@@ -20,8 +20,3 @@
       ansible.builtin.import_role:
         name: picket.cluster.peer
         tasks_from: backup
-
-    - name: Finish
-      ansible.builtin.import_role:
-        name: picket.cluster.peer
-        tasks_from: finish

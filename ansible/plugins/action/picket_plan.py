@@ -38,11 +38,15 @@ def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
     if not looks:
         raise Refusal('The inventory has none of these boards in the group picket: put them there.')
     silent = [name for name, look in looks.items() if 'board' not in look]
-    if silent:
+    if goal == 'backup' and len(silent) < len(looks):
+        for name in silent:
+            Display().warning(f'{name} cannot be reached or examined: the backup does without it.')
+            del looks[name]
+    elif silent:
         remedy = 'Switch it on, and see that ssh and sudo work without a question.'
         if goal == 'reconfigure':
             remedy += ' If it is lost for good, take its line out of the inventory.'
-        elif goal in ('site', 'upgrade', 'reboot', 'backup', 'reset'):
+        elif goal in ('site', 'upgrade', 'reboot', 'reset'):
             limit = ','.join(f'!{name}' for name in silent)
             remedy += f" An ensemble that serves can be looked after without it: --limit '{limit}'"
         raise Refusal(f'{listed(silent)} cannot be reached. {remedy}')

@@ -6,13 +6,13 @@ DOCUMENTATION = r'''
 module: picket_backup
 short_description: Make a backup on a board, or restore one
 description:
-  - Part of the role C(picket.cluster.peer), which sees to it that the ensemble can spare the board,
-    or is empty. This module does not.
+  - Part of the role C(picket.cluster.peer), which sees to it that the board is in sync,
+    or the ensemble empty. This module does not.
 author: The Picket project
 options:
   step:
     description:
-      - C(export) stops the peer, packs its data, and starts it again.
+      - C(export) copies the data of the running server, verifies the copy, and packs it.
       - C(begin_restore) notes that the board was empty, for a run that goes on after this one.
       - C(import) gives the stopped peer the data of the backup.
     type: str

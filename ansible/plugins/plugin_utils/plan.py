@@ -59,13 +59,13 @@ def plan_of(cluster: Cluster, wish: Wish) -> dict:
     if not cluster.veterans:
         # The boards that are left out may be an ensemble, with a key and members of its own.
         guards.all_seen(cluster)
-    if wish.goal in ('upgrade', 'reboot', 'backup') and not wish.may_pause:
+    if wish.goal in ('upgrade', 'reboot') and not wish.may_pause:
         guards.can_spare_one(cluster)
     if wish.goal == 'reconfigure':
         return _next_round(cluster, wish)
-    boards = cluster.in_turn(each for each in cluster.seen if each.sid in cluster.members)
     if wish.goal == 'backup':
-        boards = [_source_of_backup(cluster)]
+        return {**_plan(cluster, wish, _sources_of_backup(cluster), cluster.members), 'lost': {}}
+    boards = cluster.in_turn(each for each in cluster.seen if each.sid in cluster.members)
     plan = _plan(cluster, wish, boards, cluster.members)
     return {**plan, **_restore(cluster, wish)} if wish.goal == 'restore' else plan
 
@@ -132,6 +132,11 @@ def _servers(cluster: Cluster, sids: dict) -> dict:
 def _warnings(cluster: Cluster, goal: str) -> list:
     if goal == 'restore':
         return []
+    if goal == 'backup':
+        return [
+            f'The server of {board} does not serve: the backup does without it.'
+            for board in cluster.seen if board.sid in cluster.members and not board.found['mode']
+        ]
     if goal == 'migrate':
         return [
             f'The peer of {board} keeps its data in {places.DATA}, not in '
@@ -201,10 +206,11 @@ def _next_round(cluster: Cluster, wish: Wish) -> dict:
     }
 
 
-def _source_of_backup(cluster: Cluster) -> Board:
+def _sources_of_backup(cluster: Cluster) -> list:
+    """In the order in which they try: by free space, and the leader last."""
     if not cluster.serving:
         guards.has_leader(cluster)
-    return max(cluster.serving, key=lambda it: (it not in cluster.leaders, it.found['free_bytes']))
+    return sorted(cluster.serving, key=lambda it: (it in cluster.leaders, -it.found['free_bytes']))
 
 
 def _reset(cluster: Cluster, wish: Wish) -> dict:

@@ -41,7 +41,6 @@ for (const [playbook, turn] of [
   ['site', 2],
   ['upgrade', 2],
   ['reboot', 2],
-  ['backup', 1],
 ] as const) {
   test(`${playbook}.yml while its board and the leader lose their power`, async (t) => {
     if (playbook === 'upgrade') await site.addPackage();

@@ -224,7 +224,19 @@ class Plans(unittest.TestCase):
 
     def test_the_follower_with_most_room_makes_the_backup(self):
         self.found['b2']['free_bytes'] = 1
-        self.assertEqual(self.plan('backup')['turns'], ['b3'])
+        self.assertEqual(self.plan('backup')['turns'], ['b3', 'b2', 'b1'])
+
+    def test_a_backup_does_without_a_server_that_is_down(self):
+        self.found['b3']['mode'] = None
+        plan = self.plan('backup')
+        self.assertEqual(plan['turns'], ['b2', 'b1'])
+        self.assertRegex(plan['warnings'][0], 'b3 does not serve')
+
+    def test_a_backup_of_a_single_server_needs_no_pause(self):
+        self.hosts, self.found = {'b1': self.hosts['b1']}, {'b1': member(1)}
+        for key in ('server.2', 'server.3'):
+            del self.found['b1']['settings'][key]
+        self.assertEqual(self.plan('backup')['turns'], ['b1'])
 
     def test_too_many_new_cards_are_named(self):
         self.found.update(b1={**member(1), 'mode': None}, b2=fresh(2), b3=fresh(3))

@@ -3,34 +3,72 @@
 A restore also takes the snapshot that the AdminServer sends.
 """
 import os
+import re
 from pathlib import Path
 
 from .. import durable
+from ..ensemble import COUNTER
 from . import places, room, system
 from .board import Board
 
 ARCHIVE = f'{places.TRANSIT}/backup.tar.gz'
 UNPACKED = f'{places.TRANSIT}/backup'
+LIVE_COPY = f'{places.TRANSIT}/live-copy'
 SNAPSHOT_MAGIC = b'ZKSN'
+COPY_ATTEMPTS = 5
+# The tool holds a second tree in memory. If that runs out, the kernel must not pick the server.
+TOOL = ('choom', '-n', '1000', '--', 'nice', places.PROGRAM)
 
 
 def make(board: Board, reader: int) -> str:
-    """The peer steps aside while its data are read. Returns what the backup holds."""
+    """Copies the data while the server runs. Returns what the backup holds."""
+    durable.remove(LIVE_COPY)
     _empty_directory()
-    # Export and archive are there at the same time, each about as large as the tree at most.
+    # Two of copy, export and archive exist at a time, each about as large as the data at most.
     lack = room.shortage('The board', room.free_bytes(), 2 * board.data.size(), 'make a backup')
     if lack:
         raise system.Failure(lack)
-    system.run('systemctl', 'stop', places.UNIT)
     try:
-        said = system.run(places.PROGRAM, 'export', places.CONFIG, '--to', UNPACKED)
+        said = _export_live(board)
+        durable.write_text(ARCHIVE, '', 0o600, reader)
+        system.run('tar', '--create', '--gzip', '--file', ARCHIVE, '--directory', UNPACKED,
+                   'version-2')
     finally:
-        system.start(places.UNIT)
-    durable.write_text(ARCHIVE, '', 0o600, reader)
-    system.run('tar', '--create', '--gzip', '--file', ARCHIVE, '--directory', UNPACKED, 'version-2')
-    durable.remove(UNPACKED)
+        durable.remove(UNPACKED)
     lines = [line for line in said.splitlines() if line.startswith(('tree', 'state', 'digest'))]
     return '; '.join(' '.join(line.split()) for line in lines)
+
+
+def _export_live(board: Board) -> str:
+    """The server may change a file while it is read. Such a copy is discarded and made again."""
+    zxid = (board.ask() or {}).get('Zxid')
+    if zxid is None:
+        raise system.Failure('The server of this board has stopped serving: see picket status')
+    # In this order, because a snapshot must not be newer than the journal.
+    folders = [f'{board.data.data_dir}/snapshots', f'{board.data.log_dir}/journal']
+    for _ in range(COPY_ATTEMPTS):
+        _empty_directory()
+        os.mkdir(LIVE_COPY, 0o700)
+        try:
+            # cp also fails for a file that was purged meanwhile, so the verification decides.
+            copied = system.attempt('cp', '--recursive', '--dereference', *folders, LIVE_COPY)
+            done = system.attempt(*TOOL, 'log', 'verify', LIVE_COPY)
+            if done.returncode == 0:
+                done = system.attempt(*TOOL, 'export', LIVE_COPY, '--to', UNPACKED)
+        finally:
+            durable.remove(LIVE_COPY)
+        reached = re.search(r'(?m)^state .* zxid (0x[0-9a-f]+)', done.stdout)
+        if done.returncode == 0 and reached and _has_reached(int(reached[1], 16), int(zxid, 16)):
+            return done.stdout
+    raise system.Failure(
+        f'None of {COPY_ATTEMPTS} copies was intact and reached zxid {zxid}. Try again when there '
+        f'are fewer writes. The last attempt: {(copied.stdout + done.stdout).strip()}'
+    )
+
+
+def _has_reached(copied: int, served: int) -> bool:
+    """The zxid that opens an epoch belongs to no transaction."""
+    return copied >= served or not served & COUNTER
 
 
 def begin_restore(board: Board, checksum: str) -> None:

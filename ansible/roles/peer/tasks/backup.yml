@@ -17,8 +17,21 @@
     ansible_become: false
   run_once: true
 
-- name: Let one board step aside
-  ansible.builtin.include_tasks: turn/take.yml
-  vars:
-    peer_work: backup
-    peer_turn: "{{ peer_plan.turns[0] }}"
+- name: Copy from the first board that can
+  ansible.builtin.include_tasks: backup_from.yml
+  loop: "{{ peer_plan.turns }}"
+  loop_control:
+    loop_var: peer_turn
+
+- name: Make sure that there is a backup
+  ansible.builtin.assert:
+    that: peer_backup is file
+    fail_msg: No board could make a backup. The errors above say why.
+    quiet: true
+  when: not ansible_check_mode
+  run_once: true
+
+- name: Say what was saved
+  ansible.builtin.debug:
+    msg: "{{ peer_backup }}: {{ peer_exported.holds }}"
+  when: peer_saved.rc | default(1) == 0

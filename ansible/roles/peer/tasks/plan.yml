@@ -7,6 +7,7 @@
   register: peer_found
   # The plan names such boards, and says how to go on.
   ignore_unreachable: true
+  ignore_errors: "{{ peer_goal | default('site') == 'backup' }}"
   any_errors_fatal: false
 
 - name: Compare the boards with the inventory

@@ -1,0 +1,58 @@
+/** The first run on boards without names, and backups while a board is off or cannot write. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { after, test } from 'node:test';
+import { Load } from '../load.ts';
+import { Site } from '../site.ts';
+
+const site = await Site.start({ boards: 3 });
+after(() => site.rig.stop());
+const BACKUPS = path.join(site.rig.dir, 'backups');
+const SERVER_PID = 'systemctl show -p MainPID picket';
+
+/** Runs the playbook, and checks that it has made one backup and restarted none of `boards`. */
+async function backUp(boards = site.rig.boards): Promise<string> {
+  fs.rmSync(BACKUPS, { recursive: true, force: true });
+  const pids = await site.onAll(SERVER_PID, boards);
+  const { output } = await site.play('backup');
+  assert.match(fs.readdirSync(BACKUPS).join(), /^kitchen-[\d-]+\.tar\.gz$/, output);
+  assert.deepEqual(await site.onAll(SERVER_PID, boards), pids);
+  return output;
+}
+
+test('the first run gives no warning about names that it is about to write', async () => {
+  await site.onAll('sed -i /^127.0.1.1/d /etc/hosts');
+  const { output } = await site.play('site');
+  assert.doesNotMatch(output, /WARNING\]: (?!running playbook inside collection)/);
+});
+
+test('a backup under load comes from the next board if one cannot write its copy', async () => {
+  const leader = await site.leader();
+  const followers = site.rig.boards.filter((board) => board !== leader);
+  const readOnly = 'mkdir -p /var/cache/picket; mount -t tmpfs -o ro tmpfs /var/cache/picket';
+  await site.onAll(readOnly, followers);
+  await Load.during(site, async () => {
+    assert.match(await backUp(), new RegExp(`\\[${leader.name}\\] => \\{\\s+"msg": .* znodes`));
+  });
+  await site.onAll('umount /var/cache/picket', followers);
+});
+
+test('a backup succeeds with a warning while a card is read-only', async () => {
+  const [broken, ...others] = site.rig.boards;
+  await broken?.sh(`systemctl stop picket
+    for place in /tmp /var /usr /home; do mount --bind -o ro $place $place; done`);
+  assert.match(await backUp(others), /WARNING.*board1/);
+});
+
+test('a backup succeeds with a warning while a board is off', async () => {
+  const [off, ...others] = site.rig.boards;
+  await off?.cutPower();
+  assert.match(await backUp(others), /WARNING.*board1 cannot be reached/);
+});
+
+test('the run fails if no board can make a backup', async () => {
+  const readOnly = 'mkdir -p /var/cache/picket; mount -t tmpfs -o ro tmpfs /var/cache/picket';
+  await site.onAll(readOnly, site.rig.boards.slice(1));
+  await site.refuses(/No board could make a backup/, 'backup');
+});
