@@ -24,7 +24,7 @@ options:
     type: dict
     required: true
   names:
-    description: The lines that C(/etc/hosts) is about to get. C(checked) takes their names as known.
+    description: The lines that C(/etc/hosts) is about to get. Their names count as known.
     type: list
     elements: str
     default: []

@@ -70,8 +70,8 @@ export class OtherHosts {
   }
 
   /**
-   * As `ask`, for an order that switches a board. If the connection falls silent, it dials again and
-   * resumes the order, which is never sent twice.
+   * As `ask`, for an order that switches a board. If the connection falls silent, it dials again
+   * and resumes the order, which is never sent twice.
    */
   async command(sid: number, order: Order, say: Say): Promise<Outcome> {
     const id = randomInt(2 ** 32);
