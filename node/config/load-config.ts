@@ -7,10 +7,9 @@
  * Must never ignore a key in silence, nor stop at the first mistake: one error names all of them.
  */
 
-import os from 'node:os';
 import path from 'node:path';
-import process from 'node:process';
 import { readAccess } from './access-keys.ts';
+import { availableMemory } from './available-memory.ts';
 import { ConfigError } from './config-error.ts';
 import { readDirectories } from './directories.ts';
 import { readDomains } from './domain-keys.ts';
@@ -26,9 +25,8 @@ import {
   readElectionPatience,
   readHeartbeats,
   readJournalShape,
+  readMemoryLimits,
   readMqtt,
-  readTreeBytes,
-  readWatchBytes,
 } from './picket-keys.ts';
 import { readPower, readSupervisorPort } from './power-keys.ts';
 import { checkSecrets } from './secret-checks.ts';
@@ -133,8 +131,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
     dataLogDir,
     journal: readJournalShape(settings),
     mayStartEmpty: settings.flag('db.autocreate', true),
-    treeBytesMax: readTreeBytes(settings, memoryBytes()),
-    watchBytesMax: readWatchBytes(settings),
+    ...readMemoryLimits(settings, availableMemory()),
     heartbeats: readHeartbeats(settings),
     clusterKeyFile: settings.text(CLUSTER_KEY.key),
     ...readTimes(settings, isReplicated),
@@ -173,12 +170,6 @@ function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembershi
   const saysMore = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';
   return !isComplete || (isReplicated && servers.some(saysMore));
-}
-
-/** Of the machine, or of the container where that has less. */
-function memoryBytes(): number {
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, os.totalmem()) : os.totalmem();
 }
 
 /** Of a file that has to be there. Throws WrittenFileError. */

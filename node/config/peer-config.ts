@@ -153,6 +153,8 @@ export interface PeerConfig extends Membership {
   readonly treeBytesMax: number;
   /** Memory for the watches of this peer's clients; one client may take half of it. */
   readonly watchBytesMax: number;
+  /** The memory that this process can use. Buffer limits follow from it. */
+  readonly memoryBytes: number;
 
   /** 0: no listener for clients. */
   readonly clientPort: number;

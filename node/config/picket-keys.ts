@@ -3,8 +3,9 @@
  */
 
 import { LIMITS } from '../core/limits.ts';
+import { bufferBytes, defaultTreeBytes, usableBytes } from '../core/memory-budget.ts';
 import { BASE_RULE, DEFAULT_BASE, isUsableBase } from './mqtt-base.ts';
-import type { HeartbeatConfig, JournalConfig, MqttConfig } from './peer-config.ts';
+import type { HeartbeatConfig, JournalConfig, MqttConfig, PeerConfig } from './peer-config.ts';
 import type { Settings } from './settings.ts';
 
 export const SEGMENT_BYTES_MIN = 65_536;
@@ -38,17 +39,26 @@ function readSegmentBytes(settings: Settings): number {
   return SEGMENT_BYTES_DEFAULT;
 }
 
-/** Half of the memory unless said: connections, requests and a collector need room, too. */
-export function readTreeBytes(settings: Settings, memoryBytes: number): number {
-  const fallback = Math.max(TREE_BYTES_MIN, Math.floor(memoryBytes / 2));
-  const range = { fallback, min: TREE_BYTES_MIN, max: Number.MAX_SAFE_INTEGER };
-  return settings.integer('picket.tree.bytesMax', range, 'bytes');
-}
-
-/** Memory for the watches of all clients of this peer; one client may take half of it. */
-export function readWatchBytes(settings: Settings): number {
-  const range = { fallback: LIMITS.watchBytesMax, min: 65_536, max: Number.MAX_SAFE_INTEGER };
-  return settings.integer('picket.watches.bytesMax', range, 'bytes');
+/** The limits of the tree and of all watches. Their defaults follow from the memory. */
+export function readMemoryLimits(
+  settings: Settings,
+  memoryBytes: number,
+): Pick<PeerConfig, 'memoryBytes' | 'treeBytesMax' | 'watchBytesMax'> {
+  const usable = usableBytes(memoryBytes);
+  const read = (key: string, fallback: number, min: number): number => {
+    const bytes = settings.integer(key, { fallback, min, max: Number.MAX_SAFE_INTEGER }, 'bytes');
+    if (bytes > usable) {
+      const problem = `exceeds the ${usable} bytes that this machine has for data`;
+      settings.warn(key, `${problem}, so the server may run out of memory; lower or remove it`);
+    }
+    return bytes;
+  };
+  const watchBytes = bufferBytes(LIMITS.watchBytesMax, memoryBytes);
+  return {
+    memoryBytes,
+    treeBytesMax: read('picket.tree.bytesMax', defaultTreeBytes(memoryBytes), TREE_BYTES_MIN),
+    watchBytesMax: read('picket.watches.bytesMax', watchBytes, 65_536),
+  };
 }
 
 export function readHeartbeats(settings: Settings): HeartbeatConfig {

@@ -4,6 +4,7 @@
  * of zoo.cfg: see `limitsFor`.
  */
 import { invariant } from './invariant.ts';
+import { bufferBytes } from './memory-budget.ts';
 
 export interface Limits {
   /** What may wait for one client to read it; beyond, its connection is closed. */
@@ -104,15 +105,26 @@ export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number 
   return Math.max(frameBytesMax + limits.packetExtraBytes, limits.txnBytesMax + PACKET_HEAD_BYTES);
 }
 
+/** The recent transactions that a learner is sent at once when it connects. */
+const DIFF_BYTES = 4 * MIB;
+
 /**
  * The limits with room for what `jute.maxbuffer` allows one frame to be, and `watchBytesMax` for
- * the watches of all clients.
+ * the watches of all clients. Buffers shrink with `memoryBytes`, down to what the frames need.
  */
-export function limitsFor(frameBytesMax: number, watchBytesMax = LIMITS.watchBytesMax): Limits {
+export function limitsFor(
+  frameBytesMax: number,
+  watchBytesMax = LIMITS.watchBytesMax,
+  memoryBytes = Number.POSITIVE_INFINITY,
+): Limits {
+  const total = (fullBytes: number): number => bufferBytes(fullBytes, memoryBytes);
+  // Clients notice these limits, so they shrink later than the totals that they are part of.
+  const part = (fullBytes: number): number => Math.min(fullBytes, total(2 * fullBytes));
   const txnBytesMax = 2 * frameBytesMax;
   const packetBytesMax = packetBytesMaxOf({ ...LIMITS, txnBytesMax }, frameBytesMax);
-  const clientOutboundBytesMax = Math.max(LIMITS.clientOutboundBytesMax, 2 * frameBytesMax);
-  const replyBytesMax = Math.max(LIMITS.replyBytesMax, packetBytesMax);
+  const clientOutboundBytesMax = Math.max(part(LIMITS.clientOutboundBytesMax), 2 * frameBytesMax);
+  const replyBytesMax = Math.max(part(LIMITS.replyBytesMax), packetBytesMax);
+  const proposalBytesMax = part(LIMITS.proposalBytesMax);
   return {
     ...LIMITS,
     watchBytesMax,
@@ -122,14 +134,21 @@ export function limitsFor(frameBytesMax: number, watchBytesMax = LIMITS.watchByt
     journaledBytesMax: Math.max(LIMITS.journaledBytesMax, packetBytesMax),
     clientOutboundBytesMax,
     replyBytesMax,
+    clientRequestBytesMax: part(LIMITS.clientRequestBytesMax),
+    proposalBytesMax,
     clientOutboundTotalBytesMax: Math.max(
-      LIMITS.clientOutboundTotalBytesMax,
+      total(LIMITS.clientOutboundTotalBytesMax),
       2 * clientOutboundBytesMax + replyBytesMax,
     ),
-    unproposedBytesMax: Math.max(LIMITS.unproposedBytesMax, 4 * packetBytesMax),
+    unproposedBytesMax: Math.max(
+      total(LIMITS.unproposedBytesMax),
+      4 * packetBytesMax,
+      // A learner with more memory forwards this much, and must not be disconnected for it.
+      LIMITS.clientRequestBytesMax + 2 * packetBytesMax,
+    ),
     learnerOutboundBytesMax: Math.max(
-      LIMITS.learnerOutboundBytesMax,
-      LIMITS.proposalBytesMax + 2 * packetBytesMax,
+      total(LIMITS.learnerOutboundBytesMax),
+      DIFF_BYTES + proposalBytesMax + 2 * packetBytesMax,
     ),
   };
 }

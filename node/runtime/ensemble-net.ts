@@ -58,7 +58,7 @@ export class EnsembleNet {
   constructor(options: EnsembleNetOptions) {
     const { config, log, timers, network } = options;
     const own = ownSpec(config);
-    const limits = limitsFor(config.juteMaxBufferBytes);
+    const limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     this.onInput = options.onInput;
     const others = config.servers.filter((server) => server.sid !== config.sid);
     const listenHost = config.quorumListenOnAllIps ? '' : own.host;

@@ -91,7 +91,7 @@ export class PeerRuntime {
   /** Recovers from disk; blocks. Throws the errors of recovery. */
   constructor(options: PeerRuntimeOptions) {
     const { config, log, clock, hooks } = options;
-    this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax);
+    this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
     checkLimits(this.limits, config.juteMaxBufferBytes);
     this.options = options;
     this.observer = new PeerMetrics(this.metrics, clock);

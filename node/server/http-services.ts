@@ -4,13 +4,17 @@ import { CommandSite } from '../admin/commands/command-site.ts';
 import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';
 import type { AdminConfig } from '../config/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
+import { bufferBytes } from '../core/memory-budget.ts';
 import { HttpService, type Site } from '../http/http-service.ts';
-import type { HttpLimits } from '../http/limits.ts';
+import { HTTP_LIMITS, type HttpLimits } from '../http/limits.ts';
 import { Logins } from '../http/logins.ts';
 import { OwnNames } from '../http/own-names.ts';
 import { systemTimers } from '../net/system-clock.ts';
 import { openPage } from './http-page.ts';
 import type { HttpParts } from './http-ports.ts';
+
+/** Enough for a few requests with the largest znode. */
+const HELD_BYTES_MIN = 8 * 1024 * 1024;
 
 export class HttpServices {
   private readonly parts: HttpParts;
@@ -34,8 +38,10 @@ export class HttpServices {
     return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
   }
 
-  serve(site: Site, limits: Partial<HttpLimits> = {}): HttpService {
+  serve(site: Site, own: Partial<HttpLimits> = {}): HttpService {
     const { logins, names } = this;
+    const share = bufferBytes(HTTP_LIMITS.heldBytesMax, this.parts.runtime.config.memoryBytes);
+    const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, share), ...own };
     return new HttpService({ site, logins, names, limits, log: this.parts.log });
   }
 }

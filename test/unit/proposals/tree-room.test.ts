@@ -73,7 +73,7 @@ test('it is said once a minute, with the key and the remedy', () => {
   assert.equal(leader.warnings.length, 2);
 });
 
-test('the limit is half of the memory, or what the configuration says', () => {
+test('the limit is below half of the memory, or what the configuration says', () => {
   const bytesMax = (lines: string): number =>
     loadConfig(`dataDir=/data\nclientPort=1\n${lines}`, { file: 'zoo.cfg' }).config.treeBytesMax;
   assert.equal(bytesMax('picket.tree.bytesMax=2000000'), 2_000_000);

@@ -1,0 +1,53 @@
+/** How much memory this process can use: the least of board, cgroups and address space. */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+
+/** A 32-bit process has 3 GiB of addresses, shared with code, stacks and gaps. */
+const ADDRESS_SPACE_BYTES = 2 * 1024 ** 3;
+const ARCHITECTURES_32_BIT = new Set(['arm', 'ia32', 'mips', 'mipsel', 'ppc', 's390']);
+
+export interface MemoryFacts {
+  readonly totalBytes: number;
+  /** `process.constrainedMemory()`: 0 if there is no limit. */
+  readonly constrainedBytes: number;
+  readonly arch: string;
+  /** The directory that contains `proc` and `sys`. */
+  readonly root: string;
+}
+
+export function availableMemory(facts: MemoryFacts = thisMachine()): number {
+  const addressSpace = ARCHITECTURES_32_BIT.has(facts.arch) ? ADDRESS_SPACE_BYTES : 0;
+  const limits = [facts.constrainedBytes, addressSpace, ...cgroupLimits(facts.root)];
+  // This also drops NaN, which is what "max" parses to.
+  return Math.min(facts.totalBytes, ...limits.filter((bytes) => bytes > 0));
+}
+
+function thisMachine(): MemoryFacts {
+  const constrainedBytes = process.constrainedMemory();
+  return { totalBytes: os.totalmem(), constrainedBytes, arch: process.arch, root: '/' };
+}
+
+/** Node.js reads only the process's own cgroup, but a slice or a pod above it limits it too. */
+function* cgroupLimits(root: string): Generator<number> {
+  const groups = readOrEmpty(path.join(root, 'proc/self/cgroup'));
+  for (const [, controllers = '', group = ''] of groups.matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
+    const isV1 = controllers.split(',').includes('memory');
+    if (!isV1 && controllers !== '') continue;
+    const files = isV1 ? ['memory.limit_in_bytes'] : ['memory.max', 'memory.high'];
+    let directory = path.join(root, 'sys/fs/cgroup', isV1 ? 'memory' : '');
+    for (const name of group.split('/')) {
+      directory = path.join(directory, name);
+      for (const file of files) yield Number(readOrEmpty(path.join(directory, file)));
+    }
+  }
+}
+
+function readOrEmpty(file: string): string {
+  try {
+    return fs.readFileSync(file, 'utf8');
+  } catch {
+    return '';
+  }
+}

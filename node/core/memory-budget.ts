@@ -1,0 +1,31 @@
+/**
+ * Divides the memory of a server among the runtime, the tree and the buffers, so that their default
+ * limits fit together and a server with a full tree can restart.
+ */
+const MIB = 1024 * 1024;
+
+/** Node.js, its code, and the garbage of a recovery. Measured: 56 MiB plus the code in use. */
+const RUNTIME_BYTES = 80 * MIB;
+const USABLE_BYTES_MIN = 16 * MIB;
+/** A server that receives the leader's snapshot holds two trees, and a tree has gaps. */
+const TREE_SHARE = 0.4;
+/** A tree has 2^19 chunks (see byte-store.ts), and each znode over 4 KiB takes one. */
+const TREE_BYTES_MAX = 2048 * MIB;
+const BUFFER_SHARE = 0.5;
+/** Watches, replies, requests, proposals, one learner's backlog and HTTP, at their full limits. */
+const BUFFER_BYTES = (128 + 64 + (8 + 128) + 16 + 64 + 64) * MIB;
+
+/** What is left for the tree and the buffers. */
+export function usableBytes(memoryBytes: number): number {
+  return Math.max(USABLE_BYTES_MIN, memoryBytes - RUNTIME_BYTES);
+}
+
+export function defaultTreeBytes(memoryBytes: number): number {
+  return Math.min(TREE_BYTES_MAX, Math.floor(usableBytes(memoryBytes) * TREE_SHARE));
+}
+
+/** The limit of a buffer that may take `fullBytes` on a server with 1 GiB or more. */
+export function bufferBytes(fullBytes: number, memoryBytes: number): number {
+  const scale = Math.min(1, (usableBytes(memoryBytes) * BUFFER_SHARE) / BUFFER_BYTES);
+  return Math.floor(fullBytes * scale);
+}
