@@ -9,6 +9,8 @@ import process from 'node:process';
 import { errorCode } from '../core/system-error.ts';
 
 const { R_OK, W_OK, X_OK } = fs.constants;
+const STICKY = 0o1000;
+const OWN_DIRECTORIES = /^(journal|snapshots|diverged|version-2|lost\+found|picket\..*)$/;
 
 export function accessRemedy(file: string, isToBeDirectory = true): string {
   const full = path.resolve(file);
@@ -20,8 +22,7 @@ export function accessRemedy(file: string, isToBeDirectory = true): string {
   if (fs.existsSync(full)) return `Give ${user} full access to ${full}`;
   if (!isToBeDirectory) return `Let ${user} write to ${path.dirname(full)}`;
   // Opening the folder above it, /var/lib perhaps, would give away far more than the peer needs.
-  const word = /^[\w./-]+$/.test(full) ? full : `'${full.replaceAll("'", "'\\''")}'`;
-  const command = `sudo install -d -o ${process.getuid?.()} ${word}`;
+  const command = `sudo install -d -o ${process.getuid?.()} ${shellWord(full)}`;
   const choose = `Choose a directory that ${user} may write to`;
   return process.getuid === undefined ? choose : `${choose}, or make this one with: ${command}`;
 }
@@ -34,8 +35,77 @@ export function deniedFiles(directory: string, names: readonly string[]): string
 }
 
 export function deniedFilesRemedy(directory: string): string {
-  const command = `chown -R ${process.getuid?.()} ${path.resolve(directory)}`;
-  return `Give ${thisUser()} full access to all that is in there, as with: ${command}`;
+  const word = shellWord(path.resolve(directory));
+  const isForeign = holdsForeignFiles(directory);
+  const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
+  return `Give ${thisUser()} full access to all that is in there, as with: ${command} ${word}`;
+}
+
+/**
+ * One command that takes back every file that another user left in the data directories, or null
+ * if there are none. The first denied file is only one of them.
+ */
+export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
+  const used = dataDirectories
+    .flatMap((it) => [it, path.join(it, 'journal'), path.join(it, 'snapshots')])
+    .filter((it) => fs.existsSync(it))
+    // `chown -R` does not follow links.
+    .map((it) => fs.realpathSync(it));
+  const isInside = (it: string): boolean => used.some((top) => it.startsWith(top + path.sep));
+  const tops = [...new Set(used)].filter((it) => !isInside(it));
+  if (!used.some(holdsForeignFiles) || !tops.every(isSafeToChown)) return null;
+  const command = `sudo chown -R ${process.getuid?.()} ${tops.map(shellWord).join(' ')}`;
+  const cause = 'Some files belong to another user, as after a run with sudo';
+  return `${cause}. Give them to ${thisUser()}: ${command}`;
+}
+
+/**
+ * The path to name for a denied system call: its directory if the file does not exist, which may
+ * be a temporary one, or if the call changes only the directory.
+ */
+export function deniedPath(file: string, syscall: unknown): string {
+  const directory = path.dirname(file);
+  const isLinkCall = ['rename', 'link', 'unlink', 'rmdir'].includes(String(syscall));
+  const isDirectoryDenied = isLinkCall && codeOfAccess(directory, W_OK) !== '';
+  return isDirectoryDenied || !fs.existsSync(file) ? directory : file;
+}
+
+function holdsForeignFiles(directory: string): boolean {
+  const names = entriesOf(directory).map(({ name }) => name);
+  // `lost+found` belongs to root on every ext4 file system.
+  return ['', ...names.filter((name) => name !== 'lost+found')].some((name) => {
+    return isForeign(path.join(directory, name));
+  });
+}
+
+/** False for a service user's directory, and for a shared one such as /tmp or /var/lib. */
+function isSafeToChown(directory: string): boolean {
+  if (!isForeign(directory)) return true;
+  const entries = entriesOf(directory);
+  const isLocked = entries.some(({ name }) => name === 'picket.flock');
+  const { uid, mode } = fs.statSync(directory);
+  const isShared = entries.some((it) => it.isDirectory() && !OWN_DIRECTORIES.test(it.name));
+  return uid === 0 && isLocked && !isShared && (mode & STICKY) === 0;
+}
+
+function isForeign(file: string): boolean {
+  try {
+    return process.getuid !== undefined && fs.lstatSync(file).uid !== process.getuid();
+  } catch {
+    return false;
+  }
+}
+
+function entriesOf(directory: string): fs.Dirent[] {
+  try {
+    return fs.readdirSync(directory, { withFileTypes: true });
+  } catch {
+    return [];
+  }
+}
+
+function shellWord(text: string): string {
+  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function thisUser(): string {

@@ -5,7 +5,7 @@
  */
 
 import { errorCode } from '../core/system-error.ts';
-import { accessRemedy, deniedFilesRemedy } from './denied-access.ts';
+import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
 import { fileSystemOf } from './file-system.ts';
 
 /** Something about the data directories that an operator has to act on. */
@@ -149,12 +149,15 @@ export class OldJournalError extends StorageError {
 }
 
 export class DirectoryNotWritableError extends StorageError {
+  readonly isDenied: boolean;
+
   constructor(file: string, code: string, isToBeDirectory = true, remedy = remedyFor(code)) {
     super(
       'DirectoryNotWritableError',
       `cannot use ${file} (${code})`,
       remedy ?? accessRemedy(file, isToBeDirectory),
     );
+    this.isDenied = code === 'EACCES' || code === 'EPERM';
   }
 }
 
@@ -167,6 +170,12 @@ export class FilesDeniedError extends StorageError {
         `the first is ${names[0]}`,
       deniedFilesRemedy(directory),
     );
+  }
+}
+
+export class ForeignFilesError extends StorageError {
+  constructor(problem: string, remedy: string) {
+    super('ForeignFilesError', problem, remedy);
   }
 }
 
@@ -221,8 +230,11 @@ export function explainDiskError(error: unknown, file: string): Error {
   const code = errorCode(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') return new DiskFullError(file);
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
-    const isMkdir = error instanceof Error && 'syscall' in error && error.syscall === 'mkdir';
-    return new DirectoryNotWritableError(pathOf(error) ?? file, code, isMkdir);
+    const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
+    const named = pathOf(error);
+    if (named === undefined) return new DirectoryNotWritableError(file, code, false);
+    const isMkdir = syscall === 'mkdir';
+    return new DirectoryNotWritableError(isMkdir ? named : deniedPath(named, syscall), code);
   }
   if (UNSUPPORTED.has(code) && error instanceof Error && 'syscall' in error) {
     const remedy =
@@ -239,6 +251,15 @@ export function explainDirectoryError(error: unknown, directory: string): Error 
   const code = errorCode(error);
   if (explained instanceof StorageError || code === '') return explained;
   return new DirectoryNotWritableError(directory, code);
+}
+
+/** Replaces the remedy of a denied access if another user's files are in the data directories. */
+export function explainOwnership<T>(error: T, directories: readonly string[]): T | StorageError {
+  const isDenied =
+    error instanceof FilesDeniedError ||
+    (error instanceof DirectoryNotWritableError && error.isDenied);
+  const remedy = isDenied ? ownershipRemedy(directories) : null;
+  return isDenied && remedy !== null ? new ForeignFilesError(error.problem, remedy) : error;
 }
 
 function pathOf(error: unknown): string | undefined {

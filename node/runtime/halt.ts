@@ -12,6 +12,7 @@ import {
   DirectoryNotWritableError,
   DiskFullError,
   FilesDeniedError,
+  ForeignFilesError,
   ForeignJournalError,
   JournalDamagedError,
   JournalElsewhereError,
@@ -67,6 +68,7 @@ export function exitCodeOf(error: unknown): ExitCode {
     error instanceof ApacheDataError ||
     error instanceof DirectoryNotWritableError ||
     error instanceof FilesDeniedError ||
+    error instanceof ForeignFilesError ||
     error instanceof JournalElsewhereError ||
     error instanceof LockNotAFileError ||
     error instanceof VotersFileError

@@ -6,6 +6,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
+import { serverAs } from '../helpers/other-user.ts';
 import { claimPorts, Program } from '../helpers/processes.ts';
 import {
   endOf,
@@ -189,17 +190,7 @@ test('a dataDir below a file, that is a file, or whose folders are files', async
 
 /** Root may go anywhere: the peer becomes nobody when its modules are loaded. */
 function endAsNobody(): Promise<ServerEnd> {
-  const command = path.join(path.dirname(MAIN), 'server-command.js');
-  const code = `
-    const { runServer } = await import(${JSON.stringify(command)});
-    if (process.getuid() === 0) {
-      process.setgroups([]);
-      process.setgid(${NOBODY});
-      process.setuid(${NOBODY});
-    }
-    process.exitCode = await runServer(process.argv[1]);`;
-  const args = ['--input-type=module', '-e', code, home.configFile];
-  return endOf(new Program(process.execPath, args));
+  return endOf(serverAs(NOBODY, home.configFile));
 }
 
 test('what a user may not enter, write to or read is named, wherever it lies', async () => {
@@ -233,7 +224,7 @@ test('what a user may not enter, write to or read is named, wherever it lies', a
   assertEnd(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
 });
 
-test('files of the journal that another user made are named before the peer serves', async () => {
+test('read-only files of the journal are named before the peer serves', async () => {
   home.configure(clientPort);
   await (await home.serve()).stop('SIGTERM');
   // One that nobody reads at a start, and that the journal goes on in later.
@@ -245,7 +236,9 @@ test('files of the journal that another user made are named before the peer serv
     for (const name of ['', ...others]) fs.chownSync(path.join(home.dir, name), NOBODY, NOBODY);
   }
   for (const name of spares) fs.chmodSync(path.join(journal, name), 0o400);
-  const says = new RegExp(`in ${journal} .*: 2 cannot.*${spares[0]}.* chown -R \\d+ ${journal}"`);
+  const says = new RegExp(
+    `in ${journal} .*: 2 cannot.*${spares[0]}.* chmod -R u\\+rwX ${journal}"`,
+  );
   assertEnd(await endAsNobody(), ExitCode.dataDir, says);
 });
 

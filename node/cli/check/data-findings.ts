@@ -8,6 +8,7 @@ import { inspectDataDirs } from '../../log/data-dir.ts';
 import {
   ApacheDataError,
   explainDirectoryError,
+  explainOwnership,
   ForeignJournalError,
   StorageError,
 } from '../../log/errors.ts';
@@ -41,7 +42,8 @@ export function checkData({ config, settings, ownSid }: ConfigReading): 'in use'
     findJournal(disk, journalDirectoryOf(config), typeof ownSid === 'number' ? ownSid : null);
     if (config.servers.length > 0) readVoters(disk, config.dataDir);
   } catch (thrown) {
-    const error = explainDirectoryError(thrown, config.dataDir);
+    const directories = [config.dataDir, config.dataLogDir];
+    const error = explainOwnership(explainDirectoryError(thrown, config.dataDir), directories);
     if (!(error instanceof StorageError)) throw error;
     const isWrongPlace = error instanceof ApacheDataError || error instanceof ForeignJournalError;
     if (isWrongPlace) settings.problemBehind('dataDir', error.message);

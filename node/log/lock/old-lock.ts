@@ -85,6 +85,8 @@ function removeStale(file: string, found: string, aside: string): void {
     throw error;
   }
   const moved = readText(aside) ?? '';
+  // The file may be another user's, which can be removed but not overwritten.
+  fs.rmSync(aside, { force: true });
   if (moved === found) return;
   // Another process has taken over since then: give the file back.
   publish(aside, file, moved);
