@@ -12,6 +12,7 @@ import {
   Registry,
   Summary,
 } from 'prom-client';
+import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
 import { Listener, type ListenPolicy } from '../net/listener.ts';
 import { gaugesOf } from './view/gauges.ts';
@@ -85,17 +86,22 @@ export class PrometheusPort {
       response.setHeader('Allow', 'GET, HEAD');
       return end(response, 405, 'GET /metrics\n');
     }
-    const registry = Registry.merge([registryOf(this.options.view()), this.ofProcess]);
-    registry.metrics().then(
+    this.collect().then(
       (text) => {
-        response.setHeader('Content-Type', registry.contentType);
+        response.setHeader('Content-Type', this.ofProcess.contentType);
         end(response, 200, text);
       },
       (error: unknown) => {
+        if (error instanceof InvariantError) throw error;
         this.trouble(error);
         end(response, 500, 'the metrics could not be collected; see the log\n');
       },
     );
+  }
+
+  /** Async, so that an error while reading the view becomes a rejection too. */
+  private async collect(): Promise<string> {
+    return await Registry.merge([registryOf(this.options.view()), this.ofProcess]).metrics();
   }
 
   private trouble(error: unknown): void {

@@ -78,7 +78,7 @@ export class LocalPeer {
       control: new PeerControl(runtime),
       whitelist: fourLetterWhitelist(['*']),
     };
-    const words = new FourLetterService(server, runtime.clients.slices);
+    const words = new FourLetterService(server, runtime.clients.slices, this.log);
   }
 
   get inner(): InnerClients {

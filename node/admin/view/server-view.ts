@@ -31,6 +31,8 @@ import type {
 
 /** The ZooKeeper release whose protocol is spoken; tools read it off the front of the version. */
 const ZOOKEEPER_VERSION = '3.9.5';
+/** Read at startup: an upgrade replaces or removes the file while the server runs. */
+const BUILT_ON = builtOn();
 
 export interface ViewContext {
   /** Picket's own version. */
@@ -45,7 +47,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
   const { clients, replica, clientPort } = runtime;
   const { latency } = clients;
   return {
-    version: `${ZOOKEEPER_VERSION}-picket-${context.version}, built on ${builtOn()}`,
+    version: `${ZOOKEEPER_VERSION}-picket-${context.version}, built on ${BUILT_ON}`,
     isServing: runtime.peer.isServing || clients.isReadOnly,
     mode: modeOf(runtime),
     latencyMs: { min: latency.minMs, avg: latency.averageMs, max: latency.maxMs },

@@ -6,34 +6,41 @@ import os from 'node:os';
 import process from 'node:process';
 
 const MIB = 1024 * 1024;
+/** What ZooKeeper prints for a missing value. */
+const UNKNOWN = '<NA>';
 
 /** Lines for ServerView.environment, in order. */
 export function processEnvironment(): Array<readonly [name: string, value: string]> {
-  const { name, home } = user();
-  const heap = process.memoryUsage();
   return [
-    ['host.name', os.hostname()],
+    ['host.name', orUnknown(os.hostname)],
     ['node.version', process.versions.node],
     ['node.home', process.execPath],
     ['v8.version', process.versions.v8],
     ['os.name', os.type()],
     ['os.arch', os.arch()],
     ['os.version', os.release()],
-    ['user.name', name],
-    ['user.home', home],
-    ['user.dir', process.cwd()],
+    ['user.name', userName()],
+    ['user.home', userHome()],
+    ['user.dir', orUnknown(process.cwd)],
     ['os.memory.free', `${Math.floor(os.freemem() / MIB)}MB`],
     ['os.memory.max', `${Math.floor(os.totalmem() / MIB)}MB`],
-    ['os.memory.total', `${Math.floor(heap.rss / MIB)}MB`],
+    ['os.memory.total', orUnknown(() => `${Math.floor(process.memoryUsage.rss() / MIB)}MB`)],
   ];
 }
 
 /** A service may run as a user that has no entry in the user database. */
-function user(): { name: string; home: string } {
+function userName(): string {
+  return orUnknown(() => os.userInfo().username, String(process.getuid?.() ?? UNKNOWN));
+}
+
+function userHome(): string {
+  return orUnknown(() => os.userInfo().homedir, orUnknown(os.homedir));
+}
+
+function orUnknown(read: () => string, fallback = UNKNOWN): string {
   try {
-    const { username, homedir } = os.userInfo();
-    return { name: username, home: homedir };
+    return read();
   } catch {
-    return { name: String(process.getuid?.() ?? 'unknown'), home: os.homedir() };
+    return fallback;
   }
 }

@@ -2,24 +2,44 @@
  * The four-letter words of a running peer: takes a word from the client port and sends its answer
  * to the connection. A long answer is put together in slices, while other clients are served.
  */
+import { InvariantError } from '../../core/invariant.ts';
+import type { Log } from '../../core/log-sink.ts';
 import type { ClientConnection } from '../../net/client-connection.ts';
+import { LogBurst } from '../../net/log-burst.ts';
+import { systemTimers } from '../../net/system-clock.ts';
 import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';
 import { answerFourLetterWord, type FourLetterServer } from './four-letter.ts';
 
 export class FourLetterService {
   private readonly server: FourLetterServer;
   private readonly slices: Pick<SlicedWork, 'add'>;
+  private readonly log: Log;
+  private readonly bursts = new LogBurst(systemTimers);
 
-  constructor(server: FourLetterServer, slices: Pick<SlicedWork, 'add'>) {
+  constructor(server: FourLetterServer, slices: Pick<SlicedWork, 'add'>, log: Log) {
     this.server = server;
     this.slices = slices;
+    this.log = log;
   }
 
   answer(connection: ClientConnection, word: string, argument: Uint8Array): void {
-    const answer = answerFourLetterWord(word, argument, this.server);
-    if (answer === null) connection.close(`${word} came without its argument`);
-    else if (typeof answer === 'string') connection.answer(answer);
-    else this.slices.add(new LongAnswer(connection, answer));
+    const onError = (error: unknown): void => this.fail(connection, word, error);
+    try {
+      const answer = answerFourLetterWord(word, argument, this.server);
+      if (answer === null) connection.close(`${word} came without its argument`);
+      else if (typeof answer === 'string') connection.answer(answer);
+      else this.slices.add(new LongAnswer(connection, answer, onError));
+    } catch (error) {
+      onError(error);
+    }
+  }
+
+  /** An error costs the request, not the server, unless it shows that the state is corrupt. */
+  private fail(connection: ClientConnection, word: string, error: unknown): void {
+    if (error instanceof InvariantError) throw error;
+    const hidden = this.bursts.open(word);
+    if (hidden !== null) this.log.error(`the four-letter word ${word} failed`, { error, hidden });
+    connection.answer(`${word} failed; see the server's log.\n`);
   }
 }
 
@@ -29,14 +49,29 @@ class LongAnswer implements SlicedJob {
   readonly isBoundToState = false;
   private readonly connection: ClientConnection;
   private readonly pieces: Generator<string>;
+  private readonly onError: (error: unknown) => void;
   private text = '';
 
-  constructor(connection: ClientConnection, pieces: Generator<string>) {
+  constructor(
+    connection: ClientConnection,
+    pieces: Generator<string>,
+    onError: (error: unknown) => void,
+  ) {
     this.connection = connection;
     this.pieces = pieces;
+    this.onError = onError;
   }
 
   run(units: number): boolean {
+    try {
+      return this.advance(units);
+    } catch (error) {
+      this.onError(error);
+      return true;
+    }
+  }
+
+  private advance(units: number): boolean {
     if (!this.connection.isUsable) {
       this.pieces.return(undefined);
       return true;

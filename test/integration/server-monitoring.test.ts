@@ -1,0 +1,60 @@
+/** A monitoring request that fails costs that request, never the server. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import { fourLetter, serverReport } from '../helpers/four-letter.ts';
+import { serverAs } from '../helpers/other-user.ts';
+import { REPO_DIR } from '../helpers/picket.ts';
+import { claimPorts, endAll, Program, until } from '../helpers/processes.ts';
+import { ServerHome } from '../helpers/server-home.ts';
+
+const UID_WITHOUT_ENTRY = 54_321;
+const WORDS = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];
+let home: ServerHome;
+let port: number;
+
+beforeEach(async () => {
+  home = new ServerHome();
+  [port = 0] = await claimPorts(1);
+  home.configure(port, WORDS);
+});
+
+afterEach(() => {
+  endAll();
+  home.remove();
+});
+
+const ask = (word: string): Promise<string> => fourLetter(port, word, 20_000);
+const serving = (): Promise<unknown> => until('the server', 20_000, () => serverReport(port));
+
+test('envi answers for a user without a passwd entry and without HOME', {
+  skip: process.getuid?.() !== 0 && 'needs root',
+}, async () => {
+  fs.chownSync(home.dir, UID_WITHOUT_ENTRY, UID_WITHOUT_ENTRY);
+  serverAs(UID_WITHOUT_ENTRY, home.configFile);
+  await serving();
+  assert.match(await ask('envi'), /^user\.name=54321\nuser\.home=<NA>$/m);
+});
+
+test('a four-letter word that fails is answered and logged', async () => {
+  const server = await home.serve();
+  await serving();
+  fs.renameSync(path.join(home.dataDir, 'snapshots'), path.join(home.dataDir, 'moved'));
+  assert.equal(await ask('dirs'), "dirs failed; see the server's log.\n");
+  await server.waitFor(/ENOENT.*the four-letter word dirs failed/);
+  assert.equal(await ask('ruok'), 'imok');
+});
+
+test('words are answered after an upgrade has removed the running files', async () => {
+  const copy = path.join(home.dir, 'picket');
+  for (const name of ['package.json', 'dist/node/cli', 'dist/node/shared']) {
+    const filter = (file: string): boolean => !/\.(map|ts|node)$/.test(file);
+    fs.cpSync(path.join(REPO_DIR, name), path.join(copy, name), { recursive: true, filter });
+  }
+  const main = path.join(copy, 'dist/node/cli/main.js');
+  await new Program(process.execPath, [main, 'server', home.configFile]).waitFor(/picket is up/);
+  await serving();
+  fs.rmSync(copy, { recursive: true });
+  assert.match(await ask('srvr'), /Mode: standalone/);
+});
