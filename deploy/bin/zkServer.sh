@@ -158,8 +158,14 @@ start() {
   mkdir -p "$(dirname "$OUT")" || exit 1
   # Emptied here: the peer's own shell may do it only after the first look for its line below.
   : > "$OUT" || exit 1
+  # A run under sudo may have left a pid file that this user can remove but not overwrite.
+  [ -w "$ZOOPIDFILE" ] || rm -f "$ZOOPIDFILE"
+  # A process group of its own keeps Ctrl-C in the calling script from stopping the server: unlike
+  # a JVM, Node.js does not keep the ignored SIGINT of a background job.
+  set -m
   nohup "${PICKET[@]}" server "$ZOOCFG" >> "$OUT" 2>&1 < /dev/null 8<&- &
   pid=$!
+  set +m
   if ! printf '%s' "$pid" > "$ZOOPIDFILE"; then
     echo FAILED TO WRITE PID
     kill "$pid"

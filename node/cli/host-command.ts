@@ -5,13 +5,14 @@ import { Host } from '../../firmware-host/host/host.ts';
 import { PlaceTakenError } from '../../firmware-host/host/host-place.ts';
 import { readClusterKey } from '../config/cluster-key.ts';
 import { loadConfigFile } from '../config/load-config.ts';
-import type { Log } from '../core/log-sink.ts';
 import { ServiceManager } from '../net/service-manager.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
-import { createLogger } from '../runtime/logger.ts';
+import { exitSoon } from '../server/ending.ts';
 import { reportFailedStart } from '../server/failed-start.ts';
+import { onStopSignal } from '../server/signals.ts';
+import { setUpDaemon } from './daemon.ts';
 import { hostParts } from './host-parts.ts';
 import { asTyped } from './invocation.ts';
 
@@ -30,23 +31,19 @@ const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.journalDamaged,
   ExitCode.cardFailed,
 ]);
-const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 
 /** Resolves to the exit code when the host has ended. */
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
-  let log: Log;
-  try {
-    log = createLogger();
-  } catch (error) {
-    // There is no log yet, so the error goes to stderr.
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-    return ExitCode.invalidInvocation;
-  }
+  const log = setUpDaemon();
+  if (log === null) return ExitCode.invalidInvocation;
+  // Node.js would print the stack without a priority, and not as JSON.
+  process.once('uncaughtException', (error) => {
+    log.error(`the host agent exits after an unexpected error: ${error.stack ?? error}`);
+    process.exit(ExitCode.unexpected);
+  });
   const manager = ServiceManager.open(log);
   try {
-    const asked = new Promise<void>((resolve) => {
-      for (const signal of STOP_SIGNALS) process.once(signal, () => resolve());
-    });
+    const asked = new Promise((resolve) => onStopSignal(resolve));
     const { config } = loadConfigFile(file);
     const host = new Host({
       config,
@@ -72,6 +69,8 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     const exitCode = error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
     return exitCode;
+  } finally {
+    exitSoon();
   }
 }
 

@@ -1,17 +1,15 @@
 /** `picket server FILE`: one peer in the foreground. */
 
-import process from 'node:process';
 import { unknownWordsWarning } from '../admin/words/four-letter.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { loadConfigFile } from '../config/load-config.ts';
-import type { Log } from '../core/log-sink.ts';
 import { ServiceManager } from '../net/service-manager.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
-import { createLogger } from '../runtime/logger.ts';
 import { reportFailedStart } from '../server/failed-start.ts';
 import { serve } from '../server/serve.ts';
+import { setUpDaemon } from './daemon.ts';
 import { asTyped } from './invocation.ts';
 import { packageVersion } from './package-version.ts';
 import { keepHeapSmall } from './small-heap.ts';
@@ -19,14 +17,8 @@ import { keepHeapSmall } from './small-heap.ts';
 /** Resolves to the exit code when the peer has ended. */
 export async function runServer(file: string): Promise<number> {
   keepHeapSmall();
-  let log: Log;
-  try {
-    log = createLogger();
-  } catch (error) {
-    // There is no log yet, so the error goes to stderr.
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-    return ExitCode.invalidInvocation;
-  }
+  const log = setUpDaemon();
+  if (log === null) return ExitCode.invalidInvocation;
   const manager = ServiceManager.open(log);
   try {
     const { config, warnings, note } = loadConfigFile(file);

@@ -195,13 +195,15 @@ class Stopping {
   readonly killed: Promise<void>;
   private readonly stopController = new AbortController();
   private kill: () => void = () => {};
-  private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+  private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 
   constructor({ stop, kill, print }: UpSeams) {
     this.killed = new Promise((resolve) => {
       this.kill = resolve;
     });
     for (const signal of this.signals) process.on(signal, this.onSignal);
+    // Without a handler, Node.js opens a debugger port.
+    process.on('SIGUSR1', this.ignore);
     stop?.addEventListener('abort', this.onSignal, { once: true });
     kill?.addEventListener('abort', () => this.kill(), { once: true });
     if (print === undefined) process.stdout.on('error', this.onClosedOutput);
@@ -219,7 +221,10 @@ class Stopping {
 
   release(): void {
     for (const signal of this.signals) process.removeListener(signal, this.onSignal);
+    process.removeListener('SIGUSR1', this.ignore);
   }
+
+  private readonly ignore = (): void => undefined;
 
   private readonly onSignal = (): void => {
     if (this.stop.aborted) this.kill();

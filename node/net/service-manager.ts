@@ -11,10 +11,16 @@ import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 
 /** systemd signals all processes of a service. The shell survives that, to send the last lines. */
-const SHELL = `trap '' TERM INT HUP PWR USR2
-command -v systemd-notify >/dev/null || exit 127
-while read -r line; do systemd-notify "$line"; done
+const SHELL = `trap '' TERM INT HUP QUIT PWR USR1 USR2;
+command -v systemd-notify >/dev/null || exit 127;
+while read -r line; do systemd-notify "$line"; done;
 exit 0`;
+/** `systemctl status` shows the command line of every process, so the script is in a variable. */
+const SHELL_ARGUMENTS = ['-c', 'eval $NOTIFY', 'picket-notify'];
+/** How long an exit waits for the last messages to be sent. */
+const CLOSE_TIMEOUT_MS = 2000;
+/** Messages are dropped while this much waits for a `systemd-notify` that hangs. */
+const BACKLOG_BYTES_MAX = 64 * 1024;
 /** systemd waits for so many of them before it takes the service for hung. */
 const BEATS_AN_INTERVAL = 3;
 /** systemd drops a message of more than 4096 bytes. */
@@ -29,6 +35,7 @@ export class ServiceManager {
   private cancel: Cancel = () => undefined;
   private lastStatus = '';
   private hasEnded = false;
+  private closed: Promise<void> | null = null;
 
   /** Null where nobody wants to hear anything. */
   static open(log: Log, env: NodeJS.ProcessEnv = process.env): ServiceManager | null {
@@ -36,7 +43,10 @@ export class ServiceManager {
     if (NOTIFY_SOCKET === undefined || NOTIFY_SOCKET === '') return null;
     const isForUs = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === process.pid;
     const watchdogMs = isForUs ? Number(WATCHDOG_USEC ?? 0) / 1000 : 0;
-    const shell = spawn('sh', ['-c', SHELL], { env, stdio: ['pipe', 'ignore', 'ignore'] });
+    const shell = spawn('sh', SHELL_ARGUMENTS, {
+      env: { ...env, NOTIFY: SHELL },
+      stdio: ['pipe', 'ignore', 'ignore'],
+    });
     const failed = (): void => {
       log.error('systemd hears nothing of this process: install systemd-notify, or use Type=exec');
     };
@@ -74,12 +84,16 @@ export class ServiceManager {
     this.hasEnded = true;
   }
 
-  /** Resolves when systemd has been sent all that was said. Nothing is sent afterwards. */
+  /** Resolves when systemd has been sent every message, or after two seconds. */
   async close(): Promise<void> {
     this.cancel();
-    this.shell.ref();
     this.shell.stdin.end();
-    await this.shellEnded;
+    this.closed ??= new Promise((resolve) => {
+      // The timer also keeps the process alive. After it, the shell goes on alone.
+      const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
+      void this.shellEnded.then(() => resolve(clearTimeout(timer)));
+    });
+    await this.closed;
   }
 
   /** Ends the watch, too. */
@@ -99,6 +113,7 @@ export class ServiceManager {
   }
 
   private say(line: string): void {
-    if (this.shell.stdin.writable) this.shell.stdin.write(`${line}\n`);
+    const { stdin } = this.shell;
+    if (stdin.writable && stdin.writableLength < BACKLOG_BYTES_MAX) stdin.write(`${line}\n`);
   }
 }

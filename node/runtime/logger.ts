@@ -3,11 +3,13 @@
  * synchronous, so that the last line before a halt is not lost in a buffer; that is cheap, as
  * little is logged. Secrets among the facts are replaced, down to the third level.
  */
+import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import process from 'node:process';
 import { type DestinationStream, type Logger, pino } from 'pino';
 import type { Log } from '../core/log-sink.ts';
 import { printableLines } from '../core/printable.ts';
+import { type LogOutput, openStderr } from './log-output.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -23,12 +25,28 @@ export interface LoggerOptions {
 
 const SECRETS = ['auth', 'password', 'passwd', 'superDigest', 'token'];
 const STDERR = 2;
+/** syslog priorities. The journal reads them from a `<N>` prefix: see sd-daemon(3). */
+const PRIORITIES: Readonly<Record<string, number>> = { error: 3, warn: 4, info: 6, debug: 7 };
+
+/** Turns a line of JSON into the text that is written. */
+type Format = (json: string) => string;
+
+let stderr: LogOutput | null = null;
+
+/** The number of lines that this process could not write to stderr. */
+export function droppedLogLines(): number {
+  return stderr?.dropped ?? 0;
+}
 
 /** Throws an Error that names the allowed levels when PICKET_LOG_LEVEL is none of them. */
 export function createLogger(options: LoggerOptions = {}): Log {
   const level = options.level ?? parseLogLevel(levelFromEnvironment());
   const isPretty = options.isPretty ?? isPrettyByDefault(options.destination !== undefined);
-  const sink = options.destination ?? pino.destination({ dest: STDERR, sync: true });
+  const isJournal = options.destination === undefined && isStderrJournal();
+  // JSON leaves 8-bit controls and changes of direction as they are, and viewers obey them.
+  const plain = isPretty ? prettyFormat(isJournal) : printableLines;
+  const format = isJournal ? withPriority(plain) : plain;
+  const sink = options.destination ?? stderrOutput(format);
   const logger = pino(
     {
       level,
@@ -37,7 +55,7 @@ export function createLogger(options: LoggerOptions = {}): Log {
       formatters: { level: (label) => ({ level: label }), log: withPlainErrors },
       redact: { paths: redactedPaths(), censor: '(hidden)' },
     },
-    isPretty ? prettyStream(sink) : jsonStream(sink),
+    { write: (json) => sink.write(format(json)) },
   );
   return {
     debug: writer(logger, 'debug'),
@@ -73,18 +91,42 @@ function isPrettyByDefault(hasDestination: boolean): boolean {
   return !hasDestination && process.stderr.isTTY === true;
 }
 
-/** JSON leaves 8-bit controls and changes of direction as they are, and viewers obey them. */
-function jsonStream(sink: DestinationStream): DestinationStream {
-  return { write: (line) => sink.write(printableLines(line)) };
+/** The notice of dropped lines is written at every log level. */
+function stderrOutput(format: Format): LogOutput {
+  stderr ??= openStderr((dropped, code) => {
+    const cause = code === 'EAGAIN' ? 'its reader did not keep up' : code;
+    const msg = `log lines were dropped because stderr could not be written (${cause})`;
+    const time = new Date().toISOString();
+    return format(`${JSON.stringify({ level: 'warn', time, dropped, msg })}\n`);
+  });
+  return stderr;
+}
+
+/** The variable alone proves nothing: a child process with a redirected stderr inherits it. */
+function isStderrJournal(): boolean {
+  const { JOURNAL_STREAM: stream } = process.env;
+  if (stream === undefined) return false;
+  const { dev, ino } = fs.fstatSync(STDERR, { bigint: true });
+  return stream === `${dev}:${ino}`;
+}
+
+/** Each line of a stack trace becomes a journal entry of its own, so each needs the prefix. */
+function withPriority(format: Format): Format {
+  return (json) => {
+    const [, level = ''] = /^\{"level":"(\w+)"/.exec(json) ?? [];
+    return format(json).replace(/[^\n]*\n/g, `<${PRIORITIES[level]}>$&`);
+  };
 }
 
 /** Loaded only for readable lines: a peer on a board writes JSON and does without this code. */
-function prettyStream(sink: DestinationStream): DestinationStream {
+function prettyFormat(isJournal: boolean): Format {
   const require = createRequire(import.meta.url);
   // One file, made by the build beside the folder of every file that this code may be part of.
   const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');
-  const format = pretty.prettyFactory({ singleLine: true, translateTime: 'SYS:HH:MM:ss.l' });
-  return { write: (line) => sink.write(format(JSON.parse(line, shownValue))) };
+  // The journal shows its own timestamps.
+  const time = isJournal ? { ignore: 'time' } : { translateTime: 'SYS:HH:MM:ss.l' };
+  const format = pretty.prettyFactory({ singleLine: true, ...time });
+  return (json) => format(JSON.parse(json, shownValue));
 }
 
 /** Further lines of a text are indented, so that a client cannot forge a line of the log. */

@@ -8,12 +8,17 @@ import type { Log } from '../core/log-sink.ts';
 import type { ServiceManager } from '../net/service-manager.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
+import { onStopSignal } from './signals.ts';
+
+/** How long the process may go on after its work has ended. */
+const LEFTOVER_TIMEOUT_MS = 300;
 
 /** The first reason to end counts. */
 export class Ending {
   readonly done: Promise<number>;
   /** Whether the process ends because of a fault. */
   isFault = false;
+  hasEnded = false;
   private resolve: (exitCode: number) => void = () => {};
   private readonly manager: ServiceManager | null;
 
@@ -26,15 +31,19 @@ export class Ending {
 
   end(exitCode: number, reason: string): void {
     this.manager?.ended(exitCode, reason);
+    this.hasEnded = true;
     this.isFault ||= exitCode !== ExitCode.ok;
     this.resolve(exitCode);
   }
 }
 
 export function endBySignal(ending: Ending): void {
-  for (const signal of ['SIGTERM', 'SIGINT']) {
-    process.once(signal, () => ending.end(ExitCode.ok, `asked to stop by ${signal}`));
-  }
+  onStopSignal((signal) => ending.end(ExitCode.ok, `asked to stop by ${signal}`));
+}
+
+/** Call it when the work has ended: an open socket or a pending lookup must not delay the exit. */
+export function exitSoon(): void {
+  setTimeout(() => process.exit(), LEFTOVER_TIMEOUT_MS).unref();
 }
 
 /** An error that nobody has caught ends the process: half a peer is worse than none. */

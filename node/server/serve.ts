@@ -9,6 +9,7 @@
 
 import fs from 'node:fs';
 import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Board } from '../../firmware-host/signals/board.ts';
 import { FlashMonitor } from '../../firmware-host/signals/flash-monitor.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
@@ -26,6 +27,8 @@ import type { Clock } from '../core/clock.ts';
 import { LIMITS } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';
 import { openDataDirs } from '../log/data-dir.ts';
+import { explainOwnership } from '../log/errors.ts';
+import type { DirectoryLock } from '../log/lock/lock-file.ts';
 import { OsDisk, writtenBytes } from '../log/os-disk.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
 import { ChangeNumbering, nameEnsemble } from '../mqtt/peer-bridge.ts';
@@ -37,7 +40,7 @@ import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf, HaltError } from '../runtime/halt.ts';
 import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
-import { catchWhatNobodyCaught, Ending, endBySignal } from './ending.ts';
+import { catchWhatNobodyCaught, Ending, endBySignal, exitSoon } from './ending.ts';
 import { reportFailedStart } from './failed-start.ts';
 import { HostPort } from './host-port.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
@@ -46,8 +49,8 @@ import { peerStatus } from './peer-status.ts';
 
 /** How long stopping may take before the process ends without waiting for the rest. */
 const STOP_TIMEOUT_MS = 10_000;
-/** How long the process may go on after the peer has ended. */
-const LEFTOVER_TIMEOUT_MS = 300;
+/** How long an exit waits for the broker. After that, the last will reports it. */
+const BROKER_TIMEOUT_MS = 400;
 /** A journal that has waited for its medium for so long will not go on. */
 const STALLED_MS = 60_000;
 
@@ -65,7 +68,7 @@ export async function serve(
   const faults = config.faults.isTrial ? undefined : new RunDirectory(config.dataDir);
   // Before anything is written there.
   refuseFailedCard(faults?.read() ?? null);
-  const { lock } = openDataDirs(config, { warn: (message) => log.warn(message) });
+  const lock = lockDataDirs(config, log);
   const ending = new Ending(manager);
   process.once('exit', () => {
     // Not earlier, since something might still be written. After a fault nothing is written at all.
@@ -78,13 +81,22 @@ export async function serve(
   });
   try {
     return await servePeer(config, log, version, ending, faults, boardClock, manager);
-  } catch (error) {
+  } catch (thrown) {
+    const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
     // Here already, because the timer below would not wait for systemd.
     await reportFailedStart(manager, exitCodeOf(error), error);
     throw error;
   } finally {
     // A handle that was left open must not keep the data directory from the next peer.
-    setTimeout(() => process.exit(), LEFTOVER_TIMEOUT_MS).unref();
+    exitSoon();
+  }
+}
+
+function lockDataDirs(config: PeerConfig, log: Log): DirectoryLock {
+  try {
+    return openDataDirs(config, { warn: (message) => log.warn(message) }).lock;
+  } catch (error) {
+    throw explainOwnership(error, [config.dataDir, config.dataLogDir]);
   }
 }
 
@@ -108,8 +120,6 @@ async function servePeer(
   // process of a container would not get such a signal at all, so there the handlers come first.
   const isFirstProcess = process.pid === 1;
   if (isFirstProcess) endBySignal(ending);
-  // Without a handler, a request to hand over would kill a peer that is still loading.
-  process.on('SIGUSR2', () => undefined);
   manager?.status(`Loads its data from ${config.dataDir}`);
   const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
@@ -184,7 +194,7 @@ async function servePeer(
   });
   const whitelist = fourLetterWhitelist(config.fourLetterWhitelist, config.readOnlyMode);
   const control = new PeerControl(runtime);
-  const words = new FourLetterService({ view, control, whitelist }, runtime.clients.slices);
+  const words = new FourLetterService({ view, control, whitelist }, runtime.clients.slices, log);
   const http = new HttpPorts({ runtime, view, control, events, log });
   const metrics = await newMetricsPort(config, log, view, (error) => {
     ending.end(ExitCode.adminPort, error.message);
@@ -195,25 +205,29 @@ async function servePeer(
   process.on('SIGUSR2', () => runtime.handOver('asked by SIGUSR2'));
   // What init and UPS daemons send when the power is about to go.
   process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
-  try {
+  const openPorts = async (): Promise<void> => {
     await startMetrics(metrics);
-    await host.start();
-    await runtime.start();
-    await http.start();
+    for (const part of [host, runtime, http]) if (!ending.hasEnded) await part.start();
+  };
+  try {
+    // Each port may wait seconds for a name server, and a stop must not wait with it.
+    await Promise.race([openPorts(), ending.done]);
   } catch (error) {
     // One port may be open and another taken: the open port must not keep the process alive.
     await http.close();
     await stopWithin(STOP_TIMEOUT_MS, exitCodeOf(error), runtime, bridge, metrics);
     throw error;
   }
-  log.info('picket is up', {
-    version,
-    sid: config.sid,
-    mode: config.mode,
-    clientPort: runtime.clientPort.port,
-    dataDir: config.dataDir,
-  });
-  manager?.ready();
+  if (!ending.hasEnded) {
+    log.info('picket is up', {
+      version,
+      sid: config.sid,
+      mode: config.mode,
+      clientPort: runtime.clientPort.port,
+      dataDir: config.dataDir,
+    });
+    manager?.ready();
+  }
   manager?.watch(systemClock, () => {
     const sinceMs = runtime.peer.journalWaitsSinceMs;
     return sinceMs === null || systemClock.monotonicMs() - sinceMs < STALLED_MS;
@@ -258,8 +272,12 @@ async function stopWithin(
   const timer = setTimeout(() => process.exit(exitCode), timeoutMs);
   timer.unref();
   await Promise.all([runtime.stop(), metrics?.close()]);
-  await bridge?.stop();
+  await stopBridge(bridge);
   clearTimeout(timer);
+}
+
+async function stopBridge(bridge: MqttBridge | null, reason?: string): Promise<void> {
+  await Promise.race([bridge?.stop(reason), delay(BROKER_TIMEOUT_MS, undefined, { ref: false })]);
 }
 
 /** After a fault: says goodbye to the broker, and ends the process even if that hangs. */
@@ -270,6 +288,6 @@ async function leave(
 ): Promise<never> {
   const timer = setTimeout(() => process.exit(exitCode), STOP_TIMEOUT_MS);
   timer.unref();
-  await Promise.all([bridge?.stop(`halted with exit code ${exitCode}`), metrics?.close()]);
+  await Promise.all([stopBridge(bridge, `halted with exit code ${exitCode}`), metrics?.close()]);
   process.exit(exitCode);
 }

@@ -3,10 +3,11 @@
  * its zoo.cfg, its data, its exit code. And a small file system of its own, where this machine lets
  * tests mount one.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { REPO_DIR } from './picket.ts';
 import { Program, SOURCE_MAPS, within } from './processes.ts';
 
@@ -67,6 +68,12 @@ export class ServerHome {
     env: Readonly<Record<string, string>> = {},
   ): Promise<ServerEnd> {
     return await endOf(this.start(file, env));
+  }
+
+  /** Kills a server that a host agent or a script has started in a process group of its own. */
+  killServer(): void {
+    const pid = lockOwner(this.dataDir);
+    if (typeof pid === 'number') spawnSync('kill', ['-9', String(pid)]);
   }
 
   remove(): void {

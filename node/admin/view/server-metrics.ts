@@ -6,6 +6,7 @@
 
 import type { SummarySet } from '../../metrics/summary.ts';
 import type { ClientPort } from '../../net/client-port.ts';
+import { droppedLogLines } from '../../runtime/logger.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { MetricsView, SummarySetView } from './view-types.ts';
 
@@ -35,6 +36,7 @@ function* countersOf({ metrics, clientPort }: Counting): Generator<[string, numb
   yield ['connection_rejected', stats.refused + stats.endings.throttled];
   yield ['connection_drop_count', stats.endings.client];
   yield ['sessionless_connections_expired', stats.endings.noSession];
+  yield ['dropped_log_lines', droppedLogLines()];
   for (const name of ABSENT) yield [name, 0];
 }
 

@@ -1,0 +1,109 @@
+/**
+ * Moves name lookups into a child process. `getaddrinfo` cannot be cancelled, and Node.js waits for
+ * it before it exits, even in `process.exit`. With a silent name server, or the `.local` name of a
+ * board that is off, that takes many seconds. The child starts at the first lookup that needs it.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
+import fs from 'node:fs/promises';
+import net from 'node:net';
+import process from 'node:process';
+
+/** The child outlives signals to the whole service: a stopping server still looks names up. */
+const PROGRAM = `process.title = 'picket-resolver';
+for (const name of ['TERM', 'INT', 'HUP', 'QUIT', 'USR1', 'USR2', 'PWR']) {
+  process.on('SIG' + name, () => {});
+}
+const end = () => process.kill(process.pid, 'SIGKILL');
+process.on('disconnect', end).on('error', end).on('message', ({ id, host, options }) => {
+  require('node:dns').promises.lookup(host, options).then(
+    (found) => process.send({ id, found }),
+    (error) => process.send({ id, error: { ...error, message: error.message } }),
+  );
+});`;
+/** Lookups use half of the threads. Names of dead boards must not hold up the others. */
+const THREADS = 16;
+
+type Found = LookupAddress | LookupAddress[];
+type Lookup = (host: string, options: LookupOptions) => Promise<Found>;
+type Callback = (error: Error | null, found?: string | LookupAddress[], family?: number) => void;
+type Reply = { id: number } & ({ found: Found } | { error: { message: string } });
+
+/** Replaces Node's two lookup functions, because libraries and `fetch` call them too. */
+export function moveLookupsToChild(): void {
+  const inProcess: Lookup = dns.promises.lookup;
+  const withCallback = dns.lookup;
+  const resolver = new Resolver(inProcess);
+  const lookup: Lookup = async (host, options = {}) => {
+    const isLocal = net.isIP(host) !== 0 || host === 'localhost' || (await isInHostsFile(host));
+    return await (isLocal ? inProcess(host, options) : resolver.lookup(host, options));
+  };
+  Object.assign(dns.promises, { lookup });
+  Object.assign(dns, {
+    lookup: (host: string, ...rest: [Callback] | [LookupOptions | number, Callback]): void => {
+      if (!host || net.isIP(host) !== 0) return Reflect.apply(withCallback, dns, [host, ...rest]);
+      const [options, callback] = rest.length === 1 ? [{}, rest[0]] : rest;
+      lookup(host, typeof options === 'number' ? { family: options } : options).then((found) => {
+        if (Array.isArray(found)) callback(null, found);
+        else callback(null, found.address, found.family);
+      }, callback);
+    },
+  });
+}
+
+/** These names need no name server, so a board that uses only them saves the child's memory. */
+async function isInHostsFile(host: string): Promise<boolean> {
+  const text = await fs.readFile('/etc/hosts', 'latin1').catch(() => '');
+  return text.replace(/#.*/g, '').split(/\s+/).includes(host);
+}
+
+class Resolver {
+  private readonly fallback: Lookup;
+  /** Each gets its reply, or null if the child has failed. */
+  private readonly pending = new Map<number, (reply: Reply | null) => void>();
+  private child: ChildProcess | null = null;
+  private lastId = 0;
+
+  constructor(fallback: Lookup) {
+    this.fallback = fallback;
+  }
+
+  async lookup(host: string, options: LookupOptions): Promise<Found> {
+    const reply = await this.ask(host, options).catch(() => null);
+    // A slow exit is better than a server that cannot find its peers.
+    if (reply === null) return await this.fallback(host, options);
+    if ('found' in reply) return reply.found;
+    throw Object.assign(new Error(reply.error.message), reply.error);
+  }
+
+  private async ask(host: string, options: LookupOptions): Promise<Reply | null> {
+    this.child ??= this.start();
+    this.lastId += 1;
+    const id = this.lastId;
+    this.child.send({ id, host, options });
+    // Like a lookup in this process, a pending one keeps the event loop alive.
+    this.child.channel?.ref();
+    const reply = await new Promise<Reply | null>((resolve) => this.pending.set(id, resolve));
+    this.pending.delete(id);
+    if (this.pending.size === 0) this.child?.channel?.unref();
+    return reply;
+  }
+
+  private start(): ChildProcess {
+    const child = spawn(process.execPath, ['-e', PROGRAM], {
+      env: { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(THREADS) },
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      windowsHide: true,
+    });
+    const onFailure = (): void => {
+      if (this.child !== child) return;
+      this.child = null;
+      if (child.connected) child.disconnect();
+      for (const resolve of this.pending.values()) resolve(null);
+    };
+    child.on('error', onFailure).on('exit', onFailure);
+    child.on('message', (reply: Reply) => this.pending.get(reply.id)?.(reply));
+    child.unref();
+    return child;
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * Signals that the server and the host agent treat alike. Node.js resets inherited signal
+ * dispositions at startup, so `nohup` alone does not protect it as it protects a JVM.
+ */
+import process from 'node:process';
+import type { Log } from '../core/log-sink.ts';
+
+/** Handles the signals that must not end the process. Call it first. */
+export function surviveSignals(log: Log): void {
+  if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
+  // Without a handler, Node.js opens a debugger port through which any local user can run code.
+  process.on('SIGUSR1', () => log.info('SIGUSR1 ignored'));
+  // A request for a leadership transfer may reach the host agent, or a server that is loading.
+  process.on('SIGUSR2', () => undefined);
+  // Operators send it to a JVM to get a thread dump.
+  process.on('SIGQUIT', () => {
+    log.info('SIGQUIT: process state', {
+      uptimeSeconds: Math.floor(process.uptime()),
+      memoryBytes: process.memoryUsage(),
+      cpuMicroseconds: process.cpuUsage(),
+    });
+  });
+}
+
+/** `stop` may be called more than once. */
+export function onStopSignal(stop: (signal: NodeJS.Signals) => void): void {
+  // Wrappers forward a signal that the process group has also received, so it may come twice.
+  process.on('SIGTERM', stop);
+  if (isOnTerminal()) process.on('SIGHUP', stop);
+  // A second Ctrl-C ends the process at once.
+  process.once('SIGINT', stop);
+}
+
+/** A process that logs to a terminal ends with it. `nohup` redirects stderr. */
+function isOnTerminal(): boolean {
+  return process.stderr.isTTY === true;
+}

@@ -1,0 +1,110 @@
+/** Signals that must not end the server or the host agent, and what must not delay their exit. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, test } from 'node:test';
+import { serverReport } from '../helpers/four-letter.ts';
+import { REPO_DIR } from '../helpers/picket.ts';
+import { claimPorts, endAll, Program, until } from '../helpers/processes.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+
+const skip = process.platform !== 'linux' && 'needs Linux';
+const NO_ADMIN = 'admin.enableServer=false';
+let home: ServerHome;
+let port: number;
+
+beforeEach(async () => {
+  home = new ServerHome();
+  [port = 0] = await claimPorts(1);
+  home.configure(port, [NO_ADMIN]);
+});
+
+afterEach(() => {
+  endAll();
+  home.killServer();
+  home.remove();
+});
+
+function works(command: string, ...args: string[]): boolean {
+  return spawnSync(command, args, { stdio: 'ignore' }).status === 0;
+}
+
+for (const command of ['server', 'host']) {
+  test(`picket ${command} survives SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2`, { skip }, async () => {
+    const program = new Program(process.execPath, [MAIN, command, home.configFile]);
+    await program.waitFor(/picket is up/);
+    process.kill(program.pid, 'SIGUSR2');
+    for (const signal of ['SIGHUP', 'SIGQUIT', 'SIGUSR1']) {
+      process.kill(program.pid, signal);
+      await program.waitFor(new RegExp(signal), 20_000);
+    }
+    await until('the server to serve', 20_000, () => serverReport(port));
+    assert.doesNotMatch(program.output, /Debugger/);
+    assert.deepEqual(await program.stop('SIGTERM'), { code: 0, signal: null });
+  });
+}
+
+test('a server from zkServer.sh survives Ctrl-C in the calling script', { skip }, async () => {
+  const args = [path.join(REPO_DIR, 'deploy/bin/zkServer.sh'), home.configFile];
+  const caller = new Program('bash', ['-c', '"$0" start "$1" && exec cat', ...args], {
+    env: { ZOO_LOG_DIR: home.dir },
+  });
+  // bash discards a SIGINT that its child survives, so wait until cat has replaced it.
+  caller.write('echoed');
+  await caller.waitFor(/STARTED.*echoed/s);
+  const pid = Number(fs.readFileSync(path.join(home.dataDir, 'zookeeper_server.pid'), 'utf8'));
+  await caller.stop('SIGINT');
+  process.kill(pid, 'SIGHUP');
+  const out = path.join(home.dir, fs.readdirSync(home.dir).find((it) => /out$/.test(it)) ?? '');
+  await until('SIGHUP in the log', 20_000, () => /SIGHUP/.test(fs.readFileSync(out, 'utf8')));
+  await until('the server to serve', 20_000, () => serverReport(port));
+});
+
+test('a server in the foreground stops cleanly when its terminal closes', {
+  skip: !works('script', '--version') && 'needs script',
+}, async () => {
+  const command = `exec '${process.execPath}' '${MAIN}' server '${home.configFile}'`;
+  const terminal = new Program('script', ['-qc', command, '/dev/null']);
+  await terminal.waitFor(/picket is up/);
+  await terminal.stop();
+  const lock = path.join(home.dataDir, 'picket.flock');
+  await until('the release of the lock', 20_000, () => fs.statSync(lock).size === 0);
+});
+
+/** Takes queries on loopback and answers none. Lookups give up after minutes. */
+const SILENT_NAME_SERVER = `require('node:dgram').createSocket('udp4')
+  .on('message', () => console.log('query')).bind(53, '127.0.0.1').unref();`;
+const IN_NAMESPACES = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"';
+
+const PENDING_LOOKUPS: ReadonlyArray<readonly [what: string, lines: string[], after: RegExp]> = [
+  [
+    'a peer',
+    ['server.1=127.0.0.1:2888:3888', 'server.2=two.test:2888:3888', 'server.3=[::1]:2889:3889'],
+    /picket is up/,
+  ],
+  ['the broker', ['picket.mqtt.url=mqtt://broker.test'], /picket is up/],
+  ['its own address', ['clientPortAddress=own.test'], /query/],
+];
+
+for (const [what, lines, after] of PENDING_LOOKUPS) {
+  test(`SIGTERM ends a server while the lookup of ${what} is pending`, {
+    skip: !works('unshare', '-mn', 'ip', 'link') && 'needs root and iproute2',
+  }, async () => {
+    home.configure(port, [NO_ADMIN, ...lines]);
+    fs.mkdirSync(home.dataDir);
+    fs.writeFileSync(path.join(home.dataDir, 'myid'), '1\n');
+    const [resolv, preload] = [path.join(home.dir, 'resolv.conf'), path.join(home.dir, 'dns.cjs')];
+    fs.writeFileSync(resolv, 'nameserver 127.0.0.1\noptions timeout:30 attempts:5\n');
+    fs.writeFileSync(preload, SILENT_NAME_SERVER);
+    const command = [process.execPath, '-r', preload, MAIN, 'server', home.configFile];
+    const server = new Program('unshare', ['-mn', 'sh', '-c', IN_NAMESPACES, resolv, ...command]);
+    await server.waitFor(after);
+    await until('a query', 20_000, () => /query/.test(server.output));
+    process.kill(server.pid, 'SIGTERM');
+    assert.equal((await endOf(server)).code, 0, server.output);
+    await until('the resolver to end', 20_000, () => {
+      return !works('pgrep', '-g', String(server.pid), '-r', 'R,S,D');
+    });
+  });
+}

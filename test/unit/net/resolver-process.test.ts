@@ -1,0 +1,35 @@
+/** `127.1` is no IP address to Node.js, so it goes to the child, but it needs no name server. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { run } from '../../helpers/processes.ts';
+
+const MODULE = new URL('../../../node/net/resolver-process.js', import.meta.url).href;
+
+const PROGRAM = `
+  import assert from 'node:assert/strict';
+  import { execFileSync } from 'node:child_process';
+  import dns from 'node:dns';
+  import { moveLookupsToChild } from '${MODULE}';
+  const call = (...args) => new Promise((resolve) => dns.lookup(...args, (...all) => resolve(all)));
+  const results = async () => [
+    await dns.promises.lookup('127.1', { all: true }),
+    await dns.promises.lookup('127.1', { family: 6 }).catch(({ code, message }) => [code, message]),
+    await call('127.1'),
+    await call('127.1', 4),
+    await call('127.1', { all: true }),
+  ];
+  const child = () => Number(execFileSync('pgrep', ['-P', String(process.pid)]));
+  const expected = await results();
+  moveLookupsToChild();
+  assert.deepEqual(await results(), expected);
+  const first = child();
+  process.kill(first, 'SIGKILL');
+  assert.deepEqual(await results(), expected);
+  assert.notEqual(child(), first);
+  console.log('same');`;
+
+test('lookups in the child give the same results, also after it was killed', {
+  skip: process.platform !== 'linux' && 'needs Linux',
+}, async () => {
+  assert.match(await run(process.execPath, ['--input-type=module', '-e', PROGRAM]), /same/);
+});
