@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
+import { surviveClosedTerminal } from '../server/signals.ts';
 import { EmbeddedBroker } from './up/broker.ts';
 import {
   checkDirectory,
@@ -53,6 +54,7 @@ export interface UpSeams {
 export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<number> {
   const print = seams.print ?? ((text) => process.stdout.write(`${text}\n`));
   const stopping = new Stopping(seams);
+  surviveClosedTerminal();
   try {
     const peers = options.peers ?? (peersIn(options.dir) || PEERS_DEFAULT);
     const usual = makePlan({ ...options, peers });

@@ -2,11 +2,14 @@
  * Signals that the server and the host agent treat alike. Node.js resets inherited signal
  * dispositions at startup, so `nohup` alone does not protect it as it protects a JVM.
  */
+import fs from 'node:fs';
 import process from 'node:process';
+import { isatty } from 'node:tty';
 import type { Log } from '../core/log-sink.ts';
 
 /** Handles the signals that must not end the process. Call it first. */
 export function surviveSignals(log: Log): void {
+  surviveClosedTerminal();
   if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
   // Without a handler, Node.js opens a debugger port through which any local user can run code.
   process.on('SIGUSR1', () => log.info('SIGUSR1 ignored'));
@@ -29,6 +32,18 @@ export function onStopSignal(stop: (signal: NodeJS.Signals) => void): void {
   if (isOnTerminal()) process.on('SIGHUP', stop);
   // A second Ctrl-C ends the process at once.
   process.once('SIGINT', stop);
+}
+
+/**
+ * Node.js 20 restores the terminal's settings at exit, and aborts with a core dump if the terminal
+ * has hung up. It skips descriptors that are closed.
+ */
+export function surviveClosedTerminal(): void {
+  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
+  if (terminals.length === 0) return;
+  process.once('exit', () => {
+    for (const fd of terminals) if (!isatty(fd)) fs.closeSync(fd);
+  });
 }
 
 /** A process that logs to a terminal ends with it. `nohup` redirects stderr. */

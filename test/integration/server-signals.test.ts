@@ -61,15 +61,20 @@ test('a server from zkServer.sh survives Ctrl-C in the calling script', { skip }
   await until('the server to serve', 20_000, () => serverReport(port));
 });
 
-test('a server in the foreground stops cleanly when its terminal closes', {
-  skip: !works('script', '--version') && 'needs script',
+/** Closes the terminal of a command once it is up, and prints its exit code. */
+const HANG_UP = `import os, pty, sys
+pid, fd = pty.fork()
+if pid == 0: os.execv(sys.argv[1], sys.argv[1:])
+seen = b''
+while b'picket is up' not in seen: seen += os.read(fd, 4096)
+os.close(fd)
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
+
+test('a server in the foreground exits with code 0 when its terminal closes', {
+  skip: !works('python3', '-c', 'import pty') && 'needs python3',
 }, async () => {
-  const command = `exec '${process.execPath}' '${MAIN}' server '${home.configFile}'`;
-  const terminal = new Program('script', ['-qc', command, '/dev/null']);
-  await terminal.waitFor(/picket is up/);
-  await terminal.stop();
-  const lock = path.join(home.dataDir, 'picket.flock');
-  await until('the release of the lock', 20_000, () => fs.statSync(lock).size === 0);
+  const args = ['-c', HANG_UP, process.execPath, MAIN, 'server', home.configFile];
+  assert.equal((await endOf(new Program('python3', args))).output, '0\n');
 });
 
 /** Takes queries on loopback and answers none. Lookups give up after minutes. */
