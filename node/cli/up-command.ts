@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { lockOwner } from '../log/lock/lock-file.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
+import { surviveClosedTerminal } from '../server/signals.ts';
 import { EmbeddedBroker } from './up/broker.ts';
 import {
   checkDirectory,
@@ -53,6 +54,7 @@ export interface UpSeams {
 export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<number> {
   const print = seams.print ?? ((text) => process.stdout.write(`${text}\n`));
   const stopping = new Stopping(seams);
+  surviveClosedTerminal();
   try {
     const peers = options.peers ?? (peersIn(options.dir) || PEERS_DEFAULT);
     const usual = makePlan({ ...options, peers });
@@ -195,13 +197,15 @@ class Stopping {
   readonly killed: Promise<void>;
   private readonly stopController = new AbortController();
   private kill: () => void = () => {};
-  private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+  private readonly signals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 
   constructor({ stop, kill, print }: UpSeams) {
     this.killed = new Promise((resolve) => {
       this.kill = resolve;
     });
     for (const signal of this.signals) process.on(signal, this.onSignal);
+    // Without a handler, Node.js opens a debugger port.
+    process.on('SIGUSR1', this.ignore);
     stop?.addEventListener('abort', this.onSignal, { once: true });
     kill?.addEventListener('abort', () => this.kill(), { once: true });
     if (print === undefined) process.stdout.on('error', this.onClosedOutput);
@@ -219,7 +223,10 @@ class Stopping {
 
   release(): void {
     for (const signal of this.signals) process.removeListener(signal, this.onSignal);
+    process.removeListener('SIGUSR1', this.ignore);
   }
+
+  private readonly ignore = (): void => undefined;
 
   private readonly onSignal = (): void => {
     if (this.stop.aborted) this.kill();
