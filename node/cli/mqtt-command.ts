@@ -1,6 +1,7 @@
 /**
  * `picket mqtt status` and `picket mqtt take-over`: compare the ensemble that the cursor at the
- * broker names with that of a peer, and give the topic to the latter.
+ * broker names with that of a peer, and give the topic to the latter. `picket mqtt resync` makes
+ * the leader publish all retained state again.
  */
 import process from 'node:process';
 import { ZooKeeperError } from '../client/client-error.ts';
@@ -16,7 +17,7 @@ export interface MqttOptions {
   readonly ensemble?: string;
 }
 
-type Action = 'status' | 'take-over';
+type Action = 'status' | 'take-over' | 'resync';
 
 /** Resolves to the exit code. */
 export async function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
@@ -53,6 +54,10 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
   try {
     const owner = client.cursor?.ensemble;
     const topic = `The topic ${mqtt.topic} at ${mqtt.url}`;
+    if (action === 'resync' && (owner ?? own) === own) {
+      if (await client.resync(own)) return say(`${topic} has been published again.`);
+      return say(`${topic} is being published again; picket status shows when that is complete.`);
+    }
     if (owner === own) return say(`${topic} belongs to this ensemble (${own}).`);
     if (action === 'take-over') {
       await client.giveTo(own);

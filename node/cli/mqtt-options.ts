@@ -5,10 +5,13 @@ import type { MqttOptions } from './mqtt-command.ts';
 const ACTIONS = [
   ['status', 'say which ensemble has the topic at the broker'],
   ['take-over', 'give the topic to this ensemble, which replaces the retained znodes of the other'],
+  ['resync', 'make the leader publish the retained state of every znode again'],
 ] as const;
 
 export function addMqttCommands(program: Command, end: (exitCode: number) => void): void {
-  const mqtt = program.command('mqtt').description('see or change who has the MQTT topic');
+  const mqtt = program
+    .command('mqtt')
+    .description('see or change who has the MQTT topic, or resync it');
   for (const [action, description] of ACTIONS) {
     mqtt
       .command(action)

@@ -43,6 +43,7 @@ const SUPPORTED = `
   admin.snapshot.enabled admin.rateLimiterIntervalInMS picket.page picket.http.names
   picket.isos.port
   picket.mqtt.url picket.mqtt.topic picket.mqtt.username picket.mqtt.passwordFile
+  picket.mqtt.publish
   picket.journal.segmentBytes picket.journal.packing picket.journal.flushIntervalMs
   picket.tree.bytesMax picket.watches.bytesMax
   picket.heartbeat.intervalMs picket.heartbeat.limitMs picket.leader.stallLimitMs

@@ -51,6 +51,8 @@ export interface MqttConfig {
   readonly username: string | undefined;
   /** The file whose first line is the password. */
   readonly passwordFile: string | undefined;
+  /** `picket.mqtt.publish=all`: also the data that ACLs protect. */
+  readonly publishesAll?: true;
 }
 
 /** Where Prometheus is served. */

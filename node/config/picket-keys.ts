@@ -81,7 +81,8 @@ export function readElectionPatience(settings: Settings): number {
 export function readMqtt(settings: Settings): MqttConfig | undefined {
   const url = settings.text('picket.mqtt.url');
   if (url === undefined) {
-    for (const key of ['picket.mqtt.topic', 'picket.mqtt.username', 'picket.mqtt.passwordFile']) {
+    for (const name of ['topic', 'username', 'passwordFile', 'publish']) {
+      const key = `picket.mqtt.${name}`;
       if (settings.get(key) !== undefined)
         settings.warn(key, 'has no effect without picket.mqtt.url');
     }
@@ -93,7 +94,17 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
   if (passwordFile !== undefined && username === undefined) {
     settings.problemBehind('picket.mqtt.passwordFile', 'needs picket.mqtt.username beside it');
   }
-  return { url, topic: readTopic(settings), username, passwordFile };
+  return { url, topic: readTopic(settings), username, passwordFile, ...readPublish(settings) };
+}
+
+function readPublish(settings: Settings): Pick<MqttConfig, 'publishesAll'> {
+  const key = 'picket.mqtt.publish';
+  const text = settings.text(key) ?? 'public';
+  if (text === 'all') return { publishesAll: true };
+  if (text !== 'public') {
+    settings.problem(key, 'must be public (only data that world:anyone may read) or all');
+  }
+  return {};
 }
 
 function checkUrl(settings: Settings, text: string): void {

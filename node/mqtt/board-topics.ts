@@ -56,6 +56,11 @@ export class BoardTopics {
     this.maySpeak = true;
     if (this.view === null) return;
     this.outbox.subscribe(this.ownTopic, 1);
+    this.repeat();
+  }
+
+  /** The broker may have lost what was published. */
+  repeat(): void {
     for (const word of this.words.values()) word.isSaid = false;
     this.speak();
   }

@@ -7,19 +7,27 @@
  *
  * Must never hold up or end a peer because of the broker: all calls return at once, do not throw
  * because of it, and keep a bounded number of changes. Must never publish under a topic that
- * belongs to another ensemble.
+ * belongs to another ensemble, nor data that an ACL protects unless it is configured to.
  *
  * Call `observe` for all changes of a transaction in one turn of the event loop.
  */
 
 import { DEFAULT_BASE } from '../config/mqtt-base.ts';
 import type { EnsembleView } from '../core/boards/board-report.ts';
+import type { BridgeReport } from '../core/bridge-report.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { BoardTopics } from './board-topics.ts';
-import { type BrokerLink, isBrokerUrl, type LinkEvents, type Retained } from './broker-link.ts';
+import { BridgeHealth } from './bridge-health.ts';
+import {
+  type BrokerLink,
+  isBrokerUrl,
+  type LinkEvents,
+  type Loss,
+  type Retained,
+} from './broker-link.ts';
 import { ChangeRing } from './change-ring.ts';
 import { ClientId } from './client-id.ts';
 import { type CommittedChange, isPublishedPath, type TreeSource } from './committed-change.ts';
@@ -43,6 +51,8 @@ export interface MqttBridgeOptions {
   readonly password?: string | undefined;
   /** Tried where the broker refuses `password`. */
   readonly verbatimPassword?: string | undefined;
+  /** Also the data of znodes that `world:anyone` may not read. */
+  readonly publishesAll?: boolean;
   readonly sid: number;
   readonly log: Log;
   readonly source: TreeSource;
@@ -82,6 +92,8 @@ export class MqttBridge {
   private readonly clock: Clock;
   private readonly stateTopic: string;
   private readonly boardTopics: BoardTopics;
+  private readonly health: BridgeHealth;
+  private readonly appliesAcls: boolean;
   /** Its own goodbye is the last word. */
   private hasStopped = false;
   private role: PeerRole = 'looking';
@@ -107,10 +119,12 @@ export class MqttBridge {
     this.ring = new ChangeRing(this.limits.ringCountMax, this.limits.ringBytesMax);
     this.stateTopic = peerStateTopic(base, sid);
     this.clock = options.clock ?? systemClock;
+    this.appliesAcls = options.publishesAll !== true;
+    this.health = new BridgeHealth(this.ring, this.clock, this.limits, this.appliesAcls);
     const events: LinkEvents = {
-      onUp: () => this.owner.linkUp(),
-      onDown: () => this.linkDown(),
-      onUnreachable: () => this.unreachable(),
+      onUp: () => this.linkUp(),
+      onDown: (loss) => this.linkDown(loss),
+      onUnreachable: (reason) => this.unreachable(reason),
       onMessage: (topic, payload, isRetained) => this.heard(topic, payload, isRetained),
     };
     this.link =
@@ -151,10 +165,11 @@ export class MqttBridge {
   /** A change was committed and applied to this peer's tree; in zxid order, on every peer. */
   observe(change: CommittedChange): void {
     if (change.path === ENSEMBLE_ID_PATH) this.clock.afterTurn(() => this.idMayHaveChanged());
-    if (!isPublishedPath(change.path)) return;
+    if (!isPublishedPath(change.path) || (change.kind === 'acl' && !this.appliesAcls)) return;
+    this.health.changing();
     if (change.kind === 'deleted') this.deleted.add(change.path);
     this.ring.push(this.kept(change));
-    this.publisher?.wake();
+    this.publisher?.committed(change.zxid);
   }
 
   /**
@@ -182,8 +197,9 @@ export class MqttBridge {
     this.publisher = undefined;
   }
 
-  /** What this peer does, for its retained status topic. */
-  setRole(role: PeerRole): void {
+  /** What this peer does, for its retained status topic, and the epoch of its leader. */
+  setRole(role: PeerRole, epoch = 0): void {
+    this.health.entered(role, epoch);
     if (role === this.role) return;
     this.role = role;
     this.publishRole();
@@ -198,13 +214,18 @@ export class MqttBridge {
     return {
       isConnected: this.link.isUp,
       ownership: this.owner.ownership,
-      isPublishing: this.publisher?.hasEnded === false,
+      isPublishing: this.publisher?.isPublishing === true,
       publishedTo: this.publishedTo,
       ringCount: this.ring.end - this.ring.first,
       ringBytes: this.ring.byteCount,
       resyncs: this.resyncs,
       refused: this.refusals.count,
     };
+  }
+
+  /** For `picket status` and the metrics. */
+  report(): BridgeReport {
+    return this.health.report(this.status(), this.owner.cursor, this.publisher);
   }
 
   /** Says `offline` with a reason and disconnects, within a few seconds at most. */
@@ -231,6 +252,7 @@ export class MqttBridge {
   }
 
   private ownershipChanged(ownership: Ownership): void {
+    this.health.working();
     if (ownership !== this.connectsAs) this.reconnectAs(ownership);
     else if (this.mayPublish) {
       // Hears its own state, because the last will of an earlier connection may still overwrite it.
@@ -254,16 +276,23 @@ export class MqttBridge {
     else this.clientId.makeUsual();
   }
 
-  private linkDown(): void {
+  private linkUp(): void {
+    this.health.connected();
+    this.owner.linkUp();
+  }
+
+  private linkDown(loss: Loss | undefined): void {
+    if (loss !== undefined) this.health.failed(loss.reason);
     const isExplained = this.outbox.linkDown();
     this.fallSilent();
     this.owner.linkDown();
-    this.clientId.lost(isExplained);
+    this.clientId.lost(isExplained || loss?.isSilence === true);
     if (isExplained) this.link.reconnect();
   }
 
   /** The broker may admit only the usual client id, or be restarting with other limits. */
-  private unreachable(): void {
+  private unreachable(reason: string): void {
+    this.health.failed(reason);
     this.chooseClientId();
     this.refusals.forget();
   }
@@ -277,12 +306,17 @@ export class MqttBridge {
 
   private heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
     if (this.hasStopped) return;
-    if (topic === cursorTopic(this.base)) this.owner.heard(payload);
+    if (topic === cursorTopic(this.base)) this.heardCursor(payload);
     if (topic === this.boardTopics.ownTopic) this.boardTopics.heard(payload);
     else if (topic !== this.stateTopic) {
       this.former?.heard(topic, payload, isRetained);
       this.publisher?.heard(topic, payload, isRetained);
-    } else if (stateOfPeer(payload) === 'offline') this.publishRole();
+    } else if ((stateOfPeer(payload) ?? 'offline') === 'offline') this.publishRole();
+  }
+
+  private heardCursor(payload: Uint8Array): void {
+    this.owner.heard(payload);
+    if (this.mayPublish) this.health.heardCursor(this.owner.cursor);
   }
 
   private publishRole(): void {
@@ -304,6 +338,7 @@ export class MqttBridge {
       outbox: this.outbox,
       deleted: this.deleted,
       lastCursor: () => this.owner.cursor,
+      appliesAcls: this.appliesAcls,
       limits: this.limits,
       log: this.log,
       onPublished: (zxid) => {
@@ -311,6 +346,7 @@ export class MqttBridge {
       },
       onResync: () => {
         this.resyncs += 1;
+        this.boardTopics.repeat();
       },
     });
     this.publisher.start();
@@ -320,7 +356,8 @@ export class MqttBridge {
   private kept(change: CommittedChange): CommittedChange {
     const { data } = change;
     if (data === null) return change;
-    if (data.length > this.limits.dataBytesMax) return { ...change, data: null };
+    const isOmitted = this.appliesAcls && change.isPrivate;
+    if (isOmitted || data.length > this.limits.dataBytesMax) return { ...change, data: null };
     if (data.length === data.buffer.byteLength) return change;
     return { ...change, data: Buffer.from(data) };
   }

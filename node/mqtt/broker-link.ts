@@ -26,9 +26,16 @@ export interface Retained {
   readonly payload: string;
 }
 
+export interface Loss {
+  readonly reason: string;
+  /** The broker has stopped answering, and has not closed the connection. */
+  readonly isSilence: boolean;
+}
+
 export interface LinkEvents {
   readonly onUp: () => void;
-  readonly onDown: () => void;
+  /** Without a `loss`, the connection was closed on request. */
+  readonly onDown: (loss?: Loss) => void;
   /** An attempt to connect has failed. */
   readonly onUnreachable: (reason: string) => void;
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;

@@ -8,11 +8,17 @@ import type { CommittedChange } from './committed-change.ts';
 
 /** What an entry costs besides its data and its path, roughly. */
 const ENTRY_BYTES = 256;
+/** A transaction that closes a session always lists its ephemerals if their paths are this short. */
+const LISTED_CHARS_MAX = 4096;
+
+export type Place = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
 
 export class ChangeRing {
   private readonly countMax: number;
   private readonly bytesMax: number;
   private readonly slots: (CommittedChange | undefined)[];
+  /** By path, the newest change here that left its znode private. */
+  private readonly lastPrivate = new Map<string, CommittedChange>();
   private firstSeq = 0;
   private endSeq = 0;
   private bytes = 0;
@@ -77,6 +83,7 @@ export class ChangeRing {
     this.endSeq += 1;
     this.bytes += sizeOf(change);
     this.last = change.zxid;
+    if (change.isPrivate && change.kind !== 'deleted') this.lastPrivate.set(change.path, change);
     while (this.endSeq - this.firstSeq >= this.countMax || this.bytes > this.bytesMax) {
       this.dropFirstTransaction();
     }
@@ -98,6 +105,36 @@ export class ChangeRing {
     return low;
   }
 
+  /**
+   * Whether the path has been private at any time since `change`, which the ring must cover. The
+   * tree cannot tell, because the znode may have been deleted after its ACL was closed.
+   */
+  wasPrivateSince(change: Place): boolean {
+    const last = this.lastPrivate.get(change.path);
+    return last !== undefined && !isAfter(change, last);
+  }
+
+  /**
+   * Gives the complete transaction that starts at `seq` the same order on every server. When a
+   * session with many ephemerals ends, each server deletes them in an order of its own, and a
+   * subscriber that compares indexes would lose events at a change of leader.
+   */
+  orderTransaction(seq: number): void {
+    const changes: CommittedChange[] = [];
+    let chars = 0;
+    const zxid = this.at(seq)?.zxid;
+    for (let at = seq, it = this.at(at); it && it.zxid === zxid; at += 1, it = this.at(at)) {
+      if (it.kind !== 'deleted' || !it.isOwnEphemeral) return;
+      changes.push(it);
+      chars += it.path.length;
+    }
+    if (chars <= LISTED_CHARS_MAX) return;
+    changes.sort((a, b) => (a.path < b.path ? -1 : 1));
+    for (const [index, change] of changes.entries()) {
+      this.slots[(seq + index) % this.countMax] = { ...change, index };
+    }
+  }
+
   /** Drops all of it, because a successor resumes after whole transactions only. */
   private dropFirstTransaction(): void {
     const zxid = this.at(this.firstSeq)?.zxid;
@@ -108,13 +145,16 @@ export class ChangeRing {
   private dropFirst(): void {
     const slot = this.firstSeq % this.countMax;
     const change = this.slots[slot];
-    if (change !== undefined) this.bytes -= sizeOf(change);
+    if (change !== undefined) {
+      this.bytes -= sizeOf(change);
+      if (this.lastPrivate.get(change.path) === change) this.lastPrivate.delete(change.path);
+    }
     this.slots[slot] = undefined;
     this.firstSeq += 1;
   }
 }
 
-function isAfter(change: CommittedChange, newest: CommittedChange): boolean {
+function isAfter(change: Place, newest: Place): boolean {
   if (change.zxid !== newest.zxid) return change.zxid > newest.zxid;
   return change.index > newest.index;
 }

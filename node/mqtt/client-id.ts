@@ -39,7 +39,7 @@ export class ClientId {
     this.losses = 0;
   }
 
-  /** A connection has ended; `isExplained` when one of its messages is the likely cause. */
+  /** A connection has ended; `isExplained` when another client is not the likely cause. */
   lost(isExplained: boolean): void {
     const nowMs = this.timers.nowMs();
     // Another peer with this id would have been back sooner.

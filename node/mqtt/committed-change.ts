@@ -1,7 +1,7 @@
 /**
  * One change that the ensemble has committed, as the bridge hears it from the apply path. A
  * transaction yields one for each znode it touches (a multi, or the end of a session with
- * ephemerals, yields several); a transaction that touches no data yields none.
+ * ephemerals, yields several); a transaction that touches no znode yields none.
  */
 import type { SessionId } from '../core/session-id.ts';
 import type { Stat } from '../core/tree/stat.ts';
@@ -11,7 +11,8 @@ export interface CommittedChange {
   readonly zxid: Zxid;
   /** Position among the changes of the same transaction, ascending from 0. */
   readonly index: number;
-  readonly kind: 'created' | 'changed' | 'deleted';
+  /** An `acl` change updates the retained state and has no event. */
+  readonly kind: 'created' | 'changed' | 'deleted' | 'acl';
   readonly path: string;
   /** The data after the change; null when deleted, and when the znode's data is null. */
   readonly data: Uint8Array | null;
@@ -21,6 +22,10 @@ export interface CommittedChange {
   readonly timeMs: number;
   /** The session that asked for it. */
   readonly session: SessionId;
+  /** After the change, `world:anyone` has no READ permission on the znode. */
+  readonly isPrivate?: boolean;
+  /** The znode is an ephemeral of `session`. */
+  readonly isOwnEphemeral?: boolean;
 }
 
 /** A znode as it stands now. */
@@ -28,6 +33,8 @@ export interface ZnodeState {
   readonly path: string;
   readonly data: Uint8Array | null;
   readonly stat: Stat;
+  /** `world:anyone` has no READ permission. */
+  readonly isPrivate?: boolean;
 }
 
 /**

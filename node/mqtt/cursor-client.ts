@@ -3,13 +3,15 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MqttConfig } from '../config/peer-config.ts';
 import type { Log } from '../core/log-sink.ts';
-import { type Cursor, decodeCursor, encodeCursor, takeOverCursor } from './envelope.ts';
+import { type Cursor, decodeCursor, encodeCursor, isTakeOver, takeOverCursor } from './envelope.ts';
 import { BRIDGE_LIMITS } from './limits.ts';
 import { MqttLink } from './link.ts';
 import { cursorTopic } from './topics.ts';
 
 const POLL_MS = 20;
 const TAKE_OVER_ATTEMPTS = 5;
+const RESYNC_ATTEMPTS = 5;
+const RESYNC_WAIT_MS = 30_000;
 const NO_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** Names the broker and the remedy. */
@@ -23,6 +25,7 @@ export class CursorClient {
   private readonly url: string;
   private readonly topic: string;
   private readonly link: MqttLink;
+  private onCursor: ((cursor: Cursor) => void) | undefined;
   private isSubscribed = false;
   private failure: string | undefined;
 
@@ -61,10 +64,11 @@ export class CursorClient {
           this.isSubscribed = true;
         });
       },
-      onDown: fail,
+      onDown: (loss) => fail(loss?.reason),
       onUnreachable: fail,
       onMessage: (_topic, payload) => {
         this.cursor = decodeCursor(payload);
+        if (this.cursor !== undefined) this.onCursor?.(this.cursor);
       },
     });
   }
@@ -81,6 +85,30 @@ export class CursorClient {
     throw new BrokerError(
       `${this.topic} at ${this.url} does not keep the new owner; let this user write to it, and ` +
         'stop an ensemble of version 0.1.0 that publishes there',
+    );
+  }
+
+  /**
+   * Asks the leader to publish all state again, and resolves to false if that takes long. The
+   * request is not retained: the cursor still tells a later leader which events are due.
+   */
+  async resync(ensemble: string): Promise<boolean> {
+    let isRequested = false;
+    let hasBegun = false;
+    this.onCursor = (cursor) => {
+      if (isTakeOver(cursor)) isRequested = true;
+      else hasBegun ||= isRequested && cursor.isResyncing;
+    };
+    for (let attempt = 0; attempt < RESYNC_ATTEMPTS; attempt += 1) {
+      this.link.publish(this.topic, encodeCursor(takeOverCursor(ensemble)), false, () => {});
+      if (await this.until(() => hasBegun, BRIDGE_LIMITS.cursorWaitMs)) {
+        return await this.until(() => this.cursor?.isResyncing === false, RESYNC_WAIT_MS);
+      }
+    }
+    throw new BrokerError(
+      isRequested
+        ? `no leader answers on ${this.topic} at ${this.url}; picket status shows why`
+        : `${this.url} does not deliver the request; let this user read and write ${this.topic}`,
     );
   }
 

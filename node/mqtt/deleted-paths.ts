@@ -20,6 +20,10 @@ export class DeletedPaths {
     this.newerBytes = 0;
   }
 
+  has(path: string): boolean {
+    return this.newer.has(path) || this.older.has(path);
+  }
+
   all(): string[] {
     return [...this.older, ...this.newer];
   }

@@ -23,6 +23,8 @@ export interface Cursor {
   readonly sid: number;
   /** The id of the ensemble that has the topic; version 0.1.0 wrote none. */
   readonly ensemble?: string | undefined;
+  /** Its leader leaves private data out. Versions before 0.3.0 published all data. */
+  readonly appliesAcls?: boolean;
 }
 
 export type PeerRole = 'leading' | 'following' | 'observing' | 'looking' | 'offline';
@@ -30,10 +32,13 @@ export type PeerRole = 'leading' | 'following' | 'observing' | 'looking' | 'offl
 interface DataFields {
   readonly data: string | null;
   readonly encoding?: 'base64';
-  /** Present when the data is too long to be published. */
   readonly dataOmitted?: true;
+  readonly reason?: 'acl' | 'size';
   readonly dataLength?: number;
 }
+
+/** Without the length, which says much about a password. */
+const PRIVATE: DataFields = { data: null, dataOmitted: true, reason: 'acl' };
 
 /** What is retained for a znode. `zxid` is that of its last change, as in its events. */
 export function encodeState(node: ZnodeState, dataBytesMax: number): string {
@@ -47,21 +52,22 @@ export function encodeState(node: ZnodeState, dataBytesMax: number): string {
     ctime: stat.ctime,
     mtime: stat.mtime,
     ephemeralOwner: stat.ephemeralOwner.toString(),
-    ...dataFields(node.data, stat.dataLength, dataBytesMax),
+    ...(node.isPrivate ? PRIVATE : dataFields(node.data, stat.dataLength, dataBytesMax)),
   });
 }
 
 export function encodeEvent(change: CommittedChange, dataBytesMax: number): string {
-  const { kind, path, zxid, timeMs, session, stat } = change;
+  const { kind, path, zxid, index, timeMs, session, stat } = change;
   const head = {
     event: kind,
     path,
     zxid: formatZxid(zxid),
+    index,
     time: timeMs,
     session: session.toString(),
   };
   if (kind === 'deleted' || stat === null) return JSON.stringify(head);
-  const data = dataFields(change.data, stat.dataLength, dataBytesMax);
+  const data = change.isPrivate ? PRIVATE : dataFields(change.data, stat.dataLength, dataBytesMax);
   return JSON.stringify({ ...head, version: stat.version, ...data });
 }
 
@@ -109,6 +115,7 @@ export function encodeCursor(cursor: Cursor): string {
     sid: cursor.sid,
     ...(cursor.isResyncing ? { resync: true } : {}),
     ensemble: cursor.ensemble,
+    ...(cursor.appliesAcls ? { acl: true } : {}),
   });
 }
 
@@ -124,12 +131,19 @@ export function isTakeOver({ epoch }: Cursor): boolean {
 /** Undefined when it is not a cursor that a bridge can have written. */
 export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   const value = parseObject(payload);
-  const { zxid: text, epoch, sid, resync = false, ensemble } = value ?? {};
+  const { zxid: text, epoch, sid, resync = false, ensemble, acl } = value ?? {};
   if (typeof text !== 'string' || !/^0x[0-9a-f]{1,14}$/.test(text)) return undefined;
   const zxid = Number.parseInt(text.slice(2), 16);
   if (!Number.isSafeInteger(zxid) || !isCount(epoch) || !isCount(sid)) return undefined;
   if (epochOf(zxid) > epoch || typeof resync !== 'boolean') return undefined;
-  return { zxid, epoch, sid, isResyncing: resync, ...(isEnsembleId(ensemble) ? { ensemble } : {}) };
+  return {
+    zxid,
+    epoch,
+    sid,
+    isResyncing: resync,
+    ...(isEnsembleId(ensemble) ? { ensemble } : {}),
+    ...(acl === true ? { appliesAcls: true } : {}),
+  };
 }
 
 /** The `path` of a znode's state; undefined for other payloads, also with a `path` of their own. */
@@ -147,7 +161,7 @@ export function stateOfPeer(payload: Uint8Array): string | undefined {
 function dataFields(data: Uint8Array | null, length: number, bytesMax: number): DataFields {
   // The ring keeps null in place of data that is too long; the Stat still knows the length.
   if (data === null ? length > 0 : data.length > bytesMax) {
-    return { data: null, dataOmitted: true, dataLength: data?.length ?? length };
+    return { data: null, dataOmitted: true, dataLength: data?.length ?? length, reason: 'size' };
   }
   if (data === null) return { data: null };
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);

@@ -15,6 +15,10 @@ export interface BridgeLimits {
   readonly cursorEveryChanges: number;
   /** How long a peer waits for the retained cursor before it takes it as absent. */
   readonly cursorWaitMs: number;
+  /** A leader that finds a later leader's cursor publishes nothing for at least this long. */
+  readonly reclaimWaitMs: number;
+  /** A follower reports the bridge as paused when its leader has written no cursor for so long. */
+  readonly claimWaitMs: number;
   /** The sweep for orphans ends when the broker has sent no retained state for so long. */
   readonly sweepQuietMs: number;
   /** Orphans remembered at a time; with more, the sweep runs again. */
@@ -22,8 +26,9 @@ export interface BridgeLimits {
   /** A listing of so many retained messages may have been cut short, as by mosquitto's queue. */
   readonly sweepPortionMax: number;
   readonly connectTimeoutMs: number;
-  /** No PUBACK for so long with packets in flight: the connection is given up. */
+  /** The connection is given up when publishing or a subscription gets no answer for so long. */
   readonly ackTimeoutMs: number;
+  /** An idle connection is pinged after so long, and given up after half as long again. */
   readonly keepaliveS: number;
   /** Bounds of the delay between connection attempts; it doubles, with jitter. */
   readonly backoffMinMs: number;
@@ -42,11 +47,13 @@ export const BRIDGE_LIMITS: BridgeLimits = {
   inFlightBytesMax: 1024 * 1024,
   cursorEveryChanges: 64,
   cursorWaitMs: 1000,
+  reclaimWaitMs: 2000,
+  claimWaitMs: 3000,
   sweepQuietMs: 1000,
   sweepOrphansMax: 10_000,
   sweepPortionMax: 1000,
   connectTimeoutMs: 10_000,
-  ackTimeoutMs: 30_000,
+  ackTimeoutMs: 15_000,
   keepaliveS: 10,
   backoffMinMs: 500,
   backoffMaxMs: 30_000,

@@ -12,13 +12,19 @@ import type { IClientOptions, MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../core/broker-url.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
-import type { BrokerLink, LinkEvents, Retained } from './broker-link.ts';
+import type { BrokerLink, LinkEvents, Loss, Retained } from './broker-link.ts';
 import type { BridgeLimits } from './limits.ts';
 
 /** The pause before a connection that is wanted at once. */
 const RECONNECT_MS = 20;
 /** Return codes of CONNACK: bad user name or password, not authorised. */
 const LOGIN_REFUSED: readonly unknown[] = [4, 5];
+/** The deadline for an answer is counted in so many steps, so a pause of this process counts once. */
+const WATCH_STEPS = 15;
+/** Distinct reasons that are logged during one outage. */
+const REASONS_MAX = 16;
+const CLOSED_EARLY =
+  'connection closed before the login was answered; check the protocol and port in picket.mqtt.url';
 
 export interface LinkOptions extends LinkEvents {
   /** mqtt://, mqtts://, ws:// or wss://; without credentials. */
@@ -41,13 +47,16 @@ export class MqttLink implements BrokerLink {
   private client: MqttClient | undefined;
   private isConnected = false;
   private isStopped = false;
-  private isOutageLogged = false;
+  private readonly loggedReasons = new Set<string>();
   private usesVerbatim = false;
   private packets = 0;
   private bytes = 0;
   private delayMs: number;
   private upSinceMs = 0;
-  private lastProgressMs = 0;
+  /** Steps of the watch since the last PUBACK, while packets are in flight. */
+  private publishWait = 0;
+  /** Unanswered SUBSCRIBE and UNSUBSCRIBE packets, oldest first, with the steps they have waited. */
+  private readonly requests = new Set<{ wait: number }>();
   private retryTimer: NodeJS.Timeout | undefined;
   private watchTimer: NodeJS.Timeout | undefined;
 
@@ -88,13 +97,13 @@ export class MqttLink implements BrokerLink {
     const bytes = topic.length + payload.length;
     this.packets += 1;
     this.bytes += bytes;
-    if (this.packets === 1) this.lastProgressMs = performance.now();
+    if (this.packets === 1) this.publishWait = 0;
     this.guarded(() => {
       client.publish(topic, payload, { qos: 1, retain: isRetained }, (error) => {
         if (error || this.client !== client) return;
         this.packets -= 1;
         this.bytes -= bytes;
-        this.lastProgressMs = performance.now();
+        this.publishWait = 0;
         this.guarded(onAck);
       });
     });
@@ -104,10 +113,13 @@ export class MqttLink implements BrokerLink {
   subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
+    const request = { wait: 0 };
+    this.requests.add(request);
     this.guarded(() => {
       client.subscribe(filter, { qos }, (error) => {
         // The library fails what is pending before it reports that the connection has closed.
         if (this.client !== client || !client.connected) return;
+        this.requests.delete(request);
         if (error) {
           this.options.log.warn('MQTT broker refuses to subscribe', {
             filter,
@@ -122,9 +134,13 @@ export class MqttLink implements BrokerLink {
   unsubscribe(filter: string, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
+    // Its answer also settles the requests before it, whose answers a full broker drops.
+    const settled = [...this.requests.add({ wait: 0 })];
     this.guarded(() => {
       client.unsubscribe(filter, () => {
-        if (this.client === client && client.connected) this.guarded(onDone);
+        if (this.client !== client || !client.connected) return;
+        for (const request of settled) this.requests.delete(request);
+        this.guarded(onDone);
       });
     });
   }
@@ -178,7 +194,7 @@ export class MqttLink implements BrokerLink {
     try {
       this.openClient();
     } catch (error) {
-      this.retry(false, String(error));
+      this.retry(false, { reason: String(error), isSilence: false });
     }
   }
 
@@ -206,12 +222,19 @@ export class MqttLink implements BrokerLink {
     client.on('error', (error) => {
       const isLoginRefused = 'code' in error && LOGIN_REFUSED.includes(error.code);
       if (isLoginRefused && verbatimPassword !== undefined) this.usesVerbatim = !this.usesVerbatim;
-      this.lost(client, errorMessage(error));
+      const reason = errorMessage(error);
+      if (isLoginRefused) {
+        this.lost(client, `${reason}; check picket.mqtt.username and picket.mqtt.passwordFile`);
+      } else this.lost(client, reason, /timeout|ETIMEDOUT/i.test(reason));
     });
-    client.on('close', () => this.lost(client, 'connection closed'));
+    client.on('close', () => {
+      this.lost(client, this.isConnected ? 'connection closed' : CLOSED_EARLY);
+    });
     client.on('connect', () => this.guarded(() => this.connected(client)));
     client.on('message', (topic, payload, packet) => {
       if (this.client !== client) return;
+      // A SUBACK may follow a long listing.
+      if (packet.retain) for (const request of this.requests) request.wait = 0;
       this.guarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
     // In case neither `error` nor `close` ever comes, as when a TLS handshake hangs.
@@ -225,41 +248,49 @@ export class MqttLink implements BrokerLink {
     if (this.client !== client || this.isStopped) return;
     clearTimeout(this.watchTimer);
     this.isConnected = true;
-    this.isOutageLogged = false;
+    this.loggedReasons.clear();
     this.upSinceMs = performance.now();
-    this.watchTimer = setInterval(() => this.watch(), this.options.limits.ackTimeoutMs / 4);
+    const stepMs = this.options.limits.ackTimeoutMs / WATCH_STEPS;
+    this.watchTimer = setInterval(() => this.watch(client), stepMs);
     this.options.log.info('MQTT broker connected', { url: this.options.url });
     this.options.onUp();
   }
 
-  private watch(): void {
-    if (this.packets === 0) return;
-    const stalledMs = performance.now() - this.lastProgressMs;
-    if (stalledMs > this.options.limits.ackTimeoutMs) this.drop('no PUBACK from the broker');
+  /** The library's keepalive covers an idle connection, but not a broker that answers only pings. */
+  private watch(client: MqttClient): void {
+    if (this.packets > 0) this.publishWait += 1;
+    for (const request of this.requests) request.wait += 1;
+    const [oldest] = this.requests;
+    if (this.publishWait >= WATCH_STEPS) this.lost(client, 'no PUBACK from the broker', true);
+    else if (oldest !== undefined && oldest.wait >= WATCH_STEPS) {
+      this.lost(client, 'the broker does not answer a subscription', true);
+    }
   }
 
-  private lost(client: MqttClient, why: string): void {
+  private lost(client: MqttClient, reason: string, isSilence = false): void {
     if (this.client !== client) return;
     const wasUp = this.isConnected;
     this.forget();
     this.guarded(() => client.end(true));
-    this.retry(wasUp, why);
+    this.retry(wasUp, { reason, isSilence });
   }
 
-  private retry(wasUp: boolean, why: string): void {
+  private retry(wasUp: boolean, loss: Loss): void {
     if (this.isStopped) return;
+    const { reason } = loss;
     const { limits, log, url } = this.options;
     if (wasUp && performance.now() - this.upSinceMs > limits.stableAfterMs) {
       this.delayMs = limits.backoffMinMs;
     }
-    if (!this.isOutageLogged) {
-      this.isOutageLogged = true;
-      log.warn('MQTT broker not reachable; the peer goes on without it', { url, reason: why });
+    if (!this.loggedReasons.has(reason)) {
+      if (this.loggedReasons.size === REASONS_MAX) this.loggedReasons.clear();
+      this.loggedReasons.add(reason);
+      log.warn('MQTT broker not reachable; the peer goes on without it', { url, reason });
     }
     this.connectAfter(this.delayMs * (0.5 + Math.random() / 2));
     this.delayMs = Math.min(this.delayMs * 2, limits.backoffMaxMs);
-    if (wasUp) this.options.onDown();
-    else this.options.onUnreachable(why);
+    if (wasUp) this.options.onDown(loss);
+    else this.options.onUnreachable(reason);
   }
 
   private guarded(action: () => void): void {
@@ -275,6 +306,8 @@ export class MqttLink implements BrokerLink {
     this.isConnected = false;
     this.packets = 0;
     this.bytes = 0;
+    this.publishWait = 0;
+    this.requests.clear();
     clearTimeout(this.watchTimer);
   }
 

@@ -54,6 +54,7 @@ export class OrphanSweep {
   private orphans: string[] = [];
   /** A topic with more children than one listing is sure to hold. */
   private crowded: string | undefined;
+  private hasSeenClearing = false;
 
   /** `onChange` runs when the sweep has work for the publisher, or lets it go on. */
   constructor(options: OrphanSweepOptions, onChange: () => void) {
@@ -75,7 +76,13 @@ export class OrphanSweep {
     return this.listing?.isDrained === false;
   }
 
+  /** Another client has cleared state since the sweep began, and has now stopped. */
+  get wasDisturbed(): boolean {
+    return this.hasSeenClearing && this.listing === undefined;
+  }
+
   start(): void {
+    this.hasSeenClearing = false;
     this.orphans = [];
     this.crowded = undefined;
     this.plan = this.sweepAll();
@@ -114,8 +121,12 @@ export class OrphanSweep {
   }
 
   heard(topic: string, payload: Uint8Array, isRetained: boolean): void {
-    // A message that is not retained is the echo of a publication of this peer.
-    if (this.listing === undefined || !isRetained) return;
+    if (this.listing === undefined) return;
+    if (!isRetained) {
+      // Other live messages are echoes of this server's publications.
+      if (payload.length === 0) this.heardClearing(topic);
+      return;
+    }
     const { base, limits } = this.options;
     const { portion } = this;
     this.listing.heard();
@@ -139,6 +150,14 @@ export class OrphanSweep {
       if (orphan === undefined) return undefined;
       if (!this.exists(orphan)) return stateTopic(this.options.base, orphan);
     }
+  }
+
+  /** An MQTT browser clears topic after topic, and is still at it when the cursor is gone. */
+  private heardClearing(topic: string): void {
+    const path = topicToPath(this.options.base, topic);
+    if (path === undefined || !this.exists(path) || this.options.deleted.has(path)) return;
+    this.hasSeenClearing = true;
+    this.listing?.heard();
   }
 
   private advance(): void {

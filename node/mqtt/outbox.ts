@@ -38,20 +38,24 @@ export class Outbox {
     return this.link.hasRoom && this.waiting.length === 0 && this.suspect === undefined;
   }
 
-  /** The state or event of a znode comes with `withoutData`, which makes its shortest payload. */
+  /**
+   * The state or event of a znode comes with `withoutData`, which makes its shortest payload, and
+   * with `redacted`, which replaces the payload if the znode has become private while it waited.
+   */
   publish(
     topic: string,
     payload: string,
     isRetained: boolean,
     onDone: () => void = () => {},
     withoutData?: () => string,
+    redacted?: () => string | undefined,
   ): void {
     const packetOf = (text: string): Packet => ({
       kind: withoutData === undefined ? 'status' : 'znode',
       topic,
       bytes: Buffer.byteLength(topic) + Buffer.byteLength(text),
       canShrink: () => withoutData !== undefined && withoutData().length < text.length,
-      send: (onAnswer) => this.link.publish(topic, text, isRetained, onAnswer),
+      send: (onAnswer) => this.link.publish(topic, redacted?.() ?? text, isRetained, onAnswer),
       onDone,
     });
     const whole = packetOf(payload);

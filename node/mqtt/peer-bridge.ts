@@ -3,6 +3,9 @@
  * their transaction, and reads the tree for the bridge when all of it must be published afresh.
  */
 
+import type { Ids } from '../core/request/requests.ts';
+import { checkAcl } from '../core/tree/access.ts';
+import { Perms } from '../core/tree/acl.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { SPECIAL_PATHS } from '../core/tree/special-znodes.ts';
 import type { TxnHeader } from '../core/tree/txn.ts';
@@ -12,6 +15,9 @@ import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { ENSEMBLE_ID_PATH, ensembleIdOf, newEnsembleIdData } from './ensemble-id.ts';
+
+/** Not even an address: the bridge cannot know who subscribes. */
+const ANYONE: Ids = [];
 
 export class ChangeNumbering {
   private zxid: Zxid = -1;
@@ -32,6 +38,8 @@ export class ChangeNumbering {
       stat: isDeleted ? null : statOf(node),
       timeMs: header.timeMs,
       session: header.session,
+      isPrivate: isPrivate(node),
+      isOwnEphemeral: node.isEphemeral && node.ephemeralOwner.equals(header.session),
     };
   }
 }
@@ -41,7 +49,7 @@ export function treeSource(tree: () => DataTree): TreeSource {
   return {
     *nodes() {
       for (const node of tree().all()) {
-        yield { path: node.path, data: node.data, stat: statOf(node) };
+        yield { path: node.path, data: node.data, stat: statOf(node), isPrivate: isPrivate(node) };
       }
     },
     has: (path) => tree().get(path) !== undefined,
@@ -57,4 +65,8 @@ export function treeSource(tree: () => DataTree): TreeSource {
 /** Gives the ensemble an id unless it has one; `leader` is null on a peer that does not lead. */
 export function nameEnsemble(leader: LeaderService | null): void {
   leader?.fillIfEmpty(ENSEMBLE_ID_PATH, newEnsembleIdData());
+}
+
+function isPrivate(node: Znode): boolean {
+  return !checkAcl(node.acl, Perms.read, ANYONE);
 }

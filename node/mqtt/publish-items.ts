@@ -4,7 +4,7 @@
  * every znode in between.
  */
 import type { Zxid } from '../core/zxid.ts';
-import type { ChangeRing } from './change-ring.ts';
+import type { ChangeRing, Place } from './change-ring.ts';
 import {
   type CommittedChange,
   isPublishedPath,
@@ -22,6 +22,8 @@ export interface Item {
   readonly isRetained: boolean;
   /** The shortest payload of a znode's state or event, for a broker that refuses the whole. */
   readonly withoutData?: () => string;
+  /** The payload to send instead, if the znode has become private since the item was made. */
+  readonly redacted?: () => string | undefined;
   /** When this item and all before it are acknowledged, all up to this zxid is published. */
   readonly completes?: Zxid;
 }
@@ -31,6 +33,8 @@ export interface PublishItemsOptions {
   readonly ring: ChangeRing;
   readonly source: TreeSource;
   readonly limits: BridgeLimits;
+  /** False: the data of private znodes is published too. */
+  readonly appliesAcls: boolean;
 }
 
 export class PublishItems {
@@ -72,7 +76,7 @@ export class PublishItems {
       isRetained: false,
     };
     this.walk = source.nodes()[Symbol.iterator]();
-    this.marker = { topic: '', payload: '', isRetained: false, completes: zxid };
+    this.marker = markerOf(zxid);
     this.walkCoversTo = Math.max(zxid, ring.lastZxid ?? 0);
     return this.marker;
   }
@@ -94,7 +98,8 @@ export class PublishItems {
 
   cursor(cursor: Cursor): Item {
     const topic = cursorTopic(this.options.base);
-    const payload = encodeCursor({ ...cursor, ensemble: this.options.source.ensembleId() });
+    const { source, appliesAcls } = this.options;
+    const payload = encodeCursor({ ...cursor, ensemble: source.ensembleId(), appliesAcls });
     return { topic, payload, isRetained: true };
   }
 
@@ -104,7 +109,7 @@ export class PublishItems {
   }
 
   private takeWalked(): Item | undefined {
-    const { base, limits } = this.options;
+    const { base, ring } = this.options;
     while (this.walk !== undefined) {
       const step = this.walk.next();
       if (step.done) {
@@ -112,16 +117,19 @@ export class PublishItems {
         return this.marker;
       }
       const node = step.value;
-      if (!isPublishedPath(node.path)) continue;
-      const topic = stateTopic(base, node.path);
-      const payload = encodeState(node, limits.dataBytesMax);
-      return { topic, payload, isRetained: true, withoutData: () => encodeState(node, 0) };
+      const { path } = node;
+      if (!isPublishedPath(path)) continue;
+      const now = { path, zxid: (ring.lastZxid ?? 0) + 1, index: 0 };
+      const payloads = this.payloadsOf(node, now, encodeState);
+      return { topic: stateTopic(base, path), isRetained: true, ...payloads };
     }
     return undefined;
   }
 
   private takeStreamed(): Item | undefined {
     const { ring } = this.options;
+    const isFirst = ring.at(this.next - 1)?.zxid !== ring.at(this.next)?.zxid;
+    if (isFirst && !this.isStateTaken) ring.orderTransaction(this.next);
     const change = ring.at(this.next);
     if (change === undefined) return undefined;
     if (!this.isStateTaken && !this.isCoveredByWalk(change)) {
@@ -130,6 +138,7 @@ export class PublishItems {
     }
     this.isStateTaken = false;
     this.next += 1;
+    if (change.kind === 'acl') return markerOf(change.zxid);
     return this.eventOf(change, ring.at(this.next)?.zxid !== change.zxid);
   }
 
@@ -139,19 +148,41 @@ export class PublishItems {
   }
 
   private stateOf(change: CommittedChange): Item {
-    const { base, limits } = this.options;
-    const { path, data, stat } = change;
-    const topic = stateTopic(base, path);
-    const isGone = change.kind === 'deleted' || stat === null;
-    const payload = isGone ? '' : encodeState({ path, data, stat }, limits.dataBytesMax);
-    const withoutData = (): string => (isGone ? '' : encodeState({ path, data, stat }, 0));
-    return { topic, payload, isRetained: true, withoutData };
+    const { path, stat } = change;
+    const topic = stateTopic(this.options.base, path);
+    if (change.kind === 'deleted' || stat === null) return this.clear(topic);
+    return {
+      topic,
+      isRetained: true,
+      ...this.payloadsOf({ ...change, stat }, change, encodeState),
+    };
   }
 
   private eventOf(change: CommittedChange, isLastOfTransaction: boolean): Item {
     const topic = eventTopic(this.options.base, change.path);
-    const payload = encodeEvent(change, this.options.limits.dataBytesMax);
-    const item = { topic, payload, isRetained: false, withoutData: () => encodeEvent(change, 0) };
+    const item = { topic, isRetained: false, ...this.payloadsOf(change, change, encodeEvent) };
     return isLastOfTransaction ? { ...item, completes: change.zxid } : item;
   }
+
+  /** The only way in which data gets into a message. `at` is where `value` was read. */
+  private payloadsOf<T extends { readonly isPrivate?: boolean }>(
+    value: T,
+    at: Place,
+    encode: (value: T, dataBytesMax: number) => string,
+  ): Pick<Item, 'payload' | 'withoutData' | 'redacted'> {
+    const { ring, limits, appliesAcls } = this.options;
+    const isPrivate = (): boolean =>
+      appliesAcls && (value.isPrivate === true || ring.wasPrivateSince(at));
+    const text = (bytesMax: number): string =>
+      encode({ ...value, isPrivate: isPrivate() }, bytesMax);
+    return {
+      payload: text(limits.dataBytesMax),
+      withoutData: () => text(0),
+      redacted: () => (isPrivate() ? text(0) : undefined),
+    };
+  }
+}
+
+function markerOf(completes: Zxid): Item {
+  return { topic: '', payload: '', isRetained: false, completes };
 }

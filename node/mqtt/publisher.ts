@@ -11,7 +11,7 @@
 
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
-import { formatZxid, type Zxid } from '../core/zxid.ts';
+import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
 import type { BrokerLink } from './broker-link.ts';
 import type { DeletedPaths } from './deleted-paths.ts';
 import { type Cursor, decodeCursor, isTakeOver } from './envelope.ts';
@@ -24,6 +24,9 @@ import { Window } from './window.ts';
 /** While the stream never pauses, the sweep gets its turn after so many messages. */
 const ITEMS_BETWEEN_LISTINGS = 1024;
 const TAKEN_OVER = 'the topic was taken over';
+const NO_ECHO =
+  'the broker acknowledges the cursor but does not deliver it; check that its ACL lets this ' +
+  'user publish and subscribe below picket.mqtt.topic';
 
 /** The leadership a publisher acts for. */
 export interface Leadership {
@@ -71,6 +74,13 @@ export class Publisher {
   /** Packets without a PUBACK, also after the end. */
   private unanswered = 0;
   private hasWarned = false;
+  /** Set while it stands back for a later leader's cursor. */
+  private displaced:
+    | { readonly by: Cursor; isWaitOver: boolean; hasCommitted: boolean }
+    | undefined;
+  private cancelReclaimWait: (() => void) | undefined;
+  private cancelEchoWait: (() => void) | undefined;
+  private isEchoMissing = false;
   /** The end of the walk under way; undefined when the broker has the whole tree. */
   private awaitedMarker: Item | undefined;
 
@@ -82,8 +92,20 @@ export class Publisher {
     this.sweep = new OrphanSweep(options, () => this.wake());
   }
 
-  get hasEnded(): boolean {
-    return this.isOver;
+  get isPublishing(): boolean {
+    return !this.isOver && this.displaced === undefined;
+  }
+
+  get isResyncing(): boolean {
+    return this.awaitedMarker !== undefined || this.sweep.isActive;
+  }
+
+  /** Why changes may not reach subscribers although the connection is up; empty if they do. */
+  get problem(): string {
+    if (this.displaced === undefined) return this.isEchoMissing ? NO_ECHO : '';
+    const { sid, epoch } = this.displaced.by;
+    const remedy = 'this leader reclaims the topic after its next write';
+    return `the cursor names server ${sid} in epoch ${epoch}; ${remedy}`;
   }
 
   start(): void {
@@ -105,8 +127,16 @@ export class Publisher {
   end(): void {
     this.isOver = true;
     this.cancelCursorWait?.();
-    this.sweep.end();
-    this.items.end();
+    this.cancelReclaimWait?.();
+    this.stopPublishing();
+  }
+
+  /** A change has been committed and is in the ring. */
+  committed(zxid: Zxid): void {
+    if (this.displaced !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
+      this.displaced.hasCommitted = true;
+    }
+    this.wake();
   }
 
   /** There may be something to publish. Publishes in a later turn, never in the caller's. */
@@ -133,25 +163,86 @@ export class Publisher {
     const cursor = decodeCursor(payload);
     if (!this.isPlaced) {
       if (isRetained) this.place(cursor);
-    } else if (cursor !== undefined && !isRetained) this.heardCursor(cursor);
+    } else if (isRetained) return;
+    else if (cursor === undefined) this.resyncNow('the cursor was cleared');
+    else this.heardCursor(cursor);
   }
 
   private heardCursor(cursor: Cursor): void {
-    const { sid, leadership, log } = this.options;
-    if (isTakeOver(cursor)) return this.resync(TAKEN_OVER, undefined, this.ackedTo);
-    if (cursor.sid === sid) return;
-    if (cursor.epoch < leadership.epoch) {
+    const { sid, leadership } = this.options;
+    if (isTakeOver(cursor)) this.resyncNow('requested by a command');
+    else if (cursor.sid === sid && cursor.epoch === leadership.epoch) this.heardEcho(cursor);
+    else if (cursor.epoch >= leadership.epoch) this.standBack(cursor);
+    else if (cursor.sid !== sid && this.displaced === undefined) {
       // The earlier leader may have overwritten newer state with older state.
       this.resync('an earlier leader was still publishing', cursor.zxid, this.ackedTo);
-      return;
     }
-    log.warn('MQTT bridge: another leader publishes; this peer no longer does', {
-      otherSid: cursor.sid,
-      otherEpoch: cursor.epoch,
+  }
+
+  private heardEcho(cursor: Cursor): void {
+    if (this.displaced !== undefined) return;
+    this.endEchoWait();
+    if (this.isEchoMissing) this.resyncNow('the broker has discarded messages');
+    // Not an echo after all, and a successor would skip the changes up to it.
+    else if (cursor.zxid > this.ackedTo) this.claim();
+    this.isEchoMissing = false;
+  }
+
+  /** A PUBACK proves nothing: mosquitto also acknowledges what its ACL discards. */
+  private awaitEcho(): void {
+    const { clock, limits, log } = this.options;
+    const missed = (): void => {
+      // Unless it was answered meanwhile: after a pause, the echo may wait unread in the socket.
+      if (this.cancelEchoWait !== cancel) return;
+      this.cancelEchoWait = undefined;
+      if (!this.isEchoMissing) log.warn(`MQTT bridge: ${NO_ECHO}`);
+      this.isEchoMissing = true;
+      this.claim();
+    };
+    // Twice the link's limit, so that a silent connection is reported as that.
+    const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterTurn(missed));
+    this.cancelEchoWait = cancel;
+  }
+
+  private endEchoWait(): void {
+    this.cancelEchoWait?.();
+    this.cancelEchoWait = undefined;
+  }
+
+  /**
+   * Anybody can write a cursor, so it does not prove that there is a later leader. A deposed leader
+   * steps down within the wait or commits nothing more; one that does neither reclaims the topic.
+   */
+  private standBack(by: Cursor): void {
+    if (this.displaced !== undefined) return;
+    const { leadership, log, clock, limits } = this.options;
+    log.warn('MQTT bridge: the cursor names another leader; paused until this one commits again', {
+      otherSid: by.sid,
+      otherEpoch: by.epoch,
       epoch: leadership.epoch,
     });
-    this.end();
+    const displaced = { by, isWaitOver: false, hasCommitted: false };
+    this.displaced = displaced;
+    this.cancelReclaimWait = clock.after(limits.reclaimWaitMs, () => {
+      displaced.isWaitOver = true;
+      this.wake();
+    });
+    this.stopPublishing();
     this.warnSuccessor();
+  }
+
+  private stopPublishing(): void {
+    this.endEchoWait();
+    this.sweep.end();
+    this.items.end();
+  }
+
+  /** All retained state afresh, also while standing back. No event is missing. */
+  private resyncNow(reason: string): void {
+    this.cancelReclaimWait?.();
+    this.displaced = undefined;
+    this.hasWarned = false;
+    this.resync(reason, this.ackedTo, this.ackedTo);
   }
 
   /**
@@ -171,7 +262,7 @@ export class Publisher {
   private place(cursor: Cursor | undefined): void {
     this.cancelCursorWait?.();
     this.isPlaced = true;
-    const { ring, leadership, publishedTo, log } = this.options;
+    const { ring, leadership, publishedTo, appliesAcls, log } = this.options;
     const covered = ring.coveredAfter ?? leadership.zxid;
     // No cursor of this history is beyond that; one from before a restore can be.
     const newest = Math.max(leadership.zxid, publishedTo);
@@ -179,7 +270,9 @@ export class Publisher {
       return this.resync(TAKEN_OVER, undefined, newest);
     const from = cursor?.zxid;
     const isKnown = from !== undefined && from <= newest;
-    if (isKnown && from >= covered && !cursor?.isResyncing) {
+    // Otherwise the broker may retain private data, or lack data that is now to be published.
+    const isSameRule = (cursor?.appliesAcls ?? false) === appliesAcls;
+    if (isKnown && from >= covered && !cursor?.isResyncing && isSameRule) {
       log.info('MQTT bridge: publishing goes on after the cursor', { zxid: formatZxid(from) });
       this.ackedTo = from;
       this.hasToClaim = true;
@@ -192,7 +285,8 @@ export class Publisher {
     else if (!isKnown) this.resync('the cursor belongs to another history', from, start);
     else if (from < covered) {
       this.resync('the changes after the cursor are no longer kept', from, start);
-    } else this.resync('the last one was not finished', from, start);
+    } else if (!isSameRule) this.resync('the last leader applied ACLs differently', from, start);
+    else this.resync('the last one was not finished', from, start);
   }
 
   /** All retained state afresh, and the changes above `zxid` that are still kept. */
@@ -223,8 +317,11 @@ export class Publisher {
   }
 
   private publishWhileThereIsRoom(): void {
-    const { sweep } = this;
-    while (!this.isOver && this.isPlaced && this.options.outbox.hasRoom && !sweep.isListing) {
+    const { sweep, displaced } = this;
+    if (!this.isOver && displaced?.isWaitOver && displaced.hasCommitted) {
+      this.resyncNow('the leader has reclaimed the topic');
+    }
+    while (this.isPublishing && this.isPlaced && this.options.outbox.hasRoom && !sweep.isListing) {
       const isListingDue = sweep.wantsToList && this.sentSinceListing >= ITEMS_BETWEEN_LISTINGS;
       const item = isListingDue && !this.hasToClaim ? undefined : this.nextItem();
       if (item !== undefined) this.send(item);
@@ -249,12 +346,14 @@ export class Publisher {
       acknowledge();
       this.pump();
     };
-    this.options.outbox.publish(item.topic, item.payload, item.isRetained, onAck, item.withoutData);
+    const { topic, payload, isRetained, withoutData, redacted } = item;
+    this.options.outbox.publish(topic, payload, isRetained, onAck, withoutData, redacted);
   }
 
   private nextItem(): Item | undefined {
     const { limits, ring } = this.options;
-    const isResyncing = this.awaitedMarker !== undefined || this.sweep.isActive;
+    if (this.sweep.wasDisturbed) this.resyncNow('retained state was cleared');
+    const { isResyncing } = this;
     const isCursorNews =
       this.ackedTo > this.cursorSent || (!this.isCursorSentComplete && !isResyncing);
     const isCursorDue = isCursorNews && !this.isCursorInFlight;
@@ -264,7 +363,7 @@ export class Publisher {
     const orphan = this.sweep.takeOrphan();
     if (orphan !== undefined) return this.items.clear(orphan);
     // The last orphans were made again meanwhile, which has ended the sweep.
-    if (isResyncing && this.awaitedMarker === undefined && !this.sweep.isActive) this.wake();
+    if (isResyncing && !this.isResyncing) this.wake();
     if (this.items.position < ring.first) {
       // From the oldest that is kept, the next change would overrun it again.
       const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
@@ -282,6 +381,7 @@ export class Publisher {
     this.isCursorSentComplete = !isResyncing;
     this.ackedSinceCursor = 0;
     this.isCursorInFlight = true;
+    if (this.cancelEchoWait === undefined) this.awaitEcho();
     const { epoch } = leadership;
     return this.items.cursor({ zxid: this.ackedTo, epoch, sid, isResyncing });
   }

@@ -19,9 +19,9 @@ import type { HistoryEntry } from '../core/zab/history.ts';
 import { decodeTxn } from '../jute/txns.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 
-export type ChangeKind = 'created' | 'changed' | 'deleted';
+export type ChangeKind = 'created' | 'changed' | 'deleted' | 'acl';
 
-/** Hears every committed change of data, on every peer, in zxid order. */
+/** Hears every committed change of data or ACL, on every peer, in zxid order. */
 export type ChangeListener = (kind: ChangeKind, node: Znode, header: TxnHeader) => void;
 
 /** Hears every committed change while the znode still has the values that the change destroys. */
@@ -111,8 +111,9 @@ export class Replica implements TreeListener {
     for (const recorder of this.recorders) recorder.record(what, node, header);
   }
 
-  aclChanged(): void {
+  aclChanged(_path: string, node: Znode, header: TxnHeader): void {
     this.watchTable.aclChanged();
+    this.onChange?.('acl', node, header);
   }
 
   private newWatchTable(): WatchTable {

@@ -27,6 +27,7 @@ export async function newBridge(
     username: mqtt.username,
     password: password?.text,
     verbatimPassword: password?.verbatim,
+    publishesAll: mqtt.publishesAll ?? config.skipAcl,
     sid: config.sid,
     log,
     source: treeSource(tree),

@@ -131,7 +131,7 @@ async function servePeer(
     log,
     ownBytes: writtenBytes,
   });
-  const context = { version, startedAtMs, flash };
+  const context = { version, startedAtMs, flash, bridge };
   const view = (): ServerView => viewOf(runtime, context);
   const runtime: PeerRuntime = new PeerRuntime({
     config,
@@ -152,7 +152,7 @@ async function servePeer(
     hooks: {
       onFourLetterWord: (connection, word, argument) => words.answer(connection, word, argument),
       onRole: (role, _leader, epoch) => {
-        bridge?.setRole(role);
+        bridge?.setRole(role, epoch);
         if (role === 'leading') bridge?.lead(epoch, runtime.replica.tree.lastZxid);
         else bridge?.unlead();
         if (bridge !== null) nameEnsemble(runtime.leaderInfo);

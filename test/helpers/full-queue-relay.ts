@@ -48,7 +48,7 @@ export class FullQueueRelay {
 }
 
 /** Infinite while the fixed header is incomplete. */
-function packetBytes(bytes: Buffer): number {
+export function packetBytes(bytes: Buffer): number {
   let length = 0;
   for (const [i, byte] of bytes.subarray(1, 5).entries()) {
     length += (byte & 0x7f) * 128 ** i;

@@ -4,6 +4,7 @@
  * a tree.
  */
 import assert from 'node:assert/strict';
+import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { MqttBridge, type MqttBridgeOptions } from '../../node/mqtt/bridge.ts';
 import type { BridgeLimits } from '../../node/mqtt/limits.ts';
 import { stateTopic } from '../../node/mqtt/topics.ts';
@@ -16,12 +17,14 @@ import {
   startMosquitto,
   TestBroker,
 } from './mqtt.ts';
-import { until } from './processes.ts';
+import { claimPorts, Program, until } from './processes.ts';
+import { endOf, MAIN, type ServerEnd, ServerHome } from './server-home.ts';
 
 export const WAIT_MS = 15_000;
 const QUICK: Partial<BridgeLimits> = {
   cursorWaitMs: 150,
   sweepQuietMs: 150,
+  reclaimWaitMs: 150,
   backoffMinMs: 20,
   backoffMaxMs: 100,
   closeTimeoutMs: 500,
@@ -83,6 +86,48 @@ export async function leadingBridge(
   bridge.lead(tree.epoch, tree.zxid);
   await cursorAt(url, tree.zxid, options.base);
   return bridge;
+}
+
+/** A standalone server process with a bridge, which can be started again with other keys. */
+export class BridgedServer {
+  readonly home = new ServerHome();
+  port = 0;
+  process: Program | undefined;
+
+  constructor() {
+    cleanups.push(async () => {
+      await this.process?.stop();
+      this.home.remove();
+    });
+  }
+
+  /** Resolves to a connected client. */
+  async start(url: string, ...keys: string[]): Promise<ZooKeeperClient> {
+    await this.process?.stop('SIGTERM');
+    [this.port = 0] = await claimPorts(1);
+    this.home.configure(this.port, [`picket.mqtt.url=${url}`, 'admin.enableServer=false', ...keys]);
+    this.process = await this.home.serve();
+    return await connect(this.port);
+  }
+}
+
+export async function connect(port: number): Promise<ZooKeeperClient> {
+  const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+  cleanups.push(async () => client.detach());
+  await client.connect();
+  return client;
+}
+
+export function picket(...words: string[]): Promise<ServerEnd> {
+  return endOf(new Program(process.execPath, [MAIN, ...words]));
+}
+
+/** Waits until the retained message of `topic` matches, and resolves to it. */
+export function retains(url: string, topic: string, pattern: RegExp): Promise<string> {
+  return until(`${pattern} at ${topic}`, WAIT_MS, async () => {
+    const payload = (await retained(url, topic)).get(topic) ?? '';
+    return pattern.test(payload) && payload;
+  });
 }
 
 export async function published(made: MqttBridge, zxid: number): Promise<void> {

@@ -142,7 +142,9 @@ export interface HeardEvent {
   readonly event: string;
   readonly path?: string;
   readonly zxid: string;
+  readonly index?: number;
   readonly data?: string | null;
+  readonly reason?: string;
 }
 
 /** Hears everything, in order, from now on (and what the broker retains). */
@@ -265,6 +267,14 @@ export class FakeTree implements TreeSource {
     this.transaction((zxid) => paths.map((path, index) => this.change(path, data, zxid, index)));
   }
 
+  /** Takes READ away from `world:anyone`, or gives it back. */
+  setPrivate(path: string, isPrivate: boolean): void {
+    const node = this.znodes.get(path);
+    if (node === undefined) throw new Error(`there is no ${path}`);
+    this.znodes.set(path, { ...node, isPrivate });
+    this.transaction((zxid) => [{ ...head(zxid, 0), ...node, kind: 'acl', isPrivate }]);
+  }
+
   /** A transaction that touches no znode. */
   tick(): void {
     this.counter += 1;
@@ -311,8 +321,9 @@ export class FakeTree implements TreeSource {
       numChildren: 0,
       pzxid: zxid,
     };
-    this.znodes.set(path, { path, data: bytes, stat });
-    return { ...head(zxid, index), kind, path, data: bytes, stat };
+    const node = { path, data: bytes, stat, isPrivate: this.znodes.get(path)?.isPrivate ?? false };
+    this.znodes.set(path, node);
+    return { ...head(zxid, index), kind, ...node };
   }
 
   private remove(path: string, zxid: number, index: number): CommittedChange {

@@ -113,7 +113,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     const unnamed = '{"zxid":"0x100000001","epoch":1,"sid":3}';
     await retain(url, 'picket/cursor', unnamed);
     const ears = await listen(url, 'picket/cursor');
-    const bridge = startBridge(url, tree, 1);
+    const bridge = startBridge(url, tree, 1, { publishesAll: true });
     bridge.lead(2, tree.zxid);
     await ears.until('the name', () => ears.heard.length > 1);
     assert.equal(JSON.parse(ears.heard[1]?.payload ?? '').ensemble, tree.id);

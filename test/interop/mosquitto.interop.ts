@@ -7,6 +7,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { awaitLeader, hostPort } from '../helpers/ensemble.ts';
+import { MixedEnsemble } from '../helpers/mixed.ts';
+import { cleanUp, connect, picket } from '../helpers/mqtt-bridge.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { claimPorts, Program, until } from '../helpers/processes.ts';
 import { interopTest, kazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
@@ -160,4 +162,21 @@ interopTest(
         assertZxidOrder(heardBy(all));
       });
     }),
+);
+
+interopTest('the bridge is paused under an Apache leader', ['zookeeper', 'mosquitto'], (t) =>
+  withTempDir(async (dir) => {
+    if (onApache) return;
+    t.after(cleanUp);
+    const picketConfig = [`picket.mqtt.url=mqtt://127.0.0.1:${await startBroker(dir)}`];
+    const plan = { apache: 2, picket: 1, first: 'apache', picketConfig } as const;
+    await withEnsemble(MixedEnsemble.start(plan), async (ensemble) => {
+      const server = ensemble.server(3);
+      await (await connect(server.clientPort)).create('/unheard', 'x');
+      await until('picket status to report the pause', 15_000, async () => {
+        const { output } = await picket('status', '--server', hostPort(server));
+        return /needs attention.*: paused, lag 1 change\..*Apache\s+ZooKeeper/s.test(output);
+      });
+    });
+  }),
 );

@@ -22,7 +22,18 @@ import {
 import { filesIn, ROOT, readFile, type SourceFile } from './source-files.ts';
 
 const README_LINES_MAX = 120;
-const LANGUAGES = ['sh', 'text', 'properties', 'ini', 'python', 'yaml', 'json', 'java', 'nginx'];
+const LANGUAGES = [
+  'sh',
+  'text',
+  'properties',
+  'ini',
+  'python',
+  'yaml',
+  'json',
+  'java',
+  'js',
+  'nginx',
+];
 
 /** Links of a page that lead nowhere. The manual needs no other site, so it has no such link. */
 function brokenLinks({ name, text }: SourceFile): string[] {

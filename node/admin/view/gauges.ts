@@ -3,6 +3,7 @@
  * Prometheus show these gauges.
  */
 import type { Health } from '../../core/boards/board-report.ts';
+import { bridgeGauges } from '../../core/bridge-report.ts';
 import type { ServerView } from './view-types.ts';
 
 /** Names without `zk_`. Those of a leader are there only while this server leads. */
@@ -36,6 +37,7 @@ export function* gaugesOf(view: ServerView): Generator<readonly [name: string, v
   yield* view.flash;
   yield* view.board;
   yield* boardGauges(view);
+  yield* bridgeGauges(view.boards.mqtt);
 }
 
 const HEALTH: Readonly<Record<Health, number>> = { sound: 0, degraded: 1, failed: 2 };

@@ -10,6 +10,7 @@ import os from 'node:os';
 import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { configText } from '../../config/config-text.ts';
+import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import type { ClientConnection } from '../../net/client-connection.ts';
@@ -38,6 +39,7 @@ export interface ViewContext {
   /** When the process started, monotonic milliseconds of `performance.now`. */
   readonly startedAtMs: number;
   readonly flash: FlashMonitor;
+  readonly bridge?: { report(): BridgeReport } | null;
 }
 
 /** Values that take time to find out are getters, read only when they are asked for. */
@@ -107,6 +109,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
         ...boardsView(runtime.config, runtime.board.view, members, history.hasVote, Date.now()),
         ...(waitsFor === null ? {} : { waitsFor }),
         ...(otherKeySids.length === 0 ? {} : { otherKeySids }),
+        ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
       };
     },
   };

@@ -7,6 +7,7 @@ import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts';
+import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
 import type { ServerView } from '../view/view-types.ts';
@@ -24,6 +25,8 @@ export interface BoardsView extends EnsembleView {
   readonly waitsFor?: string;
   /** Its leader or learners, where they have another cluster key; absent when none has. */
   readonly otherKeySids?: readonly number[];
+  /** Its MQTT bridge; absent when it has none. */
+  readonly mqtt?: BridgeReport;
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */

@@ -6,6 +6,7 @@ import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts';
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { LethalDomain } from '../../core/boards/domains.ts';
+import { BRIDGE_STATES } from '../../core/bridge-report.ts';
 import { MEMBER_SID_MAX } from '../../core/tree/session-id-generator.ts';
 import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
 
@@ -38,6 +39,7 @@ export function decodeBoards(text: string): BoardsAnswer | null {
       shared: listOf(shared, (domain) => textOf(domain) || null),
     },
     voters: votersOf(voters),
+    ...bridgeOf(view),
     ...(waitsFor === undefined ? {} : { waitsFor: textOf(waitsFor, REASON_MAX) }),
     ...(otherKeySids === undefined
       ? {}
@@ -72,6 +74,14 @@ function boardOf(value: unknown): BoardView | null {
     behind: countOf(behind),
     isSpare: typeof isSpare === 'boolean' ? isSpare : null,
   };
+}
+
+function bridgeOf({ mqtt }: Fields): Pick<BoardsAnswer, 'mqtt'> {
+  const { state: name, reason, lag, resyncs } = objectOf(mqtt);
+  const state = BRIDGE_STATES.find((known) => known === name);
+  if (state === undefined) return {};
+  const counts = { lag: countOf(lag), resyncs: countOf(resyncs) ?? 0 };
+  return { mqtt: { state, reason: textOf(reason), ...counts } };
 }
 
 /** Earlier versions say nothing of it. */

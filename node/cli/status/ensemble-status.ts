@@ -9,6 +9,7 @@ import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
 import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
+import { type BridgeStatus, bridgesOf } from '../mqtt/bridge-status.ts';
 import { type Answer, askServer } from './ask-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs'> {
@@ -30,6 +31,8 @@ export interface EnsembleStatus extends Pick<BoardsAnswer, 'waitsFor' | 'otherKe
   readonly domains: DomainFindings;
   /** As the server that was asked has them. */
   readonly voters: VotersView;
+  /** The MQTT bridge of each server that reports one. */
+  readonly mqtt?: readonly BridgeStatus[];
 }
 
 type Answers = ReadonlyMap<number, Answer>;
@@ -75,6 +78,7 @@ export async function ensembleStatus(first: BoardsAnswer, port: number): Promise
     hasGroups: view.hasGroups,
     domains: view.domains,
     voters: votersOf(first.voters, views),
+    ...bridgesOf(answers, leaderSid),
     ...(waitsFor === undefined ? {} : { waitsFor }),
     ...(otherKeySids === undefined ? {} : { otherKeySids }),
   };
@@ -95,6 +99,8 @@ async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
   const answers = new Map<number, Answer>([[askedSid, { kind: 'boards', boards: first }]]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
+    // Each server knows only its own connection to the broker.
+    if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');
   };
   const placeOf = ({ host, clientPort }: BoardView): HostPort => {

@@ -4,6 +4,7 @@ import { durationText, sparesText } from '../../core/boards/board-words.ts';
 import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
 import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
+import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
 import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
@@ -40,6 +41,9 @@ function summaryOf(status: EnsembleStatus): string {
   if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
   const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
   const leads = `server ${leaderSid} leads${spares}.`;
+  if (state === 'well' && hasBridgeProblem(status.mqtt)) {
+    return `The ensemble works, but its MQTT bridge needs attention: ${leads}`;
+  }
   return state === 'well'
     ? `All is well: ${leads}`
     : `The ensemble works, but not all boards are well: ${leads}`;
@@ -123,6 +127,7 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
     yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
   }
   yield* notesOnVoters(status, askedSid);
+  yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${sharedText(domain)}.`;
 }

@@ -2,9 +2,15 @@
  * The MQTT bridge: whoever leads, every committed change is published at least once, and no
  * transaction before those that come before it are published whole. Only a resync, which says so,
  * may leave events out. In the end the broker retains the state of the tree.
+ *
+ * Data is published only if anybody may read its znode, both at the commit and in the tree of the
+ * server that sends it. In the end the broker retains the data of exactly those znodes.
  */
+import type { AclList } from '../../../node/core/tree/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
+import { isAllowed, May } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
+import { NOBODY } from '../../../node/lab/clients/who.ts';
 import type { Checker, Scene } from './checker.ts';
 import type { Results } from './results.ts';
 
@@ -16,6 +22,18 @@ interface Message {
   readonly topic: string;
   readonly payload: string;
   readonly by: number;
+}
+
+/** A message with the data of a znode. */
+interface Disclosure {
+  readonly path: string;
+  /** Of the change that wrote the data. */
+  readonly zxid: Zxid;
+  readonly isEvent: boolean;
+  readonly by: number;
+  /** The sender's tree when it sent the message: how far it was, and the ACL of the path. */
+  readonly lastZxid: Zxid;
+  readonly acl: AclList | undefined;
 }
 
 /** The changes of a transaction that are not published yet. */
@@ -32,6 +50,7 @@ export class Published implements Checker {
   private readonly scene: Pick<Scene, 'ensemble'>;
   private readonly results: Pick<Results, 'changes'>;
   private readonly events: Message[] = [];
+  private readonly disclosures: Disclosure[] = [];
 
   constructor(scene: Pick<Scene, 'ensemble'>, results: Pick<Results, 'changes'>) {
     this.scene = scene;
@@ -41,12 +60,20 @@ export class Published implements Checker {
     broker.onPublished = (topic, payload, by) => {
       if (topic.startsWith(EVENT)) this.events.push({ topic, payload, by });
     };
+    broker.onSent = (_topic, payload, by) => {
+      const { path, zxid, data, event } = JSON.parse(payload || '{}');
+      const tree = scene.ensemble.boards.find(({ sid }) => sid === by)?.peer?.replica.tree;
+      if (typeof data !== 'string' || tree === undefined) return;
+      const sender = { by, lastZxid: tree.lastZxid, acl: tree.get(path)?.acl };
+      this.disclosures.push({ path, zxid: Number(zxid), isEvent: event !== undefined, ...sender });
+    };
   }
 
   finished(): void {
     const { broker } = this.scene.ensemble;
     if (broker === null) return;
     this.checkEvents();
+    this.checkDisclosures();
     this.checkState(broker.retained);
   }
 
@@ -85,16 +112,40 @@ export class Published implements Checker {
     throw new Violation(RULE, `${text}, nor what comes behind it`);
   }
 
+  private checkDisclosures(): void {
+    const changesOf = new Map<string, Results['changes'][number][]>();
+    for (const change of this.results.changes) {
+      if (!changesOf.has(change.path)) changesOf.set(change.path, []);
+      changesOf.get(change.path)?.push(change);
+    }
+    for (const { path, zxid, isEvent, by, lastZxid, acl } of this.disclosures) {
+      const changes = changesOf.get(path) ?? [];
+      const what = `board ${by} publishes the data of ${path} from ${formatZxid(zxid)}`;
+      // State may also follow the opening of an ACL.
+      if (isEvent && !changes.some((it) => it.zxid === zxid && isPublic(it.acl))) {
+        throw new Violation(RULE, `${what}, which was private at the commit`);
+      }
+      const end = changes.find((it) => it.type === 'deleted' && it.zxid > zxid);
+      if (!isPublic(end !== undefined && end.zxid <= lastZxid ? end.acl : acl)) {
+        throw new Violation(RULE, `${what}, which is private by ${formatZxid(lastZxid)}`);
+      }
+    }
+  }
+
   private checkState(retained: ReadonlyMap<string, string>): void {
     const { leader } = this.scene.ensemble;
     const tree = leader?.peer?.replica.tree;
     if (tree === undefined) return;
     const topics = new Set([...retained.keys()].filter((topic) => topic.startsWith(STATE)));
-    for (const { path, mzxid } of tree.all()) {
+    for (const { path, mzxid, acl } of tree.all()) {
       if (path.startsWith('/zookeeper')) continue;
       const topic = path === '/' ? STATE : STATE + path;
-      const { zxid } = JSON.parse(retained.get(topic) ?? '{}');
+      const { zxid, reason } = JSON.parse(retained.get(topic) ?? '{}');
       topics.delete(topic);
+      if ((reason === 'acl') === isPublic(acl)) {
+        const how = isPublic(acl) ? 'public, without' : 'private, with';
+        throw new Violation(RULE, `the broker retains ${path}, which is ${how} its data`);
+      }
       // The root is nobody's change until somebody sets its data.
       if (Number(zxid) === mzxid || (path === '/' && mzxid === 0)) continue;
       const text = `${zxid} of ${path}, which was changed by ${formatZxid(mzxid)}`;
@@ -102,6 +153,10 @@ export class Published implements Checker {
     }
     for (const topic of topics) throw new Violation(RULE, `the broker retains ${topic}, long gone`);
   }
+}
+
+function isPublic(acl: AclList | undefined): boolean {
+  return acl === undefined || isAllowed(acl, May.read, NOBODY);
 }
 
 function groupsOf(changes: Results['changes']): Group[] {

@@ -27,6 +27,8 @@ export type BrokerEar = (topic: string, payload: string, by: number) => void;
 export class SimBroker {
   readonly retained = new Map<string, string>();
   onPublished: BrokerEar | null = null;
+  /** Hears each message when a bridge sends it, whether it arrives or not. */
+  onSent: BrokerEar | null = null;
   /** False once everything is healed: then no connection breaks any more. */
   breaks = true;
   private readonly links = new Set<SimLink>();
@@ -49,7 +51,7 @@ export class SimBroker {
     const lastZxid = (): number => board.peer?.replica.tree.lastZxid ?? 0;
     return {
       onRole: (role, _leader, epoch) => {
-        bridge()?.setRole(role);
+        bridge()?.setRole(role, epoch);
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
         else bridge()?.unlead();
       },
@@ -152,6 +154,7 @@ class SimLink implements BrokerLink {
 
   publish(topic: string, payload: string, isRetained: boolean, onAck: () => void): void {
     if (!this.isUp) return;
+    this.broker.onSent?.(topic, payload, this.sid);
     this.packets += 1;
     const { connection } = this;
     this.there(connection, () => {

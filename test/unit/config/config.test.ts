@@ -340,6 +340,7 @@ describe("Picket's own keys", () => {
     for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
       assert.match(with_(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);
     }
+    assert.match(with_('picket.mqtt.publish=yes').join(), /publish.*must be public .* or all/);
     assert.match(with_('picket.mqtt.passwordFile=/none').join(), /does not exist/);
     assert.match(warnings(`${STANDALONE}picket.mqtt.topic=x`).join(), /without picket\.mqtt\.url/);
   });

@@ -151,7 +151,8 @@ describe('the metrics', () => {
   });
 
   it('stand in the tables of the manual with their kind, and no others', async () => {
-    const boards = boardsView(ensemble({ askedSid: 2 }));
+    const mqtt = { state: 'publishing', reason: '', lag: 0, resyncs: 1 } as const;
+    const boards = { ...boardsView(ensemble({ askedSid: 2 })), mqtt };
     const product = kindsIn(mntrText({ ...view(), ...(await boardGauges()), boards }));
     // No numbers: the version, and what the server is.
     for (const name of ['version', 'server_state', 'peer_state']) product.delete(name);

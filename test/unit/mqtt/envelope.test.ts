@@ -113,6 +113,7 @@ test('events', () => {
     event: 'created',
     path: '/a',
     zxid: '0x300000004',
+    index: 0,
     time: 1_700_000_000_500,
     session: '0xff00000000000001',
     version: 7,
@@ -123,6 +124,7 @@ test('events', () => {
     event: 'deleted',
     path: '/a',
     zxid: '0x300000004',
+    index: 0,
     time: 1_700_000_000_500,
     session: '0xff00000000000001',
   });

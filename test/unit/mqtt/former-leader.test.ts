@@ -51,7 +51,7 @@ class Bench {
   }
 
   hear(epoch: number, sid: number, isRetained = false): void {
-    const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false };
+    const cursor = { zxid: makeZxid(epoch, 0), epoch, sid, isResyncing: false, appliesAcls: true };
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
   }
 

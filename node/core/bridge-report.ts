@@ -1,0 +1,32 @@
+/** The state of one server's MQTT bridge, as `picket status` and the metrics show it. */
+
+/** The position of a state is its value in the metric `mqtt_bridge_state`: only append. */
+export const BRIDGE_STATES = [
+  'publishing',
+  /** Connected, and another server leads and publishes. */
+  'standby',
+  'resyncing',
+  'connecting',
+  /** Connected, but no change is published. */
+  'paused',
+  'disconnected',
+] as const;
+
+export interface BridgeReport {
+  readonly state: (typeof BRIDGE_STATES)[number];
+  /** What an operator has to look at; empty when there is nothing. Never names a znode. */
+  readonly reason: string;
+  /** Committed changes that are still kept and not yet published; null where that is unknown. */
+  readonly lag: number | null;
+  readonly resyncs: number;
+}
+
+export function* bridgeGauges(
+  report: BridgeReport | undefined,
+): Generator<[name: string, value: number]> {
+  if (report === undefined) return;
+  yield ['mqtt_bridge_state', BRIDGE_STATES.indexOf(report.state)];
+  yield ['mqtt_bridge_healthy', report.reason === '' ? 1 : 0];
+  if (report.lag !== null) yield ['mqtt_bridge_lag', report.lag];
+  yield ['mqtt_bridge_resyncs', report.resyncs];
+}

@@ -1,0 +1,129 @@
+/**
+ * Works out the state and lag of the bridge. A follower judges its leader by the cursor at the
+ * broker, so it also notices a leader that has no bridge or cannot reach the broker.
+ */
+import type { BridgeReport } from '../core/bridge-report.ts';
+import type { Clock } from '../core/clock.ts';
+import type { Zxid } from '../core/zxid.ts';
+import type { ChangeRing } from './change-ring.ts';
+import { type Cursor, isTakeOver, type PeerRole } from './envelope.ts';
+import type { BridgeLimits } from './limits.ts';
+import type { Publisher } from './publisher.ts';
+import type { Ownership } from './topic-owner.ts';
+
+const FOREIGN = 'the topic belongs to another ensemble; see picket mqtt status';
+const NO_LEADER = 'this server has no leader';
+const LEADER_SILENT =
+  'the leader does not publish: it is an Apache ZooKeeper server, has other picket.mqtt keys, ' +
+  'or cannot reach the broker';
+const LEADER_LEAKS =
+  'the leader publishes data that ACLs protect: it runs a version before 0.3.0, or has ' +
+  'picket.mqtt.publish=all';
+
+interface Facts {
+  readonly isConnected: boolean;
+  readonly ownership: Ownership;
+  readonly publishedTo: Zxid;
+  readonly resyncs: number;
+}
+
+type Verdict = readonly [state: BridgeReport['state'], reason: string];
+
+export class BridgeHealth {
+  private readonly ring: ChangeRing;
+  private readonly clock: Clock;
+  private readonly limits: BridgeLimits;
+  private readonly appliesAcls: boolean;
+  private role: PeerRole = 'looking';
+  private epoch = 0;
+  /** Why the last connection failed. It stands until a new one has read the cursor. */
+  private failure = '';
+  /** Of the last cursor heard, also on an earlier connection. */
+  private cursorZxid: Zxid = 0;
+  /** When the wait for the leader's first cursor began, and that for its next one. */
+  private claimDueSinceMs = 0;
+  private progressDueSinceMs = 0;
+
+  constructor(ring: ChangeRing, clock: Clock, limits: BridgeLimits, appliesAcls: boolean) {
+    this.ring = ring;
+    this.clock = clock;
+    this.limits = limits;
+    this.appliesAcls = appliesAcls;
+  }
+
+  entered(role: PeerRole, epoch: number): void {
+    this.role = role;
+    this.epoch = epoch;
+    this.claimDueSinceMs = this.clock.monotonicMs();
+  }
+
+  connected(): void {
+    this.claimDueSinceMs = this.clock.monotonicMs();
+  }
+
+  /** The connection has got as far as reading the cursor, or finding none. */
+  working(): void {
+    this.failure = '';
+  }
+
+  failed(reason: string): void {
+    this.failure = reason;
+  }
+
+  heardCursor(cursor: Cursor | undefined): void {
+    const nowMs = this.clock.monotonicMs();
+    this.progressDueSinceMs = nowMs;
+    if (cursor === undefined || isTakeOver(cursor)) this.claimDueSinceMs = nowMs;
+    else this.cursorZxid = cursor.zxid;
+  }
+
+  /** Call it before a change goes into the ring. */
+  changing(): void {
+    const newest = this.ring.at(this.ring.end - 1)?.zxid ?? 0;
+    if (newest <= this.cursorZxid) this.progressDueSinceMs = this.clock.monotonicMs();
+  }
+
+  report(facts: Facts, cursor: Cursor | undefined, publisher: Publisher | undefined): BridgeReport {
+    const lag = this.lag(facts);
+    const [state, reason] = this.ofConnection(facts) ?? this.ofStream(cursor, publisher, lag);
+    return { state, reason, lag, resyncs: facts.resyncs };
+  }
+
+  private lag({ ownership, publishedTo }: Facts): number | null {
+    const isLeading = this.role === 'leading';
+    if (!isLeading && ownership !== 'own') return null;
+    const zxid = isLeading && publishedTo > 0 ? publishedTo : this.cursorZxid;
+    return this.ring.end - this.ring.seqAfter(zxid);
+  }
+
+  private ofConnection({ isConnected, ownership }: Facts): Verdict | undefined {
+    if (!isConnected && this.failure !== '') return ['disconnected', this.failure];
+    if (!isConnected || ownership === 'unread') return ['connecting', this.failure];
+    if (ownership === 'foreign') return ['paused', FOREIGN];
+    return undefined;
+  }
+
+  private ofStream(
+    cursor: Cursor | undefined,
+    publisher: Publisher | undefined,
+    lag: number | null,
+  ): Verdict {
+    if (publisher !== undefined) {
+      const { isPublishing, isResyncing, problem } = publisher;
+      if (!isPublishing) return ['paused', problem];
+      return [isResyncing ? 'resyncing' : 'publishing', problem];
+    }
+    if (this.role === 'looking') return ['paused', NO_LEADER];
+    // The leader waits for the id of its ensemble.
+    if (this.role === 'leading') return ['connecting', ''];
+    const nowMs = this.clock.monotonicMs();
+    const { claimWaitMs, ackTimeoutMs } = this.limits;
+    if (cursor === undefined || cursor.epoch < this.epoch) {
+      const isLate = nowMs - this.claimDueSinceMs > claimWaitMs;
+      return isLate ? ['paused', LEADER_SILENT] : ['standby', ''];
+    }
+    const isStalled = lag !== null && lag > 0 && nowMs - this.progressDueSinceMs > ackTimeoutMs;
+    if (isStalled) return ['paused', LEADER_SILENT];
+    return ['standby', this.appliesAcls && !cursor.appliesAcls ? LEADER_LEAKS : ''];
+  }
+}

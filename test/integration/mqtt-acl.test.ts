@@ -1,0 +1,109 @@
+/** The MQTT bridge publishes data only where `world:anyone` may read it. */
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl.ts';
+import { FakeTree, retain, retained } from '../helpers/mqtt.ts';
+import {
+  BridgedServer,
+  cleanUp,
+  cursorAt,
+  leadingBridge,
+  listen,
+  retains,
+  startAedes,
+  startBridge,
+} from '../helpers/mqtt-bridge.ts';
+
+const OWNER = [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }];
+const LOOPBACK = [{ perms: Perms.all, id: { scheme: 'ip', id: '127.0.0.1' } }];
+const WRITE_ONLY = [{ perms: Perms.write, id: { scheme: 'world', id: 'anyone' } }];
+const OMITTED = /"data":null,"dataOmitted":true,"reason":"acl"}$/;
+
+describe('MQTT bridge and ACLs', () => {
+  afterEach(cleanUp);
+
+  test('private data is omitted, and an ACL change updates the state without an event', async () => {
+    const { url } = await startAedes();
+    const ears = await listen(url);
+    const client = await new BridgedServer().start(url);
+    await client.addAuth('digest', 'bob:pw');
+    for (const [name, acl] of Object.entries({ OWNER, LOOPBACK, WRITE_ONLY })) {
+      await client.create(`/${name}`, 'secret', { acl });
+      await client.setData(`/${name}`, 'secret too');
+      await retains(url, `picket/state/${name}`, OMITTED);
+    }
+    await client.create('/OWNER/child', 'open');
+    await retains(url, 'picket/state/OWNER/child', /"data":"open"/);
+    await client.setAcl('/OWNER/child', OWNER);
+    await retains(url, 'picket/state/OWNER/child', OMITTED);
+    await client.setAcl('/OWNER/child', OPEN_ACL_UNSAFE);
+    await retains(url, 'picket/state/OWNER/child', /"data":"open"/);
+    await client.delete('/OWNER/child');
+    await ears.until('the deletion', () => ears.events().at(-1)?.event === 'deleted');
+    const ofChild = ears.events().filter(({ path }) => path === '/OWNER/child');
+    assert.deepEqual(
+      ofChild.map(({ event }) => event),
+      ['created', 'deleted'],
+    );
+    assert.doesNotMatch(JSON.stringify(ears.heard), /secret|dataLength/);
+  });
+
+  test('publish=all and skipACL publish everything, and going back cleans it', async () => {
+    const { url } = await startAedes();
+    const server = new BridgedServer();
+    const client = await server.start(url, 'picket.mqtt.publish=all');
+    await client.create('/private', 'secret', { acl: LOOPBACK });
+    await retains(url, 'picket/state/private', /"data":"secret"/);
+    await retains(url, 'picket/cursor', /^(?!.*resync).*ensemble/);
+    await server.start(url);
+    await retains(url, 'picket/state/private', OMITTED);
+    await retains(url, 'picket/cursor', /^(?!.*resync).*"acl"/);
+    await server.start(url, 'skipACL=yes');
+    await retains(url, 'picket/state/private', /"data":"secret"/);
+  });
+
+  test('data that waits for publication is omitted once its ACL has been closed', async () => {
+    const { url } = await startAedes();
+    const tree = new FakeTree();
+    await leadingBridge(url, tree);
+    const ears = await listen(url);
+    // All in one iteration of the event loop, so nothing is published in between.
+    for (const path of ['/closed', '/deleted']) {
+      tree.create(path, 'secret');
+      tree.setPrivate(path, true);
+    }
+    tree.delete('/deleted');
+    tree.create('/deleted', 'reborn');
+    tree.set('/closed', 'secret at its commit');
+    tree.set('/closed', 'opened');
+    tree.setPrivate('/closed', false);
+    await cursorAt(url, tree.zxid);
+    await ears.until('the last state', () => ears.heard.some((it) => /"opened"/.test(it.payload)));
+    assert.doesNotMatch(JSON.stringify(ears.heard), /secret/);
+    assert.deepEqual(
+      ears.events().map(({ data, reason }) => data ?? reason),
+      ['acl', 'acl', undefined, 'reborn', 'acl', 'acl'],
+    );
+  });
+
+  test('a leader cleans what a leader of 0.2.0 has retained', async () => {
+    const { url } = await startAedes();
+    const tree = new FakeTree();
+    tree.create('/private', 'secret');
+    tree.setPrivate('/private', true);
+    for (const path of ['/private', '/gone']) {
+      await retain(
+        url,
+        `picket/state${path}`,
+        JSON.stringify({ path, czxid: '0x1', data: 'secret' }),
+      );
+    }
+    const cursor = { zxid: '0x100000002', epoch: 1, sid: 2, ensemble: tree.id };
+    await retain(url, 'picket/cursor', JSON.stringify(cursor));
+    startBridge(url, tree, 1).lead(2, tree.zxid);
+    await retains(url, 'picket/cursor', /"sid":1,"ensemble"/);
+    const state = await retained(url, 'picket/state/#');
+    assert.deepEqual([...state.keys()], ['picket/state/private']);
+    assert.match(state.get('picket/state/private') ?? '', OMITTED);
+  });
+});

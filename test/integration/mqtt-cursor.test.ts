@@ -1,0 +1,96 @@
+/** The cursor is no proof of what the broker holds, nor of who leads: anybody can write it. */
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt.ts';
+import {
+  assertRetainedEquals,
+  BridgedServer,
+  cleanUp,
+  cursorAt,
+  leadingBridge,
+  listen,
+  mosquitto,
+  picket,
+  retains,
+  WAIT_MS,
+} from '../helpers/mqtt-bridge.ts';
+import { until } from '../helpers/processes.ts';
+
+const CURSOR = 'picket/cursor';
+
+async function publishing(limits = {}) {
+  const { url } = await mosquitto();
+  const tree = new FakeTree();
+  for (const path of ['/a', '/b']) tree.create(path, 'x');
+  return { url, tree, bridge: await leadingBridge(url, tree, { limits }) };
+}
+
+describe('MQTT bridge and a cursor that others change', { skip: mosquittoMissing() }, () => {
+  afterEach(cleanUp);
+
+  for (const [what, payload] of [
+    ['cleared', ''],
+    ['overwritten with text', 'hello'],
+  ] as const) {
+    test(`a cursor that is ${what} starts a resync`, async () => {
+      const { url, tree } = await publishing();
+      for (const topic of ['state/a', 'state/b']) await retain(url, `picket/${topic}`, '');
+      await retain(url, CURSOR, payload);
+      tree.set('/a', 'y');
+      await cursorAt(url, tree.zxid);
+      await assertRetainedEquals(url, tree);
+    });
+  }
+
+  test('state and status that are cleared after the cursor come back too', async () => {
+    const { url, tree } = await publishing({ sweepQuietMs: 1000 });
+    const ears = await listen(url, 'picket/state/b');
+    await retain(url, CURSOR, '');
+    await ears.until('the resync', () => ears.heard.some(({ isRetained }) => !isRetained));
+    await Promise.all(['state/b', 'peer/1/state'].map((it) => retain(url, `picket/${it}`, '')));
+    await cursorAt(url, tree.zxid);
+    await assertRetainedEquals(url, tree);
+    await retains(url, 'picket/peer/1/state', /"sid":1/);
+  });
+
+  for (const sid of [2, 1]) {
+    test(`a leader that commits reclaims the topic from epoch 99 of server ${sid}`, async () => {
+      const { url, tree, bridge } = await publishing();
+      const ears = await listen(url);
+      await retain(url, CURSOR, JSON.stringify({ zxid: '0x6300000001', epoch: 99, sid }));
+      await until('the pause', WAIT_MS, () => !bridge.status().isPublishing);
+      tree.set('/a', 'y');
+      tree.delete('/b');
+      await cursorAt(url, tree.zxid);
+      await assertRetainedEquals(url, tree);
+      await ears.until('both events', () => ears.zxids().length === 2);
+      assert.deepEqual(ears.zxids(), tree.log.slice(-2));
+    });
+  }
+
+  test("a cursor in the leader's own name that is ahead of it is corrected", async () => {
+    const { url, tree } = await publishing();
+    await retain(url, CURSOR, JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 1 }));
+    await cursorAt(url, tree.zxid);
+  });
+
+  test('picket mqtt resync restores cleared state, and says when nobody answers', async () => {
+    const { url } = await mosquitto();
+    const server = new BridgedServer();
+    await (await server.start(url)).create('/a', 'x');
+    const cursor = await retains(url, CURSOR, /^(?!.*resync).*ensemble/);
+    await retains(url, 'picket/state/a', /"x"/);
+    await retain(url, 'picket/state/a', '');
+    const resync = (...more: string[]) => picket('mqtt', 'resync', server.home.configFile, ...more);
+    const done = await resync();
+    assert.deepEqual([done.code, /has been published again/.test(done.output)], [0, true]);
+    assert.equal((await retained(url, 'picket/state/a')).size, 1);
+    assert.equal((await resync('--ensemble', '0'.repeat(16))).code, 2);
+
+    await server.process?.stop('SIGTERM');
+    const before = await retained(url, CURSOR);
+    const unanswered = await resync('--ensemble', JSON.parse(cursor).ensemble);
+    assert.deepEqual([unanswered.code, /no leader answers/.test(unanswered.output)], [1, true]);
+    assert.deepEqual(await retained(url, CURSOR), before);
+  });
+});

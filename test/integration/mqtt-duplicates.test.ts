@@ -1,0 +1,104 @@
+/** Runs the rule for duplicates as docs/mqtt.md prints it. */
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { createRequest } from '../../node/client/create-request.ts';
+import { OpCode } from '../../node/core/request/op-code.ts';
+import { CreateMode } from '../../node/core/request/requests.ts';
+import { SessionId } from '../../node/core/session-id.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { DataTree } from '../../node/core/tree/data-tree.ts';
+import { makeZxid } from '../../node/core/zxid.ts';
+import { ChangeNumbering } from '../../node/mqtt/peer-bridge.ts';
+import { Replica } from '../../node/replica/replica.ts';
+import { FakeTree, type HeardEvent } from '../helpers/mqtt.ts';
+import {
+  BridgedServer,
+  cleanUp,
+  cursorAt,
+  leadingBridge,
+  listen,
+  startAedes,
+  startBridge,
+} from '../helpers/mqtt-bridge.ts';
+import { blocksOf } from '../manual/pages.ts';
+import { readFile } from '../tidy/source-files.ts';
+
+/** The changes that the rule keeps. */
+function kept(events: readonly HeardEvent[]): string[] {
+  const rule = blocksOf(readFile('docs/mqtt.md')).find(({ language }) => language === 'js');
+  const isNew: (event: HeardEvent) => boolean = runInNewContext(`${rule?.text}; isNew`);
+  return events.filter((event) => isNew(event)).map(({ event, path }) => path ?? event);
+}
+
+describe("the manual's rule for duplicates", () => {
+  afterEach(cleanUp);
+
+  test('keeps each change of a multi and of a closed session once', async () => {
+    const { url } = await startAedes();
+    const ears = await listen(url);
+    const client = await new BridgedServer().start(url);
+    const paths = ['/a', '/b', '/c'];
+    const options = { flags: CreateMode.ephemeral };
+    await client.multi(paths.map((path) => createRequest(OpCode.create, path, '', options)));
+    await client.close();
+    await ears.until('six changes', () => ears.zxids().length === 6);
+    const events = ears.events().filter(({ event }) => event !== 'resync');
+    assert.deepEqual(
+      events.map(({ index }) => index),
+      [0, 1, 2, 0, 1, 2],
+    );
+    for (let cut = 1; cut <= events.length; cut += 1) {
+      assert.deepEqual(kept([...events.slice(0, cut), ...events]), [...paths, ...paths]);
+    }
+    const withoutIndex = events.map(({ index: _, ...event }) => event);
+    assert.deepEqual(kept(withoutIndex), [...paths, ...paths]);
+  });
+
+  test('goes on in epoch 16, and after a restore to lower zxids', async () => {
+    const { url } = await startAedes();
+    const ears = await listen(url);
+    const [tree, restored] = [new FakeTree(), new FakeTree()];
+    restored.id = tree.id;
+    tree.epoch = 15;
+    const bridge = await leadingBridge(url, tree);
+    tree.create('/in-15');
+    tree.epoch = 16;
+    tree.create('/in-16');
+    await ears.until('both', () => ears.zxids().length === 2);
+    await bridge.stop();
+    await leadingBridge(url, restored);
+    restored.create('/restored');
+    await ears.until('the third', () => ears.zxids().length === 3);
+    assert.deepEqual(kept(ears.events()), ['resync', '/in-15', '/in-16', 'resync', '/restored']);
+  });
+
+  test('loses nothing when two leaders delete the ephemerals of a session in different orders', async () => {
+    const paths = Array.from({ length: 100 }, (_, i) => `/${'e'.repeat(50)}${i}`);
+    const [first, second] = [await deletions(paths), await deletions(paths.toReversed())];
+    assert.deepEqual(kept([...first.slice(0, 30), ...second]).sort(), paths.sort());
+  });
+});
+
+/** The events of a session's end on a server that has loaded its ephemerals in this order. */
+async function deletions(paths: readonly string[]): Promise<HeardEvent[]> {
+  const { url } = await startAedes();
+  const ears = await listen(url);
+  const session = new SessionId(1, 2);
+  const header = (counter: number) => ({ session, cxid: 0, zxid: makeZxid(1, counter), timeMs: 0 });
+  const tree = new DataTree();
+  for (const [i, path] of paths.entries()) {
+    const znode = { path, data: null, acl: OPEN_ACL_UNSAFE, ephemeral: true, parentCversion: -1 };
+    tree.apply(header(i + 1), { type: OpCode.create, ...znode });
+  }
+  const source = new FakeTree();
+  source.counter = paths.length;
+  const bridge = startBridge(url, source, 1);
+  bridge.lead(1, tree.lastZxid);
+  const numbering = new ChangeNumbering();
+  const replica = new Replica(tree, (...change) => bridge.observe(numbering.change(...change)));
+  replica.tree.apply(header(paths.length + 1), { type: OpCode.closeSession, paths: null });
+  await cursorAt(url, tree.lastZxid);
+  await ears.until('all deletions', () => ears.zxids().length === paths.length);
+  return ears.events().filter(({ event }) => event === 'deleted');
+}

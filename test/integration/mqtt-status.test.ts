@@ -1,0 +1,113 @@
+/** The log, `picket status` and the metrics show why the MQTT bridge does not publish. */
+import assert from 'node:assert/strict';
+import { afterEach, describe, test } from 'node:test';
+import type { MqttBridge } from '../../node/mqtt/bridge.ts';
+import { awaitLeader, hostPort } from '../helpers/ensemble.ts';
+import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
+import { FakeTree } from '../helpers/mqtt.ts';
+import {
+  assertRetainedEquals,
+  BridgedServer,
+  cleanUp,
+  cleanups,
+  connect,
+  cursorAt,
+  leadingBridge,
+  picket,
+  startAedes,
+  startBridge,
+  WAIT_MS,
+} from '../helpers/mqtt-bridge.ts';
+import { PicketEnsemble } from '../helpers/picket.ts';
+import { claimPorts, until } from '../helpers/processes.ts';
+
+/** Waits until `picket status` prints this, however its lines are wrapped. */
+async function statusShows(server: string, pattern: RegExp): Promise<void> {
+  let text = '';
+  await until(String(pattern), WAIT_MS, async () => {
+    text = (await picket('status', '--server', server)).output.replace(/\s+/g, ' ');
+    return pattern.test(text);
+  }).catch((error) => assert.fail(`${error}: ${text}`));
+}
+
+function reports(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
+  return until(String(pattern), WAIT_MS, () => {
+    const { state, lag, reason } = bridge.report();
+    return pattern.test(`${state} ${lag} ${reason}`);
+  });
+}
+
+describe('the state of the MQTT bridge', () => {
+  afterEach(cleanUp);
+
+  test('a broker that starts late and refuses the login', async () => {
+    const [port = 0] = await claimPorts(1);
+    const server = new BridgedServer();
+    const client = await server.start(`mqtt://127.0.0.1:${port}`, '4lw.commands.whitelist=*');
+    const metrics = async () => {
+      const all = parseMntr(await fourLetter(server.port, 'mntr'));
+      return ['state', 'healthy', 'lag'].map((name) => all.get(`zk_mqtt_bridge_${name}`));
+    };
+    await server.process?.waitFor(/ECONNREFUSED/, WAIT_MS);
+    const broker = await startAedes({ port });
+    let isRefusing = true;
+    broker.aedes.authenticate = (_client, _user, _password, done) => done(null, !isRefusing);
+    await server.process?.waitFor(/Not authorized; check picket\.mqtt\.username/, WAIT_MS);
+    for (const path of ['/a', '/b']) await client.create(path, 'x');
+    assert.deepEqual(await metrics(), ['5', '0', '2']);
+    const address = `127.0.0.1:${server.port}`;
+    await statusShows(address, /needs attention.*disconnected, lag 2 changes.*Not authorized/);
+    assert.equal(server.process?.output.match(/Not authorized/g)?.length, 1);
+    isRefusing = false;
+    await until('recovery', 2 * WAIT_MS, async () => (await metrics()).join() === '0,1,0');
+    await statusShows(address, /^All is well.*publishing, lag 0 changes\. $/);
+  });
+
+  test("any server shows the leader's bridge, and a leader without one as a pause", async () => {
+    const { url } = await startAedes();
+    const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
+    const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });
+    cleanups.push(() => ensemble.stop());
+    const lead = (isWanted: (sid: number) => boolean) =>
+      until('the leadership transfer', WAIT_MS, async () => {
+        const sid = await awaitLeader(ensemble);
+        if (!isWanted(sid)) await ensemble.kill(sid, 'SIGUSR2');
+        return isWanted(sid) && sid;
+      });
+    const leader = await lead((sid) => sid !== 3);
+    const follower = ensemble.server(3 - leader);
+    await statusShows(hostPort(follower), new RegExp(`server ${leader}: publishing, lag 0`));
+    await lead((sid) => sid === 3);
+    await (await connect(follower.clientPort)).create('/a', 'x');
+    await statusShows(hostPort(follower), /paused, lag 1 change\..*the leader does not publish/);
+  });
+
+  test('a follower reports a leader that leaks, and one that has stopped publishing', async () => {
+    const { url } = await startAedes();
+    const tree = new FakeTree();
+    const leader = await leadingBridge(url, tree, { publishesAll: true });
+    const follower = startBridge(url, tree, 2, { limits: { ackTimeoutMs: 500 } });
+    follower.setRole('following', 1);
+    await reports(follower, /^standby 0 the leader publishes data that ACLs protect/);
+    await leader.stop();
+    tree.create('/a');
+    await reports(follower, /^paused 1 the leader does not publish/);
+  });
+
+  test('a broker that acknowledges and discards is reported, and gets the state later', async () => {
+    const { url, aedes } = await startAedes();
+    const tree = new FakeTree();
+    const bridge = await leadingBridge(url, tree, { limits: { ackTimeoutMs: 500 } });
+    let isDiscarding = true;
+    aedes.authorizePublish = (_client, packet, done) => {
+      if (isDiscarding) packet.topic = 'discarded';
+      done(null);
+    };
+    tree.create('/a', 'x');
+    await reports(bridge, /acknowledges the cursor but does not deliver it/);
+    isDiscarding = false;
+    await reports(bridge, /^publishing 0 $/);
+    await cursorAt(url, tree.zxid);
+    await assertRetainedEquals(url, tree);
+  });
+});
