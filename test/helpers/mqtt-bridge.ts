@@ -122,6 +122,15 @@ export function picket(...words: string[]): Promise<ServerEnd> {
   return endOf(new Program(process.execPath, [MAIN, ...words]));
 }
 
+/** Waits until `picket status` prints this, however its lines are wrapped. */
+export async function statusShows(server: string, pattern: RegExp): Promise<void> {
+  let text = '';
+  await until(String(pattern), WAIT_MS, async () => {
+    text = (await picket('status', '--server', server)).output.replace(/\s+/g, ' ');
+    return pattern.test(text);
+  }).catch((error) => assert.fail(`${error}: ${text}`));
+}
+
 /** Waits until the retained message of `topic` matches, and resolves to it. */
 export function retains(url: string, topic: string, pattern: RegExp): Promise<string> {
   return until(`${pattern} at ${topic}`, WAIT_MS, async () => {

@@ -3,17 +3,21 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { after, describe, test } from 'node:test';
-import { FakeTree, startMosquitto } from '../helpers/mqtt.ts';
+import { FakeTree, mosquittoMissing, startMosquitto } from '../helpers/mqtt.ts';
 import {
   assertAscending,
   assertRetainedEquals,
   cleanUp,
   cleanups,
   cursorAt,
+  leadingBridge,
   listen,
+  mosquitto,
   published,
   startBridge,
 } from '../helpers/mqtt-bridge.ts';
+import { run } from '../helpers/processes.ts';
+import { readFile } from '../tidy/source-files.ts';
 
 describe('MQTT bridge with mosquitto', () => {
   after(cleanUp);
@@ -53,5 +57,19 @@ describe('MQTT bridge with mosquitto', () => {
       ...['-t', 'picket/state/last', '-C', '1', '-W', '10'],
     ]).toString();
     assert.match(shown, /^picket\/state\/last \{"path":"\/last",.*"data":"x"\}\n$/);
+  });
+
+  const skip = mosquittoMissing() || !fs.existsSync('/usr/bin/mosquitto_sub');
+  test("the manual's options keep events for a subscriber that is away", { skip }, async () => {
+    const { url, port } = await mosquitto();
+    const tree = new FakeTree();
+    await leadingBridge(url, tree);
+    const [, options = ''] = /`(-i NAME[^`]*)`/.exec(readFile('docs/mqtt.md').text) ?? [];
+    const words = `-h 127.0.0.1 -p ${port} -t picket/event/lamp ${options}`.split(' ');
+    await run('mosquitto_sub', [...words, '-E']);
+    for (const path of ['/other', '/lamp']) tree.create(path, 'on');
+    await cursorAt(url, tree.zxid);
+    const heard = await run('mosquitto_sub', [...words, '-C', '1', '-W', '10']);
+    assert.match(heard, /^\{"event":"created","path":"\/lamp"/);
   });
 });

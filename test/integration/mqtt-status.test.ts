@@ -13,22 +13,13 @@ import {
   connect,
   cursorAt,
   leadingBridge,
-  picket,
   startAedes,
   startBridge,
+  statusShows,
   WAIT_MS,
 } from '../helpers/mqtt-bridge.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { claimPorts, until } from '../helpers/processes.ts';
-
-/** Waits until `picket status` prints this, however its lines are wrapped. */
-async function statusShows(server: string, pattern: RegExp): Promise<void> {
-  let text = '';
-  await until(String(pattern), WAIT_MS, async () => {
-    text = (await picket('status', '--server', server)).output.replace(/\s+/g, ' ');
-    return pattern.test(text);
-  }).catch((error) => assert.fail(`${error}: ${text}`));
-}
 
 function reports(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
   return until(String(pattern), WAIT_MS, () => {

@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { awaitLeader, hostPort } from '../helpers/ensemble.ts';
 import { MixedEnsemble } from '../helpers/mixed.ts';
-import { cleanUp, connect, picket } from '../helpers/mqtt-bridge.ts';
+import { cleanUp, connect, statusShows } from '../helpers/mqtt-bridge.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { claimPorts, Program, until } from '../helpers/processes.ts';
 import { interopTest, kazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
@@ -173,10 +173,8 @@ interopTest('the bridge is paused under an Apache leader', ['zookeeper', 'mosqui
     await withEnsemble(MixedEnsemble.start(plan), async (ensemble) => {
       const server = ensemble.server(3);
       await (await connect(server.clientPort)).create('/unheard', 'x');
-      await until('picket status to report the pause', 15_000, async () => {
-        const { output } = await picket('status', '--server', hostPort(server));
-        return /needs attention.*: paused, lag 1 change\..*Apache\s+ZooKeeper/s.test(output);
-      });
+      const paused = /: paused, lag 1 change\..*Apache ZooKeeper server/;
+      await statusShows(hostPort(server), paused);
     });
   }),
 );

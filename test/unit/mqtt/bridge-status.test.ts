@@ -1,0 +1,21 @@
+/** What `picket status` makes of a leader that answers only `srvr`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bridgesOf } from '../../../node/cli/mqtt/bridge-status.ts';
+import type { Answer } from '../../../node/cli/status/ask-server.ts';
+import { decodeBoards } from '../../../node/cli/status/boards-answer.ts';
+
+function stateUnder(version: string): string | undefined {
+  const mqtt = { state: 'standby', reason: '', lag: 0, resyncs: 0 };
+  const text = JSON.stringify({ askedSid: 1, timeMs: 1, boards: [{ sid: 1, host: 'pi1' }], mqtt });
+  const answers = new Map<number, Answer>([
+    [1, { kind: 'boards', boards: decodeBoards(text) ?? assert.fail() }],
+    [2, { kind: 'plain', lines: [`Zookeeper version: ${version}`, 'Mode: leader'] }],
+  ]);
+  return bridgesOf(answers, 2).mqtt?.[0]?.state;
+}
+
+test('an Apache leader pauses the bridge, and a leader of Picket 0.1.0 does not', () => {
+  assert.equal(stateUnder('3.8.0-2, built on 2023-02-09'), 'paused');
+  assert.equal(stateUnder('3.9.5-picket-0.1.0, built on 2026-01-01'), 'standby');
+});
