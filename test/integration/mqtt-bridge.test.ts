@@ -113,6 +113,7 @@ describe('MQTT bridge', () => {
     await cursorAt(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
     assert.equal(two.status().resyncs, 1);
+    await ears.until('the last event', () => ears.zxids().includes(tree.zxid));
     const zxids = new Set(ears.zxids());
     for (let zxid = led + 1; zxid <= missed; zxid += 1) assert.ok(zxids.has(zxid), `${zxid}`);
   });
