@@ -10,6 +10,7 @@ import os from 'node:os';
 import path from 'node:path';
 import type { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { configText } from '../../config/config-text.ts';
+import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
 import type { ClientConnection } from '../../net/client-connection.ts';
@@ -40,6 +41,7 @@ export interface ViewContext {
   /** When the process started, monotonic milliseconds of `performance.now`. */
   readonly startedAtMs: number;
   readonly flash: FlashMonitor;
+  readonly bridge?: { report(): BridgeReport } | null;
 }
 
 /** Values that take time to find out are getters, read only when they are asked for. */
@@ -113,6 +115,7 @@ export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
         ...(ensembleId?.isSettled === true ? { ensembleId: ensembleId.id } : {}),
         ...(foreignServers.length === 0 ? {} : { foreignServers }),
         ...(idConflicts.length === 0 ? {} : { idConflicts }),
+        ...(context.bridge ? { mqtt: context.bridge.report() } : {}),
       };
     },
   };

@@ -8,6 +8,7 @@ import { quorumVerifierOf } from '../../config/config-text.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { type DomainFindings, judgeDomains } from '../../core/boards/domains.ts';
+import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
@@ -33,6 +34,8 @@ export interface BoardsView extends EnsembleView {
   readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
   /** Ids that are claimed from another address than the configured one; absent when none is. */
   readonly idConflicts?: readonly IdConflict[];
+  /** Its MQTT bridge; absent when it has none. */
+  readonly mqtt?: BridgeReport;
 }
 
 /** Which servers vote, as this peer and others have it in their configurations. */

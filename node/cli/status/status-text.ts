@@ -6,6 +6,7 @@ import { lethalText, serversText, sharedText } from '../../core/boards/domains.t
 import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
 import { idConflictText } from '../../net/election-identity.ts';
+import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
 import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
 
 const COLUMNS_MAX = 80;
@@ -45,6 +46,9 @@ function summaryOf(status: EnsembleStatus): string {
   if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
   const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
   const leads = `server ${leaderSid} leads${spares}.`;
+  if (state === 'well' && hasBridgeProblem(status.mqtt)) {
+    return `The ensemble works, but its MQTT bridge needs attention: ${leads}`;
+  }
   return state === 'well'
     ? `All is well: ${leads}`
     : `The ensemble works, but not all boards are well: ${leads}`;
@@ -143,6 +147,7 @@ function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   }
   for (const conflict of status.idConflicts ?? []) yield `Warning: ${idConflictText(conflict)}.`;
   yield* notesOnVoters(status, askedSid);
+  yield* bridgeNotes(status.mqtt, status.leaderSid);
   for (const domain of domains.lethal) yield `Warning: ${lethalText(domain)}.`;
   for (const domain of domains.shared) yield `Note: ${sharedText(domain)}.`;
 }
