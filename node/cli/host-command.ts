@@ -29,6 +29,7 @@ const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
   ExitCode.invalidInvocation,
   ExitCode.journalDamaged,
+  ExitCode.lostWrites,
   ExitCode.cardFailed,
 ]);
 

@@ -1,7 +1,9 @@
 /** Plans with the faults of link-faults.ts. */
 import { Prng } from '../../node/core/prng.ts';
+import { withForeignData } from './foreign-data.ts';
 import { type LinkFault, PHASES } from './link-faults.ts';
 import { leaderPlanOf, type Plan, planOf, type TimedFault } from './plan.ts';
+import { sharedPlanOf } from './shared-plans.ts';
 
 export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
 type LinkKind = LinkFault['kind'];
@@ -34,11 +36,14 @@ export function linkPlanOf(
 /**
  * The plans of a default soak: one in eight is a `linkPlanOf`, and two in eight have outages and
  * frozen leaders among their other faults. A copy is not drawn with those: two servers with one id
- * on two sides of a partition can make two quorums.
+ * on two sides of a partition can make two quorums. Two in eight have foreign data, and a few,
+ * which take long, have faults that hit all boards at once.
  */
 export function soakPlanOf(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return linkPlanOf(seed, durationMs);
+  if (seed % 64 === 1) return sharedPlanOf(seed);
   const plan = planOf(seed, durationMs);
+  if (seed % 4 === 3) return withForeignData(plan);
   if (seed % 4 !== 2) return plan;
   const prng = new Prng(seed ^ 0x11a5);
   const faults = [...plan.faults];

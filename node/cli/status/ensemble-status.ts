@@ -20,7 +20,10 @@ export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> 
 }
 
 export interface EnsembleStatus
-  extends Pick<BoardsAnswer, 'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'> {
+  extends Pick<
+    BoardsAnswer,
+    'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'
+  > {
   /** impaired: it works, but some board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
   /** The server that was asked, or one that has a leader where it has none. */
