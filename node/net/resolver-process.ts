@@ -1,7 +1,8 @@
 /**
  * Moves name lookups into a child process. `getaddrinfo` cannot be cancelled, and Node.js waits for
  * it before it exits, even in `process.exit`. With a silent name server, or the `.local` name of a
- * board that is off, that takes many seconds. The child starts at the first lookup that needs it.
+ * board that is off, that takes many seconds. The child takes as much memory as any Node.js
+ * process, so it runs only while there are lookups.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
@@ -23,6 +24,7 @@ process.on('disconnect', end).on('error', end).on('message', ({ id, host, option
 });`;
 /** Lookups use half of the threads. Names of dead boards must not hold up the others. */
 const THREADS = 16;
+const IDLE_MS = 30_000;
 
 type Found = LookupAddress | LookupAddress[];
 type Lookup = (host: string, options: LookupOptions) => Promise<Found>;
@@ -30,10 +32,10 @@ type Callback = (error: Error | null, found?: string | LookupAddress[], family?:
 type Reply = { id: number } & ({ found: Found } | { error: { message: string } });
 
 /** Replaces Node's two lookup functions, because libraries and `fetch` call them too. */
-export function moveLookupsToChild(): void {
+export function moveLookupsToChild(idleMs = IDLE_MS): void {
   const inProcess: Lookup = dns.promises.lookup;
   const withCallback = dns.lookup;
-  const resolver = new Resolver(inProcess);
+  const resolver = new Resolver(inProcess, idleMs);
   const lookup: Lookup = async (host, options = {}) => {
     const isLocal = net.isIP(host) !== 0 || host === 'localhost' || (await isInHostsFile(host));
     return await (isLocal ? inProcess(host, options) : resolver.lookup(host, options));
@@ -63,9 +65,11 @@ class Resolver {
   private readonly pending = new Map<number, (reply: Reply | null) => void>();
   private child: ChildProcess | null = null;
   private lastId = 0;
+  private readonly idleTimer: NodeJS.Timeout;
 
-  constructor(fallback: Lookup) {
+  constructor(fallback: Lookup, idleMs: number) {
     this.fallback = fallback;
+    this.idleTimer = setTimeout(() => this.stopIfIdle(), idleMs).unref();
   }
 
   async lookup(host: string, options: LookupOptions): Promise<Found> {
@@ -86,7 +90,15 @@ class Resolver {
     const reply = await new Promise<Reply | null>((resolve) => this.pending.set(id, resolve));
     this.pending.delete(id);
     if (this.pending.size === 0) this.child?.channel?.unref();
+    this.idleTimer.refresh();
     return reply;
+  }
+
+  private stopIfIdle(): void {
+    const { child } = this;
+    if (this.pending.size > 0) return;
+    this.child = null;
+    if (child?.connected === true) child.disconnect();
   }
 
   private start(): ChildProcess {

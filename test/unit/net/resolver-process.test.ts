@@ -33,3 +33,24 @@ test('lookups in the child give the same results, also after it was killed', {
 }, async () => {
   assert.match(await run(process.execPath, ['--input-type=module', '-e', PROGRAM]), /same/);
 });
+
+const IDLE_PROGRAM = `
+  import { spawnSync } from 'node:child_process';
+  import dns from 'node:dns';
+  import { setImmediate } from 'node:timers/promises';
+  import { moveLookupsToChild } from '${MODULE}';
+  moveLookupsToChild(1);
+  await dns.promises.lookup('127.1');
+  const untilMs = performance.now() + 30_000;
+  while (spawnSync('pgrep', ['-P', String(process.pid)]).status === 0) {
+    if (performance.now() > untilMs) throw new Error('the child is still running');
+    await setImmediate();
+  }
+  console.log((await dns.promises.lookup('127.1')).address);`;
+
+test('the child exits when it is idle, and the next lookup starts another', {
+  skip: process.platform !== 'linux' && 'needs Linux',
+}, async () => {
+  const output = await run(process.execPath, ['--input-type=module', '-e', IDLE_PROGRAM]);
+  assert.match(output, /127\.0\.0\.1/);
+});
