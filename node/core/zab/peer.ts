@@ -535,11 +535,12 @@ export class ZabPeer {
       if (this.learner.watch.foundSilent) this.lose(this.learner.leader);
       this.learner.close(reason);
       this.wantsSnapshot = this.learner.wantsSnapshot;
-      const { leader, isServing } = this.learner;
+      const { leader, isServing, hasTried } = this.learner;
       // The peer that was elected did not come to lead, perhaps because it lacks transactions that
       // this peer has. So this peer stands again, even if it has just handed leadership over.
       if (!isServing) this.candidacy.needed();
-      this.dialPause.left(leader, !isServing);
+      // A leader that gave up during the pause would do so every time if the pause grew.
+      this.dialPause.left(leader, !isServing && hasTried);
     }
     this.ctx.leaveRole();
     this.leader = null;

@@ -30,6 +30,10 @@ export class LeaderDial {
     );
   }
 
+  get hasDialled(): boolean {
+    return this.attempt !== 0;
+  }
+
   get deadlineMs(): number {
     return Math.min(this.retryAtMs, this.giveUpAtMs, this.answerDueMs);
   }

@@ -87,6 +87,9 @@ export class Learner {
   get isServing(): boolean {
     return this.phase === 'broadcast';
   }
+  get hasTried(): boolean {
+    return this.phase !== 'connecting' || this.dial.hasDialled;
+  }
   get establishedEpoch(): number {
     return this.epoch;
   }
