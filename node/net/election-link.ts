@@ -9,7 +9,7 @@
 import type { Notification } from '../core/zab/election/vote.ts';
 import { JuteError } from '../jute/errors.ts';
 import { FrameParser } from '../jute/frame-parser.ts';
-import { decodeNotification, NOTIFICATION_BYTES_MAX } from '../jute/notification.ts';
+import { decodeNotification, NOTIFICATION_BYTES_MAX, PING_BYTES } from '../jute/notification.ts';
 import type { Socket } from './network.ts';
 
 export interface ElectionLinkHandlers {
@@ -129,7 +129,7 @@ export class ElectionLink {
   private parse(): Notification | null {
     try {
       let frame = this.parser.next();
-      for (; frame?.length === 1; frame = this.parser.next()) {
+      for (; frame?.length === PING_BYTES; frame = this.parser.next()) {
         this.takesPings = true;
         if (frame[0] === PING) this.signal(PONG);
         else this.hasPonged = true;

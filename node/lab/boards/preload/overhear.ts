@@ -3,7 +3,11 @@ import net from 'node:net';
 import { JuteError } from '../../../jute/errors.ts';
 import { FrameParser } from '../../../jute/frame-parser.ts';
 import { readInitialMessage } from '../../../jute/initial-message.ts';
-import { decodeNotification, NOTIFICATION_BYTES_MAX } from '../../../jute/notification.ts';
+import {
+  decodeNotification,
+  NOTIFICATION_BYTES_MAX,
+  PING_BYTES,
+} from '../../../jute/notification.ts';
 import { type ElectionPorts, machineMs, type VoteRead } from './messages.ts';
 
 type Reader = (chunk: Buffer) => void;
@@ -41,6 +45,7 @@ function voteReader(dialled: number | undefined, tell: (vote: VoteRead) => void)
       frames.push(head.subarray(initial.bytesUsed));
     } else frames.push(chunk);
     for (let frame = frames.next(); frame !== null; frame = frames.next()) {
+      if (frame.length === PING_BYTES) continue;
       tell({ machineMs: machineMs(), from, notification: decodeNotification(frame) });
     }
   };
