@@ -242,6 +242,8 @@ export class Publisher {
     this.cancelReclaimWait?.();
     this.displaced = undefined;
     this.hasWarned = false;
+    // The listing comes first, so that it hears of any state that is cleared behind the walk.
+    this.sentSinceListing = ITEMS_BETWEEN_LISTINGS;
     this.resync(reason, this.ackedTo, this.ackedTo);
   }
 

@@ -63,6 +63,9 @@ describe("the manual's rule for duplicates", () => {
     tree.epoch = 15;
     const bridge = await leadingBridge(url, tree);
     tree.create('/in-15');
+    await cursorAt(url, tree.zxid);
+    bridge.unlead();
+    bridge.lead(16, tree.zxid);
     tree.epoch = 16;
     tree.create('/in-16');
     await ears.until('both', () => ears.zxids().length === 2);
