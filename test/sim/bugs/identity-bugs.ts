@@ -12,7 +12,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     file: 'core/zab/identity',
     from: '&& one.id !== other.id',
     to: '&& false',
-    also: { file: 'core/zab/election/affiliations', from: '!this.heard.has(sid)', to: 'true' },
     narrow,
     seedsMax: 10,
     isQuick: true,

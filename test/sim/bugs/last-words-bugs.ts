@@ -13,9 +13,9 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
     name: 'announced-peer-leaves-the-quorum',
     what: 'whoever was announced is not counted in a majority until it is heard again',
     file: 'core/zab/peer',
-    from: 'this.lost.add(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
-      'this.lost.add(sid);\n        const { verifier } = this.ctx.config;\n' +
+      'this.lose(sid);\n        const { verifier } = this.ctx.config;\n' +
       '        const ended = (this.ended ??= new Set()).add(sid);\n' +
       '        verifier.containsQuorum = (sids) => {\n' +
       '            const all = [...verifier.participants];\n' +
@@ -43,9 +43,9 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
     name: 'announced-peer-never-heard-again',
     what: 'what a peer says after the announcement of its end is ignored, although it lives',
     file: 'core/zab/peer',
-    from: 'this.lost.add(sid);\n        if (this.learner?.leader === sid)',
+    from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
-      'this.lost.add(sid);\n        const hear = this.notification.bind(this);\n' +
+      'this.lose(sid);\n        const hear = this.notification.bind(this);\n' +
       '        this.notification = (from, it) => (from === sid ? undefined : hear(from, it));\n' +
       '        if (this.learner?.leader === sid)',
     narrow: onlyLying,

@@ -1,6 +1,6 @@
 /**
  * All members settle on one ensemble id, and none is ever told that its writes are lost. A server
- * with a foreign card neither serves nor changes its data.
+ * with a foreign card neither leads, follows nor changes its data.
  */
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -41,9 +41,9 @@ export class Identity implements Checker {
   }
 }
 
-function checkForeign({ sid }: SimBoard, output: Output): void {
-  const serves = output.type === 'role' && output.role !== 'looking';
-  if (serves || ['append', 'installSnapshot', 'storeId'].includes(output.type)) {
+function checkForeign({ sid, peer }: SimBoard, output: Output): void {
+  const hasLeader = peer !== null && peer.peer.leaderSid !== -1;
+  if (hasLeader || ['append', 'installSnapshot', 'storeId'].includes(output.type)) {
     throw new Violation(RULE, `board ${sid} takes part with a foreign card: ${output.type}`);
   }
 }
