@@ -10,7 +10,7 @@ import type { PeerConfig } from '../config/peer-config.ts';
 import { quoted } from '../config/shell-word.ts';
 import { printableLines } from '../core/printable.ts';
 import { errorMessage } from '../core/system-error.ts';
-import { StorageError } from '../log/errors.ts';
+import { JournalElsewhereError, StorageError } from '../log/errors.ts';
 import { lockDirectories } from '../log/lock/lock-file.ts';
 import { OsDisk } from '../log/os-disk.ts';
 import { ENSEMBLE_NAME } from '../replica/ensemble-file.ts';
@@ -42,6 +42,11 @@ export function runSetAside(file: string): Promise<number> {
 function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
   const inData = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
+  const snapshots = inData('snapshots');
+  // A journal on an unmounted disk would return without its ensemble id, and pass for a member's.
+  if (holdsData(snapshots) && !holdsData(journal) && !wasSetAside(journal)) {
+    throw new JournalElsewhereError(journal, snapshots);
+  }
   // An interruption must not let the server vote with part of its data. It refuses to start on
   // snapshots without their journal, and the marker would give an empty server a vote.
   const sources = [
@@ -71,6 +76,12 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
 function holdsData(source: string): boolean {
   const stat = fs.statSync(source, { throwIfNoEntry: false });
   return stat !== undefined && (!stat.isDirectory() || dataFilesIn(source).length > 0);
+}
+
+/** Whether an interrupted run may have moved the journal already. */
+function wasSetAside(journal: string): boolean {
+  const place = fs.lstatSync(journal, { throwIfNoEntry: false }) ? journal : path.dirname(journal);
+  return fs.existsSync(place) && fs.readdirSync(place).some((name) => name.startsWith(PREFIX));
 }
 
 /** A link or a mount point puts its directory on another disk, where the new data belongs too. */

@@ -22,11 +22,12 @@ export function foreignDataReason(
   if (foreignServers.length === 0) return null;
   const ids = [...new Set(foreignServers.map((server) => server.ensembleId))].join(' and ');
   const others = `that of ${serversText(foreignServers.map(({ sid }) => sid))} to ${ids}`;
+  // Without a majority on either side, a command for this server could set the right data aside.
   const remedy = peer.isOutvoted
-    ? 'to keep the data and join empty, stop this server and run'
-    : 'start the other servers to see which data is misplaced; stop that server and run there';
+    ? `to keep the data and join empty, stop this server and run: ${setAside(config)}`
+    : 'start the other servers to see which data is misplaced, then run picket set-aside there';
   const own = `${peer.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
-  return `its data belongs to ${own}, and ${others}; ${remedy}: ${setAside(config)}`;
+  return `its data belongs to ${own}, and ${others}; ${remedy}`;
 }
 
 function setAside({ file }: Pick<PeerConfig, 'file'>): string {

@@ -126,7 +126,7 @@ test('the only holder of lost writes exits with code 29 and can list them', asyn
   assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
 });
 
-test('set-aside leaves a journal on another disk there', async (context) => {
+test('set-aside waits for a journal on another disk, and leaves it there', async (context) => {
   const ensemble = await PicketEnsemble.start(1);
   context.after(() => ensemble.stop());
   await create(ensemble, 1, '/old');
@@ -137,10 +137,32 @@ test('set-aside leaves a journal on another disk there', async (context) => {
   fs.renameSync(link, disk);
   fs.symlinkSync(disk, link);
   const names = fs.readdirSync(disk);
+  fs.renameSync(disk, `${disk}-unmounted`);
+  const refused = await picket('set-aside', path.join(dir, 'zoo.cfg'));
+  assert.equal(refused.code, 3, refused.text);
+  assert.equal(await settledId(ensemble, 1), id);
+  fs.renameSync(`${disk}-unmounted`, disk);
   assert.equal((await picket('set-aside', path.join(dir, 'zoo.cfg'))).code, 0);
   assert.deepEqual(fs.readdirSync(path.join(disk, 'set-aside.1')), names);
   await ensemble.restart(1);
   assert.deepEqual(await children(ensemble, 1), []);
   assert.ok(fs.lstatSync(link).isSymbolicLink());
   assert.notEqual(await settledId(ensemble, 1), id);
+});
+
+test('a standalone server grows to three, and keeps its tree and its id', async (context) => {
+  const alone = await PicketEnsemble.start(1);
+  const three = await PicketEnsemble.start(3, { wait: false });
+  context.after(() => Promise.all([alone.stop(), three.stop()]));
+  for (const sid of [1, 2, 3]) await three.kill(sid);
+  await create(alone, 1, '/old');
+  const id = await settledId(alone, 1);
+  await alone.kill(1);
+  copyData(dataDir(alone, 1), dataDir(three, 1));
+  for (const sid of [2, 3]) await picket('set-aside', path.join(three.server(sid).dir, 'zoo.cfg'));
+  fs.writeFileSync(path.join(dataDir(three, 2), 'initialize'), '');
+  for (const sid of [1, 2, 3]) await three.restart(sid, false);
+  await three.serving();
+  assert.deepEqual(await children(three, 3), ['old']);
+  assert.equal(await settledId(three, 3), id);
 });

@@ -57,7 +57,7 @@ test('a damaged file of voters is no reason to go without', async (t) => {
   fs.writeFileSync(path.join(home.dataDir, 'voters'), '# \0\0\0\n1:2:\n');
   const end = await endOf(home.start());
   assert.equal(end.code, ExitCode.dataDir, end.output);
-  assert.match(end.output, /does not say which servers voted.*picket members --forget/);
+  assert.match(end.output, /does not say which servers voted.*picket(\.js)? members --forget/);
   assert.equal(members(home.configFile, '--forget').status, ExitCode.ok);
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
 });

@@ -63,7 +63,7 @@ function outlookOf({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
   const missing = Math.floor(voters.length / 2) + 1 - present;
   if (hasGroups || waitsFor?.includes(AWAITS_ALL)) return `${there}.`;
   if (missing > 0) return `${there}; ${missing} more must come back.`;
-  return `${there} and look for a leader; a new ensemble waits for all.`;
+  return `${there} and look for a leader.`;
 }
 
 function tableOf(boards: readonly BoardStatus[], hasFacts: boolean): string[] {

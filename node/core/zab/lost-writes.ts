@@ -31,7 +31,7 @@ export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
 
 /** What the other servers report of a server whose writes from `after` to `last` are lost. */
 export function lostWritesText(after: Zxid, last: Zxid): string {
-  const list = `picket log dump DATADIR --after ${formatZxid(after)}`;
+  const list = `picket log dump DATADIR --after ${formatZxid(after)} (its log has the paths)`;
   const held = `it holds acknowledged writes that the ensemble has lost, up to ${formatZxid(last)}`;
   return `${held}; list them on that board with: ${list}`;
 }

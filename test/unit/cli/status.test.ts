@@ -145,7 +145,7 @@ describe('what picket status prints', () => {
     ],
     [
       'looking looking offline',
-      '2 of 3 voting servers are there and look for a leader; a new ensemble waits for all.',
+      '2 of 3 voting servers are there and look for a leader.',
     ],
   ] as const) {
     it(`says what has to happen where nobody leads: ${roles}`, () => {
