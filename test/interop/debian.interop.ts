@@ -43,7 +43,13 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
       const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
       assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
-      assert.deepEqual(await completions(root, 's'), ['server', 'setting', 'status', 'spare']);
+      assert.deepEqual(await completions(root, 's'), [
+        'server',
+        'setting',
+        'set-aside',
+        'status',
+        'spare',
+      ]);
       assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
       assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);
       assert.deepEqual(await completions(root, 'power off o'), []);

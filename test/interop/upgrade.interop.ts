@@ -5,7 +5,7 @@ import { packageVersion } from '../../node/cli/package-version.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { assertEqualTrees } from '../helpers/client-tree.ts';
 import { awaitLeader } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
+import { fourLetter, serverReport } from '../helpers/four-letter.ts';
 import { PicketEnsemble } from '../helpers/picket.ts';
 import { Program, until } from '../helpers/processes.ts';
 import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
@@ -15,6 +15,13 @@ import { Scratch } from '../lab/killed/scratch.ts';
 
 const SIDS = [1, 2, 3];
 const WAIT_MS = 60_000;
+
+function ensembleIdOf(ensemble: PicketEnsemble, sid: number): Promise<string> {
+  return until(`the ensemble id of server ${sid}`, WAIT_MS, async () => {
+    const answer = await fourLetter(ensemble.server(sid).clientPort, 'brds');
+    return /"ensembleId":"(\w+)"/.exec(answer)?.[1];
+  });
+}
 
 for (const release of RELEASES) {
   const skip = releasedMissing(release) ?? false;
@@ -51,11 +58,31 @@ for (const release of RELEASES) {
         }
       }
       await switchAll(MAIN, packageVersion());
+      const id = await ensembleIdOf(ensemble, 1);
       await switchAll(old, release.version);
       await switchAll(MAIN, packageVersion());
+      for (const sid of SIDS) assert.equal(await ensembleIdOf(ensemble, sid), id);
       isOver = true;
       await written;
       writer.assertIn(await assertEqualTrees(ensemble));
+    });
+
+    test('a member that was off while the others got an ensemble id rejoins', async (t) => {
+      const main = new Map(SIDS.map((sid) => [sid, buildReleased(release).main]));
+      const ensemble = await PicketEnsemble.start(3, { main });
+      t.after(() => ensemble.stop());
+      await ensemble.kill(3);
+      for (const sid of [1, 2]) {
+        await ensemble.kill(sid);
+        main.set(sid, MAIN);
+        await ensemble.restart(sid);
+      }
+      const id = await ensembleIdOf(ensemble, 1);
+      await ensemble.restart(3);
+      await ensemble.kill(3);
+      main.set(3, MAIN);
+      await ensemble.restart(3);
+      assert.equal(await ensembleIdOf(ensemble, 3), id);
     });
 
     test('the lab scenario "upgrade" holds', async (t) => {

@@ -89,3 +89,12 @@ describe('a quorum while the lists change', () => {
     assert.deepEqual(done, ['next']);
   });
 });
+
+it("a learner states its leader's lower version only for the same voters", () => {
+  const layout = { participants: [1, 2, 3], observers: [], groups: new Map(), weights: new Map() };
+  const verifier = createQuorumVerifier({ ...layout, version: 0x100000000 });
+  const members = new MembershipMemory(1, verifier, [], () => 0);
+  members.hears(2, 'server.1=a\nserver.2=b\nserver.3=c\nversion=5');
+  members.hears(3, 'server.1=a\nserver.3=c\nversion=5');
+  assert.deepEqual([members.versionFor(2), members.versionFor(3)], [5, 0x100000000]);
+});
