@@ -2,7 +2,12 @@
  * The workload `quorum`: a client on each side of a cut stores a znode, and at the end every board
  * is asked for both. The scenario makes the cut, and says which server lists the boards have.
  */
+import fs from 'node:fs';
+import path from 'node:path';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
+import { VOTERS_NAME } from '../../replica/voters-file.ts';
+import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
@@ -20,7 +25,7 @@ const STORE_OTHER = 'store /other through board 2, and go on writing';
 const MEET = 'let all boards meet with right lists';
 
 const GIVE_UP_MS = 4000;
-/** These give board 2's side the longer history, which wins the election when the sides meet. */
+/** These give board 2's side the longer history. */
 const FURTHER_WRITES = 20;
 
 interface Write {
@@ -68,7 +73,6 @@ export const QUORUM: Workload = {
         }
         await second.create('/other');
         noteWrite('/other', 2, true);
-        // Both sides have the root. A peer halts at a write to a znode that it has never heard of.
         for (let count = 0; count < FURTHER_WRITES; count += 1) {
           await second.insist('write', (zk) => zk.setData('/', String(count)));
         }
@@ -84,22 +88,33 @@ export const QUORUM: Workload = {
 };
 
 /**
- * The minority remembers its wrong list, so neither of its boards joins a leader that was elected
- * without the other. The last board therefore starts late: until then, an election needs both.
+ * Two sides that have never served together are two ensembles, and refuse each other. As an
+ * operator would have to, the lab sets the data of board 1's side aside.
  */
 async function meet(stage: Stage): Promise<void> {
   const servers = stage.boardIds;
-  const change = { servers };
-  const startLast = await stage.inject({ kind: 'stop', sids: servers.slice(-1), change });
-  if (startLast === null) return;
-  const startOthers = await stage.inject({ kind: 'stop', sids: servers.slice(0, -1), change });
-  await startOthers?.();
-  await waitFor(stage, 'all boards but the last to serve', () =>
-    servers
-      .slice(0, -1)
-      .every((sid) => ['leading', 'following'].includes(stateOf(stage, sid) ?? '')),
+  const idOf = async (sid: number): Promise<string | undefined> =>
+    /"ensembleId":"(\w+)"/.exec(await stage.askWord(sid, 'brds'))?.[1];
+  const [kept, ...ids] = await Promise.all([2, ...servers].map(idOf));
+  const foreign = servers.filter((_, index) => kept !== undefined && (ids[index] ?? kept) !== kept);
+  const start = await stage.inject({ kind: 'stop', sids: servers, change: { servers } });
+  if (start === null) return;
+  for (const sid of foreign) setAside(stage, sid);
+  await start();
+  await waitFor(stage, 'all boards to serve', () =>
+    servers.every((sid) => ['leading', 'following'].includes(stateOf(stage, sid) ?? '')),
   );
-  await startLast();
+}
+
+function setAside(stage: Stage, sid: number): void {
+  const dataDir = stage.dataDir(sid);
+  if ('whyNot' in dataDir) throw new BoardsError(dataDir.whyNot);
+  const target = fs.mkdtempSync(path.join(dataDir.value, 'set-aside.'));
+  for (const name of ['journal', 'snapshots', ENSEMBLE_NAME, VOTERS_NAME]) {
+    const source = path.join(dataDir.value, name);
+    if (fs.existsSync(source)) fs.renameSync(source, path.join(target, name));
+  }
+  stage.note(`Board ${sid} has the data of another ensemble, which is set aside`);
 }
 
 /** Waits until the boards agree: one with another history serves until its digest is compared. */
