@@ -143,10 +143,7 @@ describe('what picket status prints', () => {
       'looking offline offline offline waiting',
       '1 of 5 voting servers is there; 2 more must come back.',
     ],
-    [
-      'looking looking offline',
-      '2 of 3 voting servers are there and look for a leader.',
-    ],
+    ['looking looking offline', '2 of 3 voting servers are there and look for a leader.'],
   ] as const) {
     it(`says what has to happen where nobody leads: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
