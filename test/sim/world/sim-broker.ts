@@ -17,7 +17,7 @@ const DELAY_MAX_MS = 20;
 const RECONNECT_MS = 50;
 /** One PUBLISH in so many breaks the connection. */
 const BREAKS_ONE_IN = 1000;
-/** Without a message for so long nothing is on its way, nor about to be. */
+/** Without a message or a change for so long nothing is on its way, nor about to be. */
 const QUIET_MS = 500;
 const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
 
@@ -36,7 +36,7 @@ export class SimBroker {
   private readonly time: VirtualTime;
   private readonly prng: Prng;
   private readonly log: SimLog;
-  private lastTakenMs = 0;
+  private lastActiveMs = 0;
 
   constructor(time: VirtualTime, prng: Prng, log: SimLog) {
     this.time = time;
@@ -55,7 +55,10 @@ export class SimBroker {
         if (role === 'leading') bridge()?.lead(epoch, lastZxid());
         else bridge()?.unlead();
       },
-      onChange: (kind, node, header) => bridge()?.observe(numbering.change(kind, node, header)),
+      onChange: (kind, node, header) => {
+        this.lastActiveMs = this.time.nowMs;
+        bridge()?.observe(numbering.change(kind, node, header));
+      },
       onTreeReplaced: () => bridge()?.restart(lastZxid()),
     };
   }
@@ -81,7 +84,7 @@ export class SimBroker {
 
   /** Somebody has published all that there is. */
   get isAtRest(): boolean {
-    if (this.time.nowMs < this.lastTakenMs + QUIET_MS) return false;
+    if (this.time.nowMs < this.lastActiveMs + QUIET_MS) return false;
     const { resync = false, zxid } = JSON.parse(this.retained.get('picket/cursor') ?? '{}');
     return zxid !== undefined && resync === false;
   }
@@ -95,7 +98,7 @@ export class SimBroker {
   // For its links
 
   take(topic: string, payload: string, isRetained: boolean, by: number): void {
-    this.lastTakenMs = this.time.nowMs;
+    this.lastActiveMs = this.time.nowMs;
     this.onPublished?.(topic, payload, by);
     if (isRetained && payload === '') this.retained.delete(topic);
     else if (isRetained) this.retained.set(topic, payload);
