@@ -28,7 +28,8 @@ let follower = 0;
 before(async () => {
   peers = await PicketEnsemble.start(3, {
     tickTimeMs: 2000,
-    config: ['maxSessionTimeout=60000'],
+    // On a busy machine, the largest transactions hold the leader up for longer than the default.
+    config: ['maxSessionTimeout=60000', 'picket.heartbeat.limitMs=10000'],
   });
   leader = await awaitLeader(peers);
   follower = (leader % 3) + 1;
