@@ -85,11 +85,12 @@ class Resolver {
     this.lastId += 1;
     const id = this.lastId;
     this.child.send({ id, host, options });
-    // Like a lookup in this process, a pending one keeps the event loop alive.
-    this.child.channel?.ref();
+    // Like a lookup in this process, a pending one keeps the event loop alive. The channel alone
+    // would not: it closes before the exit of a killed child is reported.
+    this.child.ref();
     const reply = await new Promise<Reply | null>((resolve) => this.pending.set(id, resolve));
     this.pending.delete(id);
-    if (this.pending.size === 0) this.child?.channel?.unref();
+    if (this.pending.size === 0) this.child?.unref();
     this.idleTimer.refresh();
     return reply;
   }
@@ -115,7 +116,7 @@ class Resolver {
     };
     child.on('error', onFailure).on('exit', onFailure);
     child.on('message', (reply: Reply) => this.pending.get(reply.id)?.(reply));
-    child.unref();
+    child.channel?.unref();
     return child;
   }
 }
