@@ -55,17 +55,20 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     ];
     await first.waitFor(/board1 leads to 127\.0\.1\.1 .* listening on every address/);
     await first.waitFor(/not serving: 1 of 3 servers reachable; a new ensemble waits for all/);
-    await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address[\s\S]*picket is up/);
-    await third.waitFor(/the name board3 is not known[\s\S]*picket is up/);
+    await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address/);
+    await second.waitFor(/picket is up/);
+    // On a busy machine the start does not wait for the lookup, so these come in either order.
+    await third.waitFor(/picket is up/);
+    await third.waitFor(/the name board3 is not known/);
     assert.match(
       await three.ask('srvr'),
       /requests\nReason: it waits for its address: the name.*myid/,
     );
 
     t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
-    assert.equal(third.output.match(/is waiting/g)?.length, 1, third.output);
-    // One of the host, and one for all the ports of its peer.
-    assert.equal(second.output.match(/is waiting/g)?.length, 2, second.output);
+    assertWarnsOncePerReason(third, 1);
+    // The host agent and its server share this output.
+    assertWarnsOncePerReason(second, 2);
     await until('the ports of host and metrics', WAIT_MS, async () => {
       return (
         second.output.match(/(host|metrics) port \d+ now listens on 10\.99\.0\.2/g)?.length === 2
@@ -165,6 +168,15 @@ type Three = readonly [LateBoard, LateBoard, LateBoard];
 
 function serve(board: LateBoard): Program {
   return board.picket(['server', board.home.configFile]);
+}
+
+/** A slow lookup is a reason of its own, which may come before the one that the test set up. */
+function assertWarnsOncePerReason({ output }: Program, processes: number): void {
+  const reasons = output.match(/is waiting: [^;]*/g) ?? [];
+  assert.ok(reasons.length >= processes, output);
+  for (const reason of reasons) {
+    assert.ok(reasons.filter((each) => each === reason).length <= processes, output);
+  }
 }
 
 /** Tells each board the addresses of all. */
