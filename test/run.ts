@@ -7,9 +7,9 @@
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
-import { runFiles } from './helpers/runner.ts';
-import { TESTS_DIR, testFiles } from './helpers/test-files.ts';
-import { together } from './helpers/together.ts';
+import { runFiles } from './helpers/runner/runner.ts';
+import { TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
+import { together } from './helpers/runner/together.ts';
 
 const AT_ONCE = 2 * os.availableParallelism() + 1;
 /** Folders, and a file by the beginning of its name; the rest follows. */

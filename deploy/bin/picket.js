@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 /**
- * The package's command. It is not in `dist`, because npm links no command whose file is missing and
- * never looks again: after one `npx picket` before the first build there would be none for ever.
- * Where the program cannot run, it says what is missing, also under a Node.js that is too old for it.
+ * The package's command. It is not in `dist`, because npm links no command whose file is missing
+ * and never looks again: after one `npx picket` before the first build there would be none for
+ * ever. Where the program cannot run, it says what is missing, also under a Node.js that is too old
+ * for it.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,7 +16,7 @@ const main = new URL('../../dist/node/cli/main.js', import.meta.url);
 
 function howToBuild() {
   // Sources are in a clone only.
-  if (!fs.existsSync(path.join(home, 'bundle.js'))) {
+  if (!fs.existsSync(path.join(home, 'scripts/bundle.js'))) {
     return (
       'This package was installed without its program: npm builds it from a git URL only where it ' +
       `may run scripts.\n${howToInstallAgain()}`

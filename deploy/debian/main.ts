@@ -3,7 +3,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { Command, Option } from 'commander';
 import { shown } from '../../node/cli/invocation.ts';
-import { packageVersion } from '../../node/cli/package-version.ts';
+import { packageVersion } from '../../node/cli/package-files.ts';
 import { ARCH_NAMES, type ArchName } from './architectures.ts';
 import { inCheckout } from './checkout.ts';
 import { makePackage } from './make-package.ts';

@@ -9,8 +9,8 @@ import type { PeerConfig, ServerSpec } from '../../node/config/peer-config.ts';
 import { type ClusterKey, formsOf } from '../../node/core/boards/key-forms.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import { encodeGasp } from '../../node/net/gasp-port.ts';
 import type { DatagramPort, Network } from '../../node/net/network.ts';
+import { encodeGasp } from '../../node/net/peer/gasp-port.ts';
 import { LastWords, type Names, type Run } from './last-words.ts';
 
 export interface AnnouncerOptions {

@@ -4,7 +4,12 @@
  */
 import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import type { FactsWord, FromPeer, PeerWord, ReadingsWord } from '../../node/net/host-words.ts';
+import type {
+  FactsWord,
+  FromPeer,
+  PeerWord,
+  ReadingsWord,
+} from '../../node/net/local/host-messages.ts';
 import type { Announcer } from './announcer.ts';
 import type { OwnPeer } from './part.ts';
 import { LOOK_MS, PeerJudge } from './peer-judge.ts';
@@ -17,7 +22,9 @@ export interface BoardPeerOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly announcer: Pick<Announcer, 'told' | 'processDied'>;
-  /** The process that uses the directory, or null where it cannot be seen. May block for a moment. */
+  /**
+   * The process that uses the directory, or null where it cannot be seen. May block for a moment.
+   */
   readonly findOwner: () => WatchedProcess | null;
   readonly onGone: (process: WatchedProcess) => void;
   /** The peer is being stopped and has to stay so. */

@@ -2,7 +2,7 @@
 import type { PeerConfig } from '../../node/config/peer-config.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
-import type { FactsWord, PeerWord, ReadingsWord } from '../../node/net/host-words.ts';
+import type { FactsWord, PeerWord, ReadingsWord } from '../../node/net/local/host-messages.ts';
 
 /** The peer of this board, whoever has started it. */
 export interface OwnPeer {

@@ -13,8 +13,8 @@ import {
   type FromPeer,
   PEER_SOCKET,
   type ReadingsWord,
-} from '../../node/net/host-words.ts';
-import { LocalLink, localAddress } from '../../node/net/local-link.ts';
+} from '../../node/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 
 export interface PeerLinkOptions {
   /** The peer's dataDir; it need not be there yet. */

@@ -1,5 +1,5 @@
 /** A device in the network, as its driver needs it: the way there, with the password read. */
-import type { NetworkAccess } from '../../node/config/power-line.ts';
+import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { DigestLogin } from './digest-login.ts';

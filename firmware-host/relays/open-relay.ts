@@ -1,5 +1,5 @@
 /** From a line `picket.power.N` to the relay that it means. */
-import type { PowerLine } from '../../node/config/power-line.ts';
+import type { PowerLine } from '../../node/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
 import { devantechOutput } from './devantech.ts';

@@ -3,7 +3,7 @@
  * power is up to the contact that the board hangs on. Each driver is an Output, and `relayOf` makes
  * a Relay of it.
  */
-import type { Contact } from '../../node/config/power-line.ts';
+import type { Contact } from '../../node/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';
 
 export interface Output {

@@ -2,7 +2,7 @@
  * Who sees what on the admin port. Commands and page share it, but each is opened to the network
  * by a key of its own: `admin.serverAddress` and `picket.page`.
  */
-import { type AdminConfig, isOnNetwork } from '../config/http-keys.ts';
+import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import { errorCode } from '../core/system-error.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { HttpError } from '../http/http-error.ts';

@@ -6,8 +6,8 @@
  */
 import { InvariantError } from '../core/invariant.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
+import { digestText } from '../core/tree/digest/running-digest.ts';
 import { FuzzyReplay } from '../core/tree/fuzzy-replay.ts';
-import { digestText } from '../core/tree/running-digest.ts';
 import { isNext } from '../core/zab/history.ts';
 import { formatZxid, type Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';

@@ -1,5 +1,5 @@
 /** The digest of the tree as ZooKeeper's files hold it: int version · long digest. */
-import { DIGEST_VERSION } from '../core/tree/digest.ts';
+import { DIGEST_VERSION } from '../core/tree/digest/digest.ts';
 import { JuteReader } from '../jute/reader.ts';
 
 /** The digest as two unsigned halves. */

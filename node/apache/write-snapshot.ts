@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import type { DataTree } from '../core/tree/data-tree.ts';
-import { DIGEST_VERSION } from '../core/tree/digest.ts';
+import { DIGEST_VERSION } from '../core/tree/digest/digest.ts';
 import type { TreeWalk } from '../core/tree/tree-walk.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { type SnapshotSource, snapshotChunks } from '../jute/snapshot-stream.ts';

@@ -4,19 +4,19 @@
  */
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
-import type { BenchOptions } from './bench-command.ts';
-import type { BoardOptions } from './board-command.ts';
+import type { BenchOptions } from './bench/bench-command.ts';
+import type { BoardOptions } from './board/board-command.ts';
 import { endWithOutput } from './closed-output.ts';
-import { addLabCommands } from './lab-options.ts';
-import type { MembersOptions } from './members-command.ts';
-import { addMqttCommands } from './mqtt-options.ts';
-import { packageVersion } from './package-version.ts';
+import { addLabCommands } from './lab/lab-options.ts';
+import { addMqttCommands } from './mqtt/mqtt-options.ts';
+import { packageVersion } from './package-files.ts';
 import { duration } from './power/duration.ts';
-import type { Action, PowerOptions } from './power-command.ts';
-import type { SpareOptions } from './spare-command.ts';
-import type { StatusOptions } from './status-command.ts';
-import { addStorageCommands } from './storage-commands.ts';
-import { addUpCommand } from './up-options.ts';
+import type { Action, PowerOptions } from './power/power-command.ts';
+import type { SpareOptions } from './spare/spare-command.ts';
+import type { StatusOptions } from './status/status-command.ts';
+import type { MembersOptions } from './storage/members-command.ts';
+import { addStorageCommands } from './storage/storage-options.ts';
+import { addUpCommand } from './up/up-options.ts';
 import { usageError } from './usage-error.ts';
 import { wholeNumber } from './whole-number.ts';
 
@@ -40,7 +40,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .description('run one peer in the foreground')
     .argument('<file>', 'the configuration, a zoo.cfg')
     .action(async (file: string) => {
-      const { runServer } = await import('./server-command.ts');
+      const { runServer } = await import('./daemon/server-command.ts');
       end(await runServer(file));
     });
 
@@ -50,7 +50,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .argument('<file>', 'the configuration of the peer, a zoo.cfg')
     .option('--watch', 'start no peer: it has a service of its own', false)
     .action(async (file: string, options: { watch: boolean }) => {
-      const { runHost } = await import('./host-command.ts');
+      const { runHost } = await import('./daemon/host-command.ts');
       end(await runHost(file, options));
     });
 
@@ -59,7 +59,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .description('say what is wrong with a configuration')
     .argument('<file>', 'the configuration, a zoo.cfg')
     .action(async (file: string) => {
-      const { runCheck } = await import('./check-command.ts');
+      const { runCheck } = await import('./check/check-command.ts');
       end(await runCheck(file));
     });
 
@@ -69,7 +69,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .argument('<file>', 'the configuration, a zoo.cfg')
     .argument('<key...>', 'a key that is not set gives an empty line')
     .action(async (file: string, keys: string[]) => {
-      const { runSetting } = await import('./setting-command.ts');
+      const { runSetting } = await import('./check/setting-command.ts');
       end(runSetting(file, keys));
     });
 
@@ -79,7 +79,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .argument('<file>', 'the configuration, a zoo.cfg')
     .option('--forget', 'forget those it last served with: they are lost for good', false)
     .action(async (file: string, options: MembersOptions) => {
-      const { runMembers } = await import('./members-command.ts');
+      const { runMembers } = await import('./storage/members-command.ts');
       end(await runMembers(file, options));
     });
 
@@ -88,7 +88,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .description("move a stopped server's data aside, so that it joins its ensemble empty")
     .argument('<file>', 'the configuration, a zoo.cfg')
     .action(async (file: string) => {
-      const { runSetAside } = await import('./set-aside-command.ts');
+      const { runSetAside } = await import('./storage/set-aside-command.ts');
       end(await runSetAside(file));
     });
 
@@ -99,7 +99,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .option('--json', 'print what is known as JSON', false)
     .option('--clear', 'forget why peers of this board have stopped', false)
     .action(async (file: string | undefined, options: BoardOptions) => {
-      const { runBoard } = await import('./board-command.ts');
+      const { runBoard } = await import('./board/board-command.ts');
       end(await runBoard(file, options));
     });
 
@@ -112,7 +112,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .option('--facts', 'say also which model, memory, disks and network each board has', false)
     .option('--json', 'print what is known as JSON', false)
     .action(async (options: StatusOptions) => {
-      const { runStatus } = await import('./status-command.ts');
+      const { runStatus } = await import('./status/status-command.ts');
       end(await runStatus(options));
     });
 
@@ -123,13 +123,13 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .option('--server <host:port,...>', 'any server of the ensemble', 'localhost:2181')
     .option('--json', 'print what is known as JSON', false)
     .action(async (board: string, options: SpareOptions) => {
-      const { runSpare } = await import('./spare-command.ts');
+      const { runSpare } = await import('./spare/spare-command.ts');
       end(await runSpare(board, options));
     });
 
   withPowerOptions(program.command('power')).action(
     async (action: Action, board: string | undefined, options: PowerOptions) => {
-      const { runPower } = await import('./power-command.ts');
+      const { runPower } = await import('./power/power-command.ts');
       end(await runPower(action, board, options));
     },
   );
@@ -148,13 +148,13 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .passThroughOptions()
     .helpOption(false)
     .action(async (args: string[]) => {
-      const { runCli } = await import('./cli-command.ts');
+      const { runCli } = await import('./shell/cli-command.ts');
       end(await runCli(args));
     });
 
   withBenchOptions(program.command('bench')).action(
     async (loads: string[], options: BenchOptions) => {
-      const { runBench } = await import('./bench-command.ts');
+      const { runBench } = await import('./bench/bench-command.ts');
       end(await runBench(loads, options));
     },
   );

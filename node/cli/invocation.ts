@@ -7,8 +7,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { quoted } from '../config/shell-word.ts';
+import { PACKAGE_DIR } from './package-files.ts';
 
 const SUBCOMMANDS =
   'server|host|check|status|spare|power|board|up|cli|bench|import|export|log|lab|mqtt|members|' +
@@ -50,11 +50,11 @@ export function shown(file: string, directory = process.cwd()): string {
 
 function surroundings(): Surroundings {
   const { PATH: searchPath = '' } = process.env;
-  // The same relative path leads there from each folder that the build puts this code into.
-  const home = fileURLToPath(new URL('../../..', import.meta.url));
   // Only the Debian package has this script, which chooses the Node.js to run on.
-  const launcher = path.join(home, 'bin/picket');
-  const program = fs.existsSync(launcher) ? launcher : path.join(home, 'deploy/bin/picket.js');
+  const launcher = path.join(PACKAGE_DIR, 'bin/picket');
+  const program = fs.existsSync(launcher)
+    ? launcher
+    : path.join(PACKAGE_DIR, 'deploy/bin/picket.js');
   return { directory: process.cwd(), searchPath, program };
 }
 

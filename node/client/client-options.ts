@@ -1,5 +1,5 @@
 /** The options of a client, and those of a create. */
-import type { AclList } from '../core/tree/acl.ts';
+import type { AclList } from '../core/tree/acl/acl.ts';
 import type { SessionEvent } from './client-session.ts';
 import type { Dial } from './transport.ts';
 import type { Watcher } from './watch-registry.ts';

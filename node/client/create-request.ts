@@ -1,7 +1,7 @@
 /** Builds the request of a create: which of the four op codes, with which fields. */
 import { OpCode } from '../core/request/op-code.ts';
 import { CreateMode, type CreateRequest } from '../core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
 import type { Data } from '../core/tree/txn.ts';
 import type { CreateOptions } from './client-options.ts';
 

@@ -17,7 +17,7 @@ import {
   type MultiReadOp,
   WatcherType,
 } from '../core/request/requests.ts';
-import type { AclList, Id } from '../core/tree/acl.ts';
+import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Data } from '../core/tree/txn.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';

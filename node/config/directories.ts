@@ -4,7 +4,7 @@
  */
 
 import path from 'node:path';
-import { findKnownKey } from './known-keys.ts';
+import { findKnownKey } from './keys/known-keys.ts';
 import { placeholderRemark } from './near-misses.ts';
 import type { Settings } from './settings.ts';
 

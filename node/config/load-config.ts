@@ -8,41 +8,27 @@
  */
 
 import path from 'node:path';
-import { readAccess } from './access-keys.ts';
 import { availableMemory } from './available-memory.ts';
 import { ConfigError } from './config-error.ts';
 import { readDirectories } from './directories.ts';
-import { readDomains } from './domain-keys.ts';
-import { readFaults } from './fault-keys.ts';
-import { readFlash } from './flash-keys.ts';
-import { checkHostPort, readHost } from './host-keys.ts';
-import { readHttp } from './http-keys.ts';
-import { checkHosts, isMembershipKey, type ReadMembership, readMembership } from './membership.ts';
-import { readMetrics } from './metrics-keys.ts';
-import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
-import type { PeerConfig, ServerSpec } from './peer-config.ts';
+import { readAccess } from './keys/access-keys.ts';
+import { readDomains } from './keys/domain-keys.ts';
+import { readFaults } from './keys/fault-keys.ts';
+import { readFlash } from './keys/flash-keys.ts';
+import { checkHostPort, readHost } from './keys/host-keys.ts';
+import { readHttp } from './keys/http-keys.ts';
+import { readMetrics } from './keys/metrics-keys.ts';
 import {
   readElectionPatience,
   readHeartbeats,
   readJournalShape,
   readMemoryLimits,
   readMqtt,
-} from './picket-keys.ts';
-import { readPower, readSupervisorPort } from './power-keys.ts';
-import { checkSecrets } from './secret-checks.ts';
-import { CLUSTER_KEY } from './secret-file.ts';
-import { parseRole } from './server-line.ts';
-import { Findings, Settings } from './settings.ts';
-import { readSupplies } from './supply-keys.ts';
-import { readThrottles } from './throttle-keys.ts';
-import { nameUnusedKeys } from './unused-keys.ts';
-import {
-  readTextIfThere,
-  readWrittenBytes,
-  readWrittenFile,
-  savedAs,
-  WrittenFileError,
-} from './written-text.ts';
+} from './keys/picket-keys.ts';
+import { readPower, readSupervisorPort } from './keys/power-keys.ts';
+import { readSupplies } from './keys/supply-keys.ts';
+import { readThrottles } from './keys/throttle-keys.ts';
+import { nameUnusedKeys } from './keys/unused-keys.ts';
 import {
   readClientLimits,
   readClientListener,
@@ -52,7 +38,21 @@ import {
   readLocalSessions,
   readReadOnlyMode,
   readTimes,
-} from './zookeeper-keys.ts';
+} from './keys/zookeeper-keys.ts';
+import { checkHosts, isMembershipKey, type ReadMembership, readMembership } from './membership.ts';
+import { type Machine, type OwnSid, type ReadText, readOwnSid } from './my-id.ts';
+import type { PeerConfig, ServerSpec } from './peer-config.ts';
+import { checkSecrets } from './secret-checks.ts';
+import { CLUSTER_KEY } from './secret-file.ts';
+import { parseRole } from './server-line.ts';
+import { Findings, Settings } from './settings.ts';
+import {
+  readTextIfThere,
+  readWrittenBytes,
+  readWrittenFile,
+  savedAs,
+  WrittenFileError,
+} from './written-text.ts';
 
 export interface LoadOptions extends Partial<Machine> {
   /** Name of the file, for messages. */

@@ -4,7 +4,7 @@
  */
 
 import { isIPv4 } from 'node:net';
-import { MEMBER_SID_MAX, SID_MAX } from '../core/tree/session-id-generator.ts';
+import { MEMBER_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import type { Membership, ServerSpec } from './peer-config.ts';
 import { isHost, parseServerLine } from './server-line.ts';
 import type { Settings } from './settings.ts';

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { SID_MAX } from '../core/tree/session-id-generator.ts';
+import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { localNames } from './local-names.ts';
 import type { ReadMembership } from './membership.ts';
 import { nearMiss } from './near-misses.ts';

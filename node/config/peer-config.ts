@@ -7,13 +7,13 @@
 import type { FaultRules } from '../../firmware-host/signals/fault-rules.ts';
 import type { FlashConfig } from '../../firmware-host/signals/flash-wear.ts';
 import type { Domains } from '../core/boards/domains.ts';
-import type { HttpConfig } from './http-keys.ts';
-import type { PowerLine } from './power-line.ts';
+import type { HttpConfig } from './keys/http-keys.ts';
+import type { PowerLine } from './keys/power-line.ts';
 import type {
   ConnectionThrottleRules,
   LargeRequestRules,
   ThrottleRules,
-} from './throttle-rules.ts';
+} from './keys/throttle-rules.ts';
 
 export type ServerRole = 'participant' | 'observer';
 

@@ -4,7 +4,7 @@
  */
 
 import { type ConfigProblem, formatProblem } from './config-error.ts';
-import { canonicalKey, findKnownKey } from './known-keys.ts';
+import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { nearMiss, placeholderRemark, windowsPathIn } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
 import { plainPunctuation } from './written-text.ts';

@@ -1,5 +1,5 @@
 /** The id of a server as people write it: in `myid`, and behind the dot of keys like `server.N`. */
-import { SID_MAX } from '../core/tree/session-id-generator.ts';
+import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { plainPunctuation } from './written-text.ts';
 
 export const SID_RANGE = `from 0 to ${SID_MAX}`;

@@ -12,11 +12,11 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import { CreateMode, type MultiOp } from '../core/request/requests.ts';
 import { SessionId } from '../core/session-id.ts';
-import { checkAcl } from '../core/tree/access.ts';
-import { Perms } from '../core/tree/acl.ts';
+import { checkAcl } from '../core/tree/acl/access.ts';
+import { Perms } from '../core/tree/acl/acl.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { parentOf } from '../core/tree/path.ts';
-import type { Znode } from '../core/tree/znode.ts';
+import type { Znode } from '../core/tree/table/znode.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
@@ -82,7 +82,9 @@ export class Entries {
     return true;
   }
 
-  /** `isWanted` is asked when it is this lease's turn: the caller may have gone elsewhere by then. */
+  /**
+   * `isWanted` is asked when it is this lease's turn: the caller may have gone elsewhere by then.
+   */
   async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.opening.pass(async () => {

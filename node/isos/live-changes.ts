@@ -3,10 +3,10 @@
  * watch, and notes only paths that the reader may list.
  */
 import type { Ids } from '../core/request/requests.ts';
-import { checkAcl } from '../core/tree/access.ts';
-import { Perms } from '../core/tree/acl.ts';
+import { checkAcl } from '../core/tree/acl/access.ts';
+import { Perms } from '../core/tree/acl/acl.ts';
 import { parentOf } from '../core/tree/path.ts';
-import type { Znode } from '../core/tree/znode.ts';
+import type { Znode } from '../core/tree/table/znode.ts';
 import type { ChangeRecorder } from '../replica/replica.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import { REGISTRY_LIMITS } from './limits.ts';

@@ -19,7 +19,9 @@ import { readVoteZxid } from './zxid-field.ts';
 /** The largest notification a peer sends or takes (PACKETMAXSIZE). */
 export const NOTIFICATION_BYTES_MAX = 512 * 1024;
 
-/** A frame of this size is no notification, but a ping or its answer (net/election-link.ts). */
+/**
+ * A frame of this size is no notification, but a ping or its answer (net/peer/election-link.ts).
+ */
 export const PING_BYTES = 1;
 
 const BODY_BYTES_OLDEST = 28;

@@ -8,7 +8,7 @@
  * peers tell each other more. Apache ZooKeeper skips them.
  */
 import { assertNever } from '../core/invariant.ts';
-import type { Id } from '../core/tree/acl.ts';
+import type { Id } from '../core/tree/acl/acl.ts';
 import { PacketType, type SessionTouch, type ZabMessage } from '../core/zab/messages.ts';
 import { counterOf, epochOf, makeZxid, type Zxid } from '../core/zxid.ts';
 import {

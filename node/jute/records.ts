@@ -7,7 +7,7 @@
  * This file has the records that all others are built from: Id, ACL lists, Stat, lists of strings,
  * with the layouts of zookeeper.jute. `reader.ts` and `writer.ts` have the encoding itself.
  */
-import { type Acl, type AclList, type Id, OPEN_ACL_UNSAFE } from '../core/tree/acl.ts';
+import { type Acl, type AclList, type Id, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { JuteReader } from './reader.ts';
 import { JuteWriter } from './writer.ts';

@@ -6,11 +6,11 @@
  */
 import { invariant } from '../core/invariant.ts';
 import { OpCode } from '../core/request/op-code.ts';
-import type { AclList, Id } from '../core/tree/acl.ts';
+import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
+import type { ChildNames } from '../core/tree/table/znode.ts';
 import type { Data } from '../core/tree/txn.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
-import type { ChildNames } from '../core/tree/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { writeAclList, writeIds, writeStat, writeStrings } from './records.ts';
 import { JuteWriter } from './writer.ts';

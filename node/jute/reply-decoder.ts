@@ -4,7 +4,7 @@
  * and throws JuteError when the record is not what its layout says.
  */
 import { OpCode } from '../core/request/op-code.ts';
-import type { AclList, Id } from '../core/tree/acl.ts';
+import type { AclList, Id } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
 import type { Data } from '../core/tree/txn.ts';
 import { done, failed, type TxnResult } from '../core/tree/txn-result.ts';

@@ -14,8 +14,8 @@
  * on this same stream sets it; until then the node gets the empty list, which allows no access.
  */
 import type { SessionId } from '../core/session-id.ts';
-import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl.ts';
-import type { ZnodeRecord } from '../core/tree/znode.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
+import type { ZnodeRecord } from '../core/tree/table/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
 import type { Inflow } from './inflow.ts';

@@ -6,8 +6,8 @@
 import { invariant } from '../core/invariant.ts';
 import type { SessionId } from '../core/session-id.ts';
 import { TextMap } from '../core/text-map.ts';
-import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl.ts';
-import type { ZnodeRecord } from '../core/tree/znode.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
+import type { ZnodeRecord } from '../core/tree/table/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { writeAclList } from './records.ts';
 import { SIGNATURE } from './snapshot-body.ts';

@@ -12,7 +12,7 @@
  * Call `observe` for all changes of a transaction in one turn of the event loop.
  */
 
-import { DEFAULT_BASE } from '../config/mqtt-base.ts';
+import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
 import type { EnsembleView } from '../core/boards/board-report.ts';
 import type { BridgeReport } from '../core/bridge-report.ts';
 import type { Clock } from '../core/clock.ts';

@@ -4,12 +4,12 @@
  */
 
 import type { Ids } from '../core/request/requests.ts';
-import { checkAcl } from '../core/tree/access.ts';
-import { Perms } from '../core/tree/acl.ts';
+import { checkAcl } from '../core/tree/acl/access.ts';
+import { Perms } from '../core/tree/acl/acl.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { SPECIAL_PATHS } from '../core/tree/special-znodes.ts';
+import { statOf, type Znode } from '../core/tree/table/znode.ts';
 import type { TxnHeader } from '../core/tree/txn.ts';
-import { statOf, type Znode } from '../core/tree/znode.ts';
 import type { Zxid } from '../core/zxid.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { ChangeKind } from '../replica/replica.ts';

@@ -6,7 +6,7 @@
  * `<base>/state/@sha256/<hex of the path's UTF-8>`; its payload still names the path.
  */
 import { createHash } from 'node:crypto';
-import { BASE_RULE, isUsableBase, UNUSABLE } from '../config/mqtt-base.ts';
+import { BASE_RULE, isUsableBase, UNUSABLE } from '../config/keys/mqtt-base.ts';
 
 /** MQTT 3.1.1, 1.5.3: a string is at most 65,535 bytes. */
 export const TOPIC_BYTES_MAX = 65_535;

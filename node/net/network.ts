@@ -10,7 +10,7 @@
  */
 import net from 'node:net';
 import { dial, type Names, systemNames } from './names.ts';
-import { bindUdp } from './udp-port.ts';
+import { bindUdp } from './peer/udp-port.ts';
 
 /** One connection; `net.Socket` is one, and so is each end of a pair (socket-pair.ts). */
 export interface Socket {

@@ -17,7 +17,7 @@ import type { TxnSizes } from '../core/request/prepare-scope.ts';
 import type { Ids, WriteRequest } from '../core/request/requests.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
-import { SessionTracker } from '../core/tree/session-tracker.ts';
+import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 import type { AgeOf } from '../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';

@@ -8,7 +8,7 @@ import { LIMITS } from '../core/limits.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { type SessionId, SessionMap } from '../core/session-id.ts';
-import type { SessionTracker } from '../core/tree/session-tracker.ts';
+import type { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 import type { LocalSessions } from '../sessions/local-sessions.ts';
 
 export interface SessionVerdict {

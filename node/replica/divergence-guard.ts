@@ -6,8 +6,8 @@
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
-import { isCheckpoint } from '../core/tree/digest-log.ts';
-import { TreeScrub } from '../core/tree/tree-scrub.ts';
+import { isCheckpoint } from '../core/tree/digest/digest-log.ts';
+import { TreeScrub } from '../core/tree/digest/tree-scrub.ts';
 import { DigestJury, type Ruling } from '../core/zab/digest-jury.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Role } from '../core/zab/outputs.ts';

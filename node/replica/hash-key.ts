@@ -1,5 +1,5 @@
-/** The random key of this process for the hashes of paths (`core/tree/path-hash.ts`). */
+/** The random key of this process for the hashes of paths (`core/tree/table/path-hash.ts`). */
 import { randomInt } from 'node:crypto';
-import type { HashKey } from '../core/tree/path-hash.ts';
+import type { HashKey } from '../core/tree/table/path-hash.ts';
 
 export const HASH_KEY: HashKey = { low: randomInt(2 ** 32) | 0, high: randomInt(2 ** 32) | 0 };

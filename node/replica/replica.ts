@@ -9,12 +9,12 @@
  */
 import { LIMITS } from '../core/limits.ts';
 import type { DataTree, TreeListener } from '../core/tree/data-tree.ts';
-import { DigestLog } from '../core/tree/digest-log.ts';
+import { DigestLog } from '../core/tree/digest/digest-log.ts';
+import type { Znode } from '../core/tree/table/znode.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
-import type { WatchLimits } from '../core/tree/watch-budget.ts';
-import { WatchEventType, WatchTable } from '../core/tree/watches.ts';
-import type { Znode } from '../core/tree/znode.ts';
+import type { WatchLimits } from '../core/tree/watches/watch-budget.ts';
+import { WatchEventType, WatchTable } from '../core/tree/watches/watches.ts';
 import type { HistoryEntry } from '../core/zab/history.ts';
 import { decodeTxn } from '../jute/txns.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';

@@ -11,7 +11,7 @@ import type { Log } from '../core/log-sink.ts';
 import type { WindowLimits } from '../core/zab/history.ts';
 import type { Role } from '../core/zab/outputs.ts';
 import type { Disk } from '../log/disk.ts';
-import type { ClientConnection } from '../net/client-connection.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { Network } from '../net/network.ts';
 import type { ChangeListener } from '../replica/replica.ts';
 import type { BoardSource } from './board/board-watch.ts';

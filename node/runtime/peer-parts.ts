@@ -9,7 +9,7 @@ import { listed, type VoterList } from '../core/zab/voter-list.ts';
 import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
-import { ClientPort } from '../net/client-port.ts';
+import { ClientPort } from '../net/client/client-port.ts';
 import { systemNetwork } from '../net/network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeRoom } from '../proposals/tree-room.ts';

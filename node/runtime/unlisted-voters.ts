@@ -8,7 +8,7 @@ import type { PeerConfig } from '../config/peer-config.ts';
 import type { Log } from '../core/log-sink.ts';
 import { NOTIFICATION_VERSION } from '../core/zab/election/election.ts';
 import { NO_VOTE, type Notification, PeerState } from '../core/zab/election/vote.ts';
-import type { ElectionPort } from '../net/election-port.ts';
+import type { ElectionPort } from '../net/peer/election-port.ts';
 
 export class UnlistedVoters {
   private readonly config: PeerConfig;

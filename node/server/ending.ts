@@ -5,7 +5,7 @@
 import process from 'node:process';
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
-import type { ServiceManager } from '../net/service-manager.ts';
+import type { ServiceManager } from '../net/local/service-manager.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { onStopSignal } from './signals.ts';

@@ -1,6 +1,6 @@
 /** Tells systemd why a peer or a host could not start. */
 import { errorMessage } from '../core/system-error.ts';
-import type { ServiceManager } from '../net/service-manager.ts';
+import type { ServiceManager } from '../net/local/service-manager.ts';
 
 /** Resolves when systemd has heard it, so that the process may end. */
 export async function reportFailedStart(

@@ -15,8 +15,8 @@ import {
   PEER_SOCKET,
   type PeerWord,
   type ReadingsWord,
-} from '../net/host-words.ts';
-import { LocalLink, localAddress } from '../net/local-link.ts';
+} from '../net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../net/local/local-link.ts';
 
 export interface HostPortOptions {
   /** The peer's dataDir. This process holds its lock. */

@@ -7,7 +7,7 @@ import os from 'node:os';
 import { ChangeMemory } from '../admin/page/memory/change-memory.ts';
 import type { EventMemory } from '../admin/page/memory/event-memory.ts';
 import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
-import { type AdminConfig, isOnNetwork } from '../config/http-keys.ts';
+import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';

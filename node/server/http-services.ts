@@ -2,7 +2,7 @@
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
 import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';
-import type { AdminConfig } from '../config/http-keys.ts';
+import type { AdminConfig } from '../config/keys/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
 import { bufferBytes } from '../core/memory-budget.ts';
 import { HttpService, type Site } from '../http/http-service.ts';

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { LIMITS } from '../core/limits.ts';
 import type { AuthRequest, Ids } from '../core/request/requests.ts';
-import type { Id } from '../core/tree/acl.ts';
+import type { Id } from '../core/tree/acl/acl.ts';
 
 export interface AuthenticationOptions {
   /** As Node calls it; null where ids of scheme `digest` are switched off. */

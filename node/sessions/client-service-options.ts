@@ -1,11 +1,11 @@
 /** What the clients of one peer may do, and how a peer's configuration says so. */
 
-import type { PeerConfig } from '../config/peer-config.ts';
 import type {
   ConnectionThrottleRules,
   LargeRequestRules,
   ThrottleRules,
-} from '../config/throttle-rules.ts';
+} from '../config/keys/throttle-rules.ts';
+import type { PeerConfig } from '../config/peer-config.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Limits } from '../core/limits.ts';
 import type { Log } from '../core/log-sink.ts';

@@ -19,7 +19,7 @@ import { decodeTxnHeader } from '../jute/txns.ts';
 import { LatencyStats } from '../metrics/latency-stats.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { SizeStats } from '../metrics/summary.ts';
-import type { ClientConnection } from '../net/client-connection.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
 import { addressOfRemote } from '../net/java-address.ts';
 import type { Applied, Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';

@@ -16,10 +16,10 @@ import type {
   SyncRequest,
 } from '../core/request/requests.ts';
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
-import { checkAcl } from '../core/tree/access.ts';
-import { type AclList, Perms } from '../core/tree/acl.ts';
+import { checkAcl } from '../core/tree/acl/access.ts';
+import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
-import type { WatchEventType, Watcher } from '../core/tree/watches.ts';
+import type { WatchEventType, Watcher } from '../core/tree/watches/watches.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
@@ -33,7 +33,7 @@ import {
 import { decodeRequest, decodeRequestHeader, isClientOpCode } from '../jute/requests.ts';
 import type { JuteWriter } from '../jute/writer.ts';
 import { Xid } from '../jute/xids.ts';
-import type { ClientConnection } from '../net/client-connection.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
 import { idsAfter } from './authentication.ts';
 import type { WriteInFlight } from './in-flight.ts';
 import type { Pending } from './pending-request.ts';

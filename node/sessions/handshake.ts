@@ -6,15 +6,15 @@
 import type { Log } from '../core/log-sink.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { SessionId, SessionMap } from '../core/session-id.ts';
-import { SessionIdGenerator } from '../core/tree/session-id-generator.ts';
-import { isSessionPassword, sessionPassword } from '../core/tree/session-password.ts';
+import { SessionIdGenerator } from '../core/tree/sessions/session-id-generator.ts';
+import { isSessionPassword, sessionPassword } from '../core/tree/sessions/session-password.ts';
 import type { Zxid } from '../core/zxid.ts';
 import {
   type ConnectRequest,
   encodeConnectRefusal,
   encodeConnectResponse,
 } from '../jute/connect.ts';
-import type { ClientConnection } from '../net/client-connection.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
 import { LogBurst } from '../net/log-burst.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';

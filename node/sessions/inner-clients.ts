@@ -23,7 +23,7 @@ import { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Cancel, Timers } from '../core/clock.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { SessionId } from '../core/session-id.ts';
-import type { ClientPort } from '../net/client-port.ts';
+import type { ClientPort } from '../net/client/client-port.ts';
 import { plainAddress } from '../net/java-address.ts';
 
 /** What an auth packet says: `digest` and `user:password`, say. */

@@ -8,7 +8,7 @@
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import { type SessionId, SessionMap } from '../core/session-id.ts';
-import { SessionTracker } from '../core/tree/session-tracker.ts';
+import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 
 export interface LocalSessionsOptions {
   readonly tickTimeMs: number;

@@ -6,7 +6,7 @@ import { ErrorCode } from '../core/request/error-code.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { writeHeaderReply } from '../jute/replies.ts';
 import type { JuteWriter } from '../jute/writer.ts';
-import type { ClientConnection } from '../net/client-connection.ts';
+import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { SessionHost } from './session-host.ts';
 
 /** A function that appends a frame, or the parts of a long frame; null: the reply is too large. */

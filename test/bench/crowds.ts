@@ -5,8 +5,8 @@
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type CreateRequest, type Request } from '../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { LightClient } from './light-client.ts';
 
 /** Ready to begin; resolves when the server is done with it. */

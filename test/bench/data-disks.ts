@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { attempt, command, removeDisks } from '../helpers/system-commands.ts';
+import { attempt, command, removeDisks } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper alone puts 64 MiB aside for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;

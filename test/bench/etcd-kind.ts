@@ -12,7 +12,7 @@ import { dealt, type OpenLoadClient } from '../../node/cli/bench/load-client.ts'
 import { LoadDriver } from '../../node/cli/bench/load-driver.ts';
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { claimPorts, Program } from '../helpers/processes.ts';
+import { claimPorts, Program } from '../helpers/system/processes.ts';
 import { EtcdLoad, type EtcdRequest, putRequest, rangeRequest } from './etcd-load.ts';
 import {
   type BenchWork,

@@ -5,8 +5,8 @@
  */
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { connectStringOf, type Ensemble } from '../helpers/ensemble.ts';
-import { until } from '../helpers/processes.ts';
+import { connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
+import { until } from '../helpers/system/processes.ts';
 import { type Gap, gapOf } from './failover-gap.ts';
 import { FailoverWriter } from './failover-writer.ts';
 
@@ -28,7 +28,9 @@ export interface RoundOptions {
 const WAIT_MS = 60_000;
 /** Writes of each writer before the leader ends: enough to warm everybody up. */
 const WRITES_BEFORE = 200;
-/** And after: what a machine does by itself in a longer time would be taken for the leader's end. */
+/**
+ * And after: what a machine does by itself in a longer time would be taken for the leader's end.
+ */
 export const WRITES_AFTER = 20;
 const ROOT = '/failover';
 

@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { REPO_DIR } from '../helpers/picket.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign, RATED, TEST_NAMES } from './campaign.ts';
 import { asSvg } from './chart.ts';
 import { etcd } from './etcd-kind.ts';

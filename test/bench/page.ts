@@ -5,11 +5,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { adminPortOf } from '../helpers/admin-port.ts';
-import { openBrowser } from '../helpers/browser.ts';
-import { anasClient, PAGE_CONFIG, PageCaller } from '../helpers/page.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { bytes, create } from '../helpers/tree-driver.ts';
+import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { openBrowser } from '../helpers/admin/browser.ts';
+import { anasClient, PAGE_CONFIG, PageCaller } from '../helpers/admin/web-ui.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { bytes, create } from '../helpers/tree/tree-driver.ts';
 import { Bystander } from './bystander.ts';
 import { cpuSeconds } from './process-usage.ts';
 import { medianOf } from './results.ts';

@@ -8,8 +8,8 @@ import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { startRegistries } from '../helpers/registry.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { startRegistries } from '../helpers/admin/registry.ts';
 import { cpuSecondsOf } from './process-usage.ts';
 import { useScratchDirectory } from './scratch.ts';
 

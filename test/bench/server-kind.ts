@@ -3,7 +3,7 @@
 import type { OpenLoadClient } from '../../node/cli/bench/load-client.ts';
 import type { LoadDriver } from '../../node/cli/bench/load-driver.ts';
 import type { Work } from '../../node/cli/bench/workloads.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
 
 export const SERVERS = 3;
 

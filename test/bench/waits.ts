@@ -4,10 +4,10 @@
  */
 import { parseArgs } from 'node:util';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
+import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { Bystander, type Waits } from './bystander.ts';
 import { CROWDS, type CrowdName } from './crowds.ts';
 import { LightClient } from './light-client.ts';

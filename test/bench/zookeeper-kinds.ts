@@ -5,13 +5,13 @@ import { dealt } from '../../node/cli/bench/load-client.ts';
 import { RequestLoad } from '../../node/cli/bench/request-load.ts';
 import type { Requests } from '../../node/cli/bench/requests.ts';
 import { prepare } from '../../node/cli/bench/workloads.ts';
-import { packageVersion } from '../../node/cli/package-version.ts';
+import { packageVersion } from '../../node/cli/package-files.ts';
 import { parseConnectString } from '../../node/client/connect-string.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { PicketEnsemble, picketMissing } from '../helpers/picket.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, picketMissing } from '../helpers/servers/picket.ts';
 import { type RunningServers, SERVERS, type ServerKind } from './server-kind.ts';
 
 /** The helpers' own are for tests in a hurry. */

@@ -5,9 +5,9 @@ import net from 'node:net';
 import { it } from 'node:test';
 import { type Boards, BoardsError } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
-import { boardOf, during, leaderAmong, WAIT_MS, wordOf } from '../helpers/lab-boards.ts';
-import { RawSocket } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
+import { boardOf, during, leaderAmong, WAIT_MS, wordOf } from '../helpers/lab/lab-boards.ts';
+import { RawSocket } from '../helpers/net/ports.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const sids = [3];
 

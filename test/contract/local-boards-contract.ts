@@ -15,8 +15,8 @@ import {
   read,
   WAIT_MS,
   withClient,
-} from '../helpers/lab-boards.ts';
-import { until } from '../helpers/processes.ts';
+} from '../helpers/lab/lab-boards.ts';
+import { until } from '../helpers/system/processes.ts';
 import { boardsContract } from './boards-contract.ts';
 
 type Kind = 'processes' | 'virtual';

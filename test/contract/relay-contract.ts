@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Relay } from '../../firmware-host/relays/relay.ts';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 

@@ -2,7 +2,7 @@
  * Runs steps on both sides of a pair and says where they first differ: in what came of a step, in
  * the events left over at the end, in the tree as a superuser reads it, or in the servers' counts.
  */
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import type { Field, Request } from './fields.ts';
 import { SLOTS } from './generate.ts';
 import { KNOWN_DIFFERENCES } from './known-differences.ts';

@@ -1,8 +1,9 @@
 /** Picket and Apache ZooKeeper side by side, with the same configuration. */
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { type Ensemble, logsOf } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { type Ensemble, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { Target } from './target.ts';
 import { SUPER_DIGEST } from './vocabulary.ts';
 

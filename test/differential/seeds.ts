@@ -1,7 +1,7 @@
 /** The seeds of runs that once failed, and the command that runs one of them again. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { REPO_DIR } from '../helpers/picket.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Failure } from './session.ts';
 
 /** The seeds of seeds.txt, one a line; what follows a `#` is a remark. */

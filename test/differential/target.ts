@@ -2,8 +2,9 @@
  * One server, or one ensemble, under test: a connection with a session for each slot, and what came
  * of a step as lines of text. Two targets that behave alike yield equal lines for equal steps.
  */
-import { until } from '../helpers/processes.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { until } from '../helpers/system/processes.ts';
 import { encodeConnect, encodeFrame, type Request } from './fields.ts';
 import { EVENT_XID, eventText, headerOf, type Names, replyText } from './normal-form.ts';
 import { fixedXid, mayClose, Op } from './operations.ts';

@@ -8,7 +8,7 @@ import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { isBackupFile, restoreBackup } from '../../node/apache/backup-file.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../node/sessions/authentication.ts';
 import {
   ADMIN_CONFIG,
@@ -18,12 +18,12 @@ import {
   loggedIn,
   open,
   SUPER_LOGIN,
-} from '../helpers/admin-port.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { eventually } from '../helpers/ports.ts';
-import { run, until } from '../helpers/processes.ts';
-import { MAIN, ServerHome } from '../helpers/server-home.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+} from '../helpers/admin/admin-port.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import { eventually } from '../helpers/net/ports.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { run, until } from '../helpers/system/processes.ts';
 
 const SNAPSHOT = '/commands/snapshot?streaming=true';
 const SUPER = loggedIn(SUPER_LOGIN);

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it, type TestContext } from 'node:test';
-import { ADMIN_CONFIG, adminPortOf, SUPER_LOGIN } from '../helpers/admin-port.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { ADMIN_CONFIG, adminPortOf, SUPER_LOGIN } from '../helpers/admin/admin-port.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 /** That of Home Assistant's supervisor. A connection to it also comes from it. */
 const FAR = '172.30.32.2';

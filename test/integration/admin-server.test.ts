@@ -4,10 +4,10 @@ import { after, before, describe, it } from 'node:test';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ADMIN_CONFIG, adminPortOf, ask } from '../helpers/admin-port.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { eventually } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
+import { ADMIN_CONFIG, adminPortOf, ask } from '../helpers/admin/admin-port.ts';
+import { eventually } from '../helpers/net/ports.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 

@@ -10,12 +10,12 @@ import { NO_SESSION, SessionId } from '../../node/core/session-id.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
 import type { ZabMessage } from '../../node/core/zab/messages.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
-import { QuorumPort } from '../../node/net/quorum-port.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { RecordingLog } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
+import { QuorumPort } from '../../node/net/peer/quorum-port.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { RecordingLog } from '../helpers/net/ports.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const IMPOSTORS = 20;

@@ -12,12 +12,12 @@ import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { encodeNotification } from '../../node/jute/notification.ts';
 import { encodeMessage } from '../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { framed, RawSocket } from '../helpers/ports.ts';
-import { until, within } from '../helpers/processes.ts';
-import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
+import { framed, RawSocket } from '../helpers/net/ports.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until, within } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const GROWTH_KIB_MAX = 128 * 1024;
@@ -66,7 +66,9 @@ function ports(): [name: string, port: number][] {
   );
 }
 
-/** Each writer has writes acknowledged that it began after this call, without having lost anything. */
+/**
+ * Each writer has writes acknowledged that it began after this call, without having lost anything.
+ */
 async function assertGoesOn(): Promise<void> {
   const before = writers.map((writer) => writer.acknowledged);
   await until('the writers to go on', WAIT_MS, () =>

@@ -12,12 +12,12 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import type { SessionId } from '../../node/core/session-id.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { framed } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { framed } from '../helpers/net/ports.ts';
+import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const SIDS = [1, 2, 3];

@@ -6,11 +6,17 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { OUTCOMES } from '../helpers/bad-record-outcomes.ts';
-import { BadClient, type BadRecord, badRecords, summarize, TREE } from '../helpers/bad-records.ts';
-import { assertEqualTrees, clientOf, readTree } from '../helpers/client-tree.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+import { OUTCOMES } from '../helpers/clients/bad-record-outcomes.ts';
+import {
+  BadClient,
+  type BadRecord,
+  badRecords,
+  summarize,
+  TREE,
+} from '../helpers/clients/bad-records.ts';
+import { assertEqualTrees, clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const SIDS = [1, 2, 3];
 

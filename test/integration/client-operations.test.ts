@@ -7,10 +7,10 @@ import {
   type OneServer,
   questionsAndAnswers,
   watchesThatStay,
-} from '../helpers/client-operations.ts';
-import { LocalPeers } from '../helpers/local-peers.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { turns } from '../helpers/ports.ts';
+} from '../helpers/clients/client-operations.ts';
+import { turns } from '../helpers/net/ports.ts';
+import { LocalPeers } from '../helpers/servers/local-peers.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const COURSES = [
   ['asks for subtrees, ephemerals, identities and membership', questionsAndAnswers],

@@ -1,9 +1,15 @@
 /** What the client port bounds: replies, what waits for one client, for all, and connections. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { ClientConnection } from '../../node/net/client-connection.ts';
-import { ClientPort, type ClientPortOptions } from '../../node/net/client-port.ts';
-import { CLIENT_BOUNDS, eventually, framed, RawSocket, RecordingLog } from '../helpers/ports.ts';
+import type { ClientConnection } from '../../node/net/client/client-connection.ts';
+import { ClientPort, type ClientPortOptions } from '../../node/net/client/client-port.ts';
+import {
+  CLIENT_BOUNDS,
+  eventually,
+  framed,
+  RawSocket,
+  RecordingLog,
+} from '../helpers/net/ports.ts';
 
 const HOUR_MS = 3_600_000;
 const MIB = 1024 * 1024;

@@ -1,8 +1,8 @@
 /** The client port on real sockets: frames, words, limits and clients that misbehave. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import type { ClientConnection } from '../../node/net/client-connection.ts';
-import { ClientPort, type ClientPortOptions } from '../../node/net/client-port.ts';
+import type { ClientConnection } from '../../node/net/client/client-connection.ts';
+import { ClientPort, type ClientPortOptions } from '../../node/net/client/client-port.ts';
 import { formatJavaAddress } from '../../node/net/java-address.ts';
 import {
   CLIENT_BOUNDS,
@@ -12,7 +12,7 @@ import {
   RawSocket,
   RecordingLog,
   turns,
-} from '../helpers/ports.ts';
+} from '../helpers/net/ports.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

@@ -4,12 +4,12 @@ import { after, before, test } from 'node:test';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import type { Request } from '../../node/core/request/requests.ts';
-import { type AclList, OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { readIds } from '../../node/jute/records.ts';
 import { decodeWatcherEvent } from '../../node/jute/reply-decoder.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const PING: Request = { type: OpCode.ping };
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { dateOf, FAKETIME, setDate } from '../helpers/faked-date.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
-import { ServerHome } from '../helpers/server-home.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { dateOf, FAKETIME, setDate } from '../helpers/system/faked-date.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const HOUR_MS = 3_600_000;

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Pair, startPicket } from '../differential/pair.ts';
 import { type Failure, Session } from '../differential/session.ts';
-import { type Tamper, TamperingProxy } from '../helpers/tampering-proxy.ts';
+import { type Tamper, TamperingProxy } from '../helpers/clients/tampering-proxy.ts';
 
 const ROUNDS_MAX = 3;
 const HEADER_BYTES = 16;

@@ -4,14 +4,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { type ServerLine, serverLines } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { LocalPeer } from '../helpers/local-peers.ts';
-import { claimMembers } from '../helpers/picket.ts';
-import { eventually } from '../helpers/ports.ts';
-import { claimPorts, Program } from '../helpers/processes.ts';
-import { MAIN, ServerHome } from '../helpers/server-home.ts';
-import { picketStatus } from '../helpers/status-command.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { picketStatus } from '../helpers/commands/status-command.ts';
+import { eventually } from '../helpers/net/ports.ts';
+import { type ServerLine, serverLines } from '../helpers/servers/ensemble.ts';
+import { LocalPeer } from '../helpers/servers/local-peers.ts';
+import { claimMembers } from '../helpers/servers/picket.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, Program } from '../helpers/system/processes.ts';
 
 async function start(
   t: TestContext,

@@ -6,7 +6,7 @@ import type { Timers } from '../../node/core/clock.ts';
 import { type Notification, PeerState } from '../../node/core/zab/election/vote.ts';
 import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { decodeNotification, encodeNotification } from '../../node/jute/notification.ts';
-import { ElectionPort } from '../../node/net/election-port.ts';
+import { ElectionPort } from '../../node/net/peer/election-port.ts';
 import type { HostPort } from '../../node/net/sockets.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import {
@@ -17,7 +17,7 @@ import {
   RawSocket,
   RecordingLog,
   turns,
-} from '../helpers/ports.ts';
+} from '../helpers/net/ports.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

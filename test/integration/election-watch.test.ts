@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { type Notification, PeerState } from '../../node/core/zab/election/vote.ts';
 import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { encodeNotification } from '../../node/jute/notification.ts';
-import { ElectionPort } from '../../node/net/election-port.ts';
 import { systemNetwork } from '../../node/net/network.ts';
+import { ElectionPort } from '../../node/net/peer/election-port.ts';
 import {
   eventually,
   framed,
@@ -14,7 +14,7 @@ import {
   RawServer,
   RawSocket,
   RecordingLog,
-} from '../helpers/ports.ts';
+} from '../helpers/net/ports.ts';
 
 const VOTE: Notification = {
   state: PeerState.looking,

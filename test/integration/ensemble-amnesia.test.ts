@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { LOAD, STEADY_MS, Writer } from '../helpers/writer.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { LOAD, STEADY_MS, Writer } from '../helpers/clients/writer.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const REGAINED = /synchronised, and has its vote again/;

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader } from '../helpers/ensemble.ts';
-import { PicketEnsemble, type PicketOptions } from '../helpers/picket.ts';
-import { until, within } from '../helpers/processes.ts';
-import { LOAD, STEADY_MS, Writer } from '../helpers/writer.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { LOAD, STEADY_MS, Writer } from '../helpers/clients/writer.ts';
+import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, type PicketOptions } from '../helpers/servers/picket.ts';
+import { until, within } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const BIG_BYTES = 100_000;

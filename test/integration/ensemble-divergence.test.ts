@@ -8,10 +8,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { falsify } from '../../node/lab/course/false-snapshot.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const ZNODE = '/what-counts';

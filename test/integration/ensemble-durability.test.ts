@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode } from '../../node/client/client-error.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until, within } from '../helpers/processes.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import { logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until, within } from '../helpers/system/processes.ts';
 
 const WRITERS = 4;
 const WAIT_MS = 60_000;

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { PicketEnsemble, type PicketOptions } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, type PicketOptions } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const WRITE_BYTES = 1_000_000;

@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { newSession } from '../helpers/session-story.ts';
-import { killLeaderUnder } from '../helpers/steadfast-client.ts';
+import { newSession } from '../helpers/clients/session-story.ts';
+import { killLeaderUnder } from '../helpers/clients/steadfast-client.ts';
+import { awaitEqualZxids, awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const ROUNDS = 4;
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode } from '../../node/client/client-error.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

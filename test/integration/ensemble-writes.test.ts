@@ -5,11 +5,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertEqualTrees, clientOf, digestOf } from '../helpers/client-tree.ts';
-import { awaitLeader, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+import { assertEqualTrees, clientOf, digestOf } from '../helpers/clients/client-tree.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import { awaitLeader, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WRITES_DEFAULT = 2000;
 const CLIENTS = 8;

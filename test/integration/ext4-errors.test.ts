@@ -12,7 +12,7 @@ import { Board } from '../../firmware-host/signals/board.ts';
 import { USUAL_RULES } from '../../firmware-host/signals/fault-rules.ts';
 import { blockDeviceOf } from '../../firmware-host/signals/flash-device.ts';
 import type { BoardState } from '../../firmware-host/signals/signal.ts';
-import { ManualTimers } from '../helpers/ports.ts';
+import { ManualTimers } from '../helpers/net/ports.ts';
 
 const IMAGE_BYTES = 16 * 1024 * 1024;
 

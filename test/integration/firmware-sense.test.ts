@@ -1,11 +1,13 @@
-/** What a host hears from `vcgencmd`, a real process: answers, none in time, and no such program. */
+/**
+ * What a host hears from `vcgencmd`, a real process: answers, none in time, and no such program.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
 import { findFirmwareSense } from '../../firmware-host/host/senses/firmware-sense.ts';
 import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
-import { BoardPrograms, setPath } from '../helpers/board-programs.ts';
-import { BoardTree } from '../helpers/board-tree.ts';
+import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
+import { BoardTree } from '../helpers/boards/board-tree.ts';
 
 let programs: BoardPrograms;
 let tree: BoardTree;

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { clientOf } from '../helpers/client-tree.ts';
-import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
-import { Program, until } from '../helpers/processes.ts';
-import { picketStatus, statusJson } from '../helpers/status-command.ts';
+import { clientOf } from '../helpers/clients/client-tree.ts';
+import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 

@@ -1,8 +1,8 @@
 /** Real processes: a leader that gets SIGSTOP between its election and its first client. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 test('the others do not wait initLimit for a leader that freezes when it is elected', async (t) => {
   // Only heartbeats can end the wait: initLimit and syncLimit outlast the test.

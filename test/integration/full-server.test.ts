@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { Shell } from '../../node/cli/cli/shell.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+import { Shell } from '../../node/cli/shell/shell.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const LINES = [
   '4lw.commands.whitelist=srvr',

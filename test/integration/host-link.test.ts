@@ -1,4 +1,6 @@
-/** Connections between host agents that fall silent without closing, as behind a rebooted router. */
+/**
+ * Connections between host agents that fall silent without closing, as behind a rebooted router.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -13,8 +15,8 @@ import {
 } from '../../firmware-host/host/power/orders.ts';
 import { OtherHosts } from '../../firmware-host/host/power/other-hosts.ts';
 import { sealOrder } from '../../firmware-host/host/power/sealed.ts';
-import { eventually, ManualTimers, RecordingLog } from '../helpers/ports.ts';
-import { claimPorts } from '../helpers/processes.ts';
+import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
+import { claimPorts } from '../helpers/system/processes.ts';
 
 const key = Buffer.from('the key of these two boards');
 const OFF: Order = { ...plainOrder('off', 3), forMs: 60_000 };

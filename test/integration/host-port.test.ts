@@ -11,10 +11,10 @@ import {
   type FromPeer,
   PEER_SOCKET,
   type PeerWord,
-} from '../../node/net/host-words.ts';
-import { LocalLink, localAddress } from '../../node/net/local-link.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+} from '../../node/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];

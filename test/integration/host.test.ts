@@ -9,13 +9,13 @@ import { createRequest } from '../../node/client/create-request.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { startHost, startHosts } from '../helpers/board-host.ts';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { NotifySocket, notifyMissing } from '../helpers/notify-socket.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, type Program, until } from '../helpers/processes.ts';
-import { ServerHome } from '../helpers/server-home.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { startHost, startHosts } from '../helpers/boards/board-host.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
+import { claimPorts, type Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

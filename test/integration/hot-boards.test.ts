@@ -6,14 +6,14 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { clientOf, readTree } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/ensemble.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { Program, until, within } from '../helpers/processes.ts';
-import { MAIN } from '../helpers/server-home.ts';
-import { picketStatus } from '../helpers/status-command.ts';
-import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
+import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
+import { picketStatus } from '../helpers/commands/status-command.ts';
+import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { MAIN } from '../helpers/servers/server-home.ts';
+import { Program, until, within } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];

@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { ApacheFixture, create } from '../helpers/apache-files.ts';
-import { claimPorts, Program, SOURCE_MAPS } from '../helpers/processes.ts';
-import { MAIN, ServerHome } from '../helpers/server-home.ts';
+import { ApacheFixture, create } from '../helpers/apache/apache-files.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
 let fixture: ApacheFixture;
 let home: ServerHome;

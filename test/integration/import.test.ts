@@ -3,9 +3,15 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { ApacheFixture, create } from '../helpers/apache-files.ts';
-import { claimPorts, run } from '../helpers/processes.ts';
-import { MAIN, mountMissing, mountTmpfs, ServerHome, unmount } from '../helpers/server-home.ts';
+import { ApacheFixture, create } from '../helpers/apache/apache-files.ts';
+import {
+  MAIN,
+  mountMissing,
+  mountTmpfs,
+  ServerHome,
+  unmount,
+} from '../helpers/servers/server-home.ts';
+import { claimPorts, run } from '../helpers/system/processes.ts';
 
 const noMount = mountMissing();
 

@@ -10,15 +10,19 @@ import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
-import { Perms } from '../../node/core/tree/acl.ts';
+import { Perms } from '../../node/core/tree/acl/acl.ts';
 import { encodeRequest } from '../../node/jute/requests.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { digestOf } from '../../node/sessions/authentication.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { type LocalPeer, LocalPeers, type LocalPeersOptions } from '../helpers/local-peers.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { eventually, turns } from '../helpers/ports.ts';
-import { Program } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { eventually, turns } from '../helpers/net/ports.ts';
+import {
+  type LocalPeer,
+  LocalPeers,
+  type LocalPeersOptions,
+} from '../helpers/servers/local-peers.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { Program } from '../helpers/system/processes.ts';
 
 const BROWSER = { address: '10.0.0.7', auth: [] } as const;
 const ANNA = { address: '10.0.0.7', auth: [{ scheme: 'digest', auth: 'anna:secret' }] } as const;
@@ -316,7 +320,7 @@ describe('a peer that stops', () => {
 
   test('does not wait for a leader that is not there, and lets its process end', async () => {
     const program = new Program(process.execPath, [
-      `${REPO_DIR}/dist/test/helpers/inner-program.js`,
+      `${REPO_DIR}/dist/test/helpers/clients/inner-program.js`,
     ]);
     await program.waitFor(/stopped without a quorum/);
     await program.succeeded(20_000);

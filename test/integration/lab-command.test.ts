@@ -1,4 +1,6 @@
-/** `picket lab` as an ordinary user runs it: from the files of the npm package, with Node.js only. */
+/**
+ * `picket lab` as an ordinary user runs it: from the files of the npm package, with Node.js only.
+ */
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,9 +11,9 @@ import { after, before, describe, it } from 'node:test';
 import { openBoards } from '../../node/lab/boards/open-boards.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { addressOf } from '../../node/lab/run/own-tree.ts';
-import { boardOf, leaderAmong, withClient } from '../helpers/lab-boards.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { endAll, endWithUs, until, within } from '../helpers/processes.ts';
+import { boardOf, leaderAmong, withClient } from '../helpers/lab/lab-boards.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { endAll, endWithUs, until, within } from '../helpers/system/processes.ts';
 
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const MINUTE_MS = 60_000;

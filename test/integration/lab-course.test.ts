@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RunRecord } from '../../node/lab/record.ts';
-import { runCourse } from '../helpers/lab-course.ts';
+import { runCourse } from '../helpers/lab/lab-course.ts';
 
 /** Leaves out the kills after the leader's. */
 function shortened(text: string): string {

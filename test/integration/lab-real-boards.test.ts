@@ -14,8 +14,8 @@ import { OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { boardsContract } from '../contract/boards-contract.ts';
-import { boardOf, leaderAmong, WAIT_MS, withClient, wordOf } from '../helpers/lab-boards.ts';
-import { Program, until } from '../helpers/processes.ts';
+import { boardOf, leaderAmong, WAIT_MS, withClient, wordOf } from '../helpers/lab/lab-boards.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 describe('real boards, by hand', () => {

@@ -8,8 +8,8 @@ import { addressOf, OWN_ZNODE } from '../../node/lab/run/own-tree.ts';
 import { misfitOf } from '../../node/lab/run/real-fit.ts';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
-import { WAIT_MS, wordOf } from '../helpers/lab-boards.ts';
-import { until } from '../helpers/processes.ts';
+import { WAIT_MS, wordOf } from '../helpers/lab/lab-boards.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const FAILOVER = 'steps: unplug the leader for 1s\nmust hold: another board takes the lead';
 const QUORUM = 'workload: quorum\nsteps: wait 1s';

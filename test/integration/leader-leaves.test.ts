@@ -8,11 +8,16 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { clientOf, readTree } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader, connectStringOf, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until, within } from '../helpers/processes.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+import { clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import {
+  awaitEqualZxids,
+  awaitLeader,
+  connectStringOf,
+  logsOf,
+} from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until, within } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2, 3];

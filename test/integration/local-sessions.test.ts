@@ -8,10 +8,7 @@ import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
 import {
   createOf,
   newSession,
@@ -19,8 +16,11 @@ import {
   SessionStory,
   sessionCounts,
   type WireSession,
-} from '../helpers/session-story.ts';
-import { storyWithout, storyWithUpgrading } from '../helpers/session-story-lines.ts';
+} from '../helpers/clients/session-story.ts';
+import { storyWithout, storyWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const TICK_MS = 400;

@@ -7,9 +7,15 @@ import { dumpJournal } from '../../node/cli/log/dump.ts';
 import { readPicketData } from '../../node/cli/storage/picket-data.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { claimPorts, endAll, Program, SOURCE_MAPS } from '../helpers/processes.ts';
-import { endOf, flipByte, MAIN, type ServerEnd, ServerHome } from '../helpers/server-home.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import {
+  endOf,
+  flipByte,
+  MAIN,
+  type ServerEnd,
+  ServerHome,
+} from '../helpers/servers/server-home.ts';
+import { claimPorts, endAll, Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
 const SETTINGS = ['picket.journal.segmentBytes=65536', '4lw.commands.whitelist=mntr'];
 

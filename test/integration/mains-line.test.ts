@@ -5,9 +5,9 @@ import process from 'node:process';
 import { afterEach, describe, it } from 'node:test';
 import { MainsLine } from '../../firmware-host/host/senses/mains-line.ts';
 import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
-import { BoardPrograms, setPath } from '../helpers/board-programs.ts';
-import { eventually, ManualTimers, RecordingLog } from '../helpers/ports.ts';
-import { Program, until } from '../helpers/processes.ts';
+import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
+import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 
 const SOURCE = new URL('../../firmware-host/host/senses/', import.meta.url);
 

@@ -10,12 +10,12 @@ import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { AddWatchMode } from '../../node/core/request/requests.ts';
 import { PATH_LENGTH_MAX } from '../../node/core/tree/path.ts';
-import { WATCH_BYTES, WATCHED_PATH_BYTES } from '../../node/core/tree/watch-budget.ts';
+import { WATCH_BYTES, WATCHED_PATH_BYTES } from '../../node/core/tree/watches/watch-budget.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const WATCHES = 200_000;

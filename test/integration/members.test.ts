@@ -5,10 +5,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { clientOf } from '../helpers/client-tree.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+import { clientOf } from '../helpers/clients/client-tree.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 function members(...args: readonly string[]) {
   return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });

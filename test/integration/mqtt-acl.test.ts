@@ -1,8 +1,8 @@
 /** The MQTT bridge publishes data only where `world:anyone` may read it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl.ts';
-import { FakeTree, retain, retained } from '../helpers/mqtt.ts';
+import { OPEN_ACL_UNSAFE, Perms } from '../../node/core/tree/acl/acl.ts';
+import { FakeTree, retain, retained } from '../helpers/mqtt/mqtt.ts';
 import {
   BridgedServer,
   cleanUp,
@@ -12,7 +12,7 @@ import {
   retains,
   startAedes,
   startBridge,
-} from '../helpers/mqtt-bridge.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
 
 const OWNER = [{ perms: Perms.all, id: { scheme: 'auth', id: '' } }];
 const LOOPBACK = [{ perms: Perms.all, id: { scheme: 'ip', id: '127.0.0.1' } }];

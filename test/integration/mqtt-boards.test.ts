@@ -7,11 +7,11 @@ import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { MqttBridge } from '../../node/mqtt/bridge.ts';
-import { board, ensemble } from '../helpers/board-views.ts';
-import { FakeTree, type Listener, type TestBroker } from '../helpers/mqtt.ts';
-import { cleanUp, listen, startAedes, startBridge, WAIT_MS } from '../helpers/mqtt-bridge.ts';
-import { ManualTimers } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
+import { board, ensemble } from '../helpers/boards/board-views.ts';
+import { FakeTree, type Listener, type TestBroker } from '../helpers/mqtt/mqtt.ts';
+import { cleanUp, listen, startAedes, startBridge, WAIT_MS } from '../helpers/mqtt/mqtt-bridge.ts';
+import { ManualTimers } from '../helpers/net/ports.ts';
+import { until } from '../helpers/system/processes.ts';
 
 afterEach(cleanUp);
 

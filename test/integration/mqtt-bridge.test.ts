@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, beforeEach, describe, test } from 'node:test';
 import mqtt from 'mqtt';
 import { MqttBridge } from '../../node/mqtt/bridge.ts';
-import { FakeTree, quietLog, retained, TestBroker } from '../helpers/mqtt.ts';
+import { FakeTree, quietLog, retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import {
   assertAscending,
   assertRetainedEquals,
@@ -15,8 +15,8 @@ import {
   startAedes,
   startBridge,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { until } from '../helpers/system/processes.ts';
 
 describe('MQTT bridge', () => {
   let tree = new FakeTree();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, beforeEach, describe, test } from 'node:test';
-import { FakeTree, TestBroker } from '../helpers/mqtt.ts';
+import { FakeTree, TestBroker } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   cleanUp,
@@ -14,8 +14,8 @@ import {
   startAedes,
   startBridge,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 describe('MQTT bridge and a broker that fails', () => {
   let tree = new FakeTree();

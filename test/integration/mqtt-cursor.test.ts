@@ -1,7 +1,7 @@
 /** The cursor is no proof of what the broker holds, nor of who leads: anybody can write it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt.ts';
+import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   BridgedServer,
@@ -13,8 +13,8 @@ import {
   picket,
   retains,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const CURSOR = 'picket/cursor';
 

@@ -6,12 +6,12 @@ import { createRequest } from '../../node/client/create-request.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../node/core/tree/data-tree.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
 import { ChangeNumbering } from '../../node/mqtt/peer-bridge.ts';
 import { Replica } from '../../node/replica/replica.ts';
-import { FakeTree, type HeardEvent } from '../helpers/mqtt.ts';
+import { FakeTree, type HeardEvent } from '../helpers/mqtt/mqtt.ts';
 import {
   BridgedServer,
   cleanUp,
@@ -20,7 +20,7 @@ import {
   listen,
   startAedes,
   startBridge,
-} from '../helpers/mqtt-bridge.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
 import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import os from 'node:os';
 import { afterEach, describe, test } from 'node:test';
-import { FullQueueRelay } from '../helpers/full-queue-relay.ts';
-import { FakeTree, mosquittoMissing, retained } from '../helpers/mqtt.ts';
+import { FullQueueRelay } from '../helpers/mqtt/full-queue-relay.ts';
+import { FakeTree, mosquittoMissing, retained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   cleanUp,
@@ -15,9 +15,9 @@ import {
   published,
   startBridge,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { RecordingLog } from '../helpers/ports.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { RecordingLog } from '../helpers/net/ports.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const hasIpv6 = Object.values(os.networkInterfaces())
   .flat()

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { after, describe, test } from 'node:test';
-import { FakeTree, mosquittoMissing, startMosquitto } from '../helpers/mqtt.ts';
+import { FakeTree, mosquittoMissing, startMosquitto } from '../helpers/mqtt/mqtt.ts';
 import {
   assertAscending,
   assertRetainedEquals,
@@ -15,8 +15,8 @@ import {
   mosquitto,
   published,
   startBridge,
-} from '../helpers/mqtt-bridge.ts';
-import { run } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { run } from '../helpers/system/processes.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 describe('MQTT bridge with mosquitto', () => {

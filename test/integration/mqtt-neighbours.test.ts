@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt.ts';
+import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   cleanUp,
@@ -14,10 +14,10 @@ import {
   published,
   startBridge,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { RecordingLog } from '../helpers/ports.ts';
-import { claimPorts, Program, until } from '../helpers/processes.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { RecordingLog } from '../helpers/net/ports.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 
 function treeWith(path: string): FakeTree {
   const tree = new FakeTree();

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, describe, test } from 'node:test';
-import { packetBytes } from '../helpers/full-queue-relay.ts';
-import { FakeTree, quietLog } from '../helpers/mqtt.ts';
+import { packetBytes } from '../helpers/mqtt/full-queue-relay.ts';
+import { FakeTree, quietLog } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   cleanUp,
@@ -13,8 +13,8 @@ import {
   startAedes,
   startBridge,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { until } from '../helpers/system/processes.ts';
 
 /** Packet types of MQTT 3.1.1. */
 const [CONNACK, PUBLISH, PUBACK, SUBACK, UNSUBACK, PINGRESP] = [2, 3, 4, 9, 11, 13];

@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import type { MqttBridge } from '../../node/mqtt/bridge.ts';
-import { awaitLeader, hostPort } from '../helpers/ensemble.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { FakeTree } from '../helpers/mqtt.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import { FakeTree } from '../helpers/mqtt/mqtt.ts';
 import {
   assertRetainedEquals,
   BridgedServer,
@@ -17,9 +16,10 @@ import {
   startBridge,
   statusShows,
   WAIT_MS,
-} from '../helpers/mqtt-bridge.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
+} from '../helpers/mqtt/mqtt-bridge.ts';
+import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 function reports(bridge: MqttBridge, pattern: RegExp): Promise<unknown> {
   return until(String(pattern), WAIT_MS, () => {

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { systemNetwork } from '../../node/net/network.ts';
 import { datagramContract } from '../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../contract/network-contract.ts';
-import { eventually, turns } from '../helpers/ports.ts';
-import { claimPorts } from '../helpers/processes.ts';
+import { eventually, turns } from '../helpers/net/ports.ts';
+import { claimPorts } from '../helpers/system/processes.ts';
 
 const HOST = '127.0.0.1';
 

@@ -10,14 +10,14 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { type CreateRequest, type Request, WatcherType } from '../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { encodeRequestFrame } from '../../node/jute/requests.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 
 const ROWS = [
   ['served', /^as from ZooKeeper$/],

@@ -4,11 +4,11 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { shell, useAsPrinted } from '../helpers/as-printed.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { claimPorts, Program, run, until } from '../helpers/processes.ts';
-import { NO_SOCAT, SerialCable } from '../helpers/serial-cable.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
+import { shell, useAsPrinted } from '../helpers/commands/as-printed.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { claimPorts, Program, run, until } from '../helpers/system/processes.ts';
 
 const INSTALL = ['install', '--offline', '--no-audit', '--no-fund', '--no-update-notifier'];
 

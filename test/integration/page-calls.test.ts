@@ -2,14 +2,21 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE, Perms, READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../node/sessions/authentication.ts';
-import { adminPortOf, loggedIn, SUPER_LOGIN } from '../helpers/admin-port.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { ANA, anasClient, ONLY_ANA, PAGE_CONFIG, PageCaller, textAt } from '../helpers/page.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { create, setData } from '../helpers/tree-driver.ts';
+import { adminPortOf, loggedIn, SUPER_LOGIN } from '../helpers/admin/admin-port.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import {
+  ANA,
+  anasClient,
+  ONLY_ANA,
+  PAGE_CONFIG,
+  PageCaller,
+  textAt,
+} from '../helpers/admin/web-ui.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
+import { create, setData } from '../helpers/tree/tree-driver.ts';
 
 let ensemble: PicketEnsemble;
 let client: ZooKeeperClient;

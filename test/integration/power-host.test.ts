@@ -4,11 +4,11 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
-import { picketPower } from '../helpers/power-boards.ts';
-import { claimPorts, endAll, Program } from '../helpers/processes.ts';
-import type { Said } from '../helpers/status-command.ts';
+import { picketPower } from '../helpers/boards/power-boards.ts';
+import type { Said } from '../helpers/commands/status-command.ts';
+import { claimPorts, endAll, Program } from '../helpers/system/processes.ts';
 
-const PROGRAM = path.join(import.meta.dirname, '../helpers/power-host-program.js');
+const PROGRAM = path.join(import.meta.dirname, '../helpers/boards/power-host-program.js');
 const WAIT_MS = 20_000;
 const HOUR_MS = 3_600_000;
 

@@ -8,9 +8,15 @@ import type { ZabMessage } from '../../node/core/zab/messages.ts';
 import { makeZxid } from '../../node/core/zxid.ts';
 import { encodeMessage } from '../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
-import { QuorumPort, type QuorumPortOptions } from '../../node/net/quorum-port.ts';
+import { QuorumPort, type QuorumPortOptions } from '../../node/net/peer/quorum-port.ts';
 import type { HostPort } from '../../node/net/sockets.ts';
-import { eventually, ManualTimers, RawServer, RawSocket, RecordingLog } from '../helpers/ports.ts';
+import {
+  eventually,
+  ManualTimers,
+  RawServer,
+  RawSocket,
+  RecordingLog,
+} from '../helpers/net/ports.ts';
 import {
   FROM_LEADER,
   FROM_LEARNER,
@@ -19,7 +25,7 @@ import {
   sourceOf,
   TREE,
   znode,
-} from '../helpers/quorum-samples.ts';
+} from '../helpers/net/quorum-samples.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 

@@ -3,19 +3,24 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import { parseAcl } from '../../node/cli/cli/acl-text.ts';
+import { parseAcl } from '../../node/cli/shell/acl-text.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
 import { SPRING_PAYLOAD } from '../../node/isos/java-readers.ts';
-import { adminPortOf } from '../helpers/admin-port.ts';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { PAGE_CONFIG, PageCaller } from '../helpers/page.ts';
-import type { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { listed, OWN_SERVICE, type RegistryCaller, startRegistries } from '../helpers/registry.ts';
+import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import {
+  listed,
+  OWN_SERVICE,
+  type RegistryCaller,
+  startRegistries,
+} from '../helpers/admin/registry.ts';
+import { PAGE_CONFIG, PageCaller } from '../helpers/admin/web-ui.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
+import type { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const endpoint = 'http://pi3.local:2060/Vector';
 const PATIENCE_MS = 40_000;

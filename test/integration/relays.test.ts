@@ -7,20 +7,20 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { openRelay, type RelayContext } from '../../firmware-host/relays/open-relay.ts';
 import { SupervisorLink } from '../../firmware-host/serial/supervisor-link.ts';
-import type { Contact, NetworkAccess, PowerLine } from '../../node/config/power-line.ts';
+import type { Contact, NetworkAccess, PowerLine } from '../../node/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
 import { type RelayUnderTest, relayContract } from '../contract/relay-contract.ts';
-import { quietLog, startMosquitto, TestBroker } from '../helpers/mqtt.ts';
-import { RawServer } from '../helpers/ports.ts';
-import { PretendedSupervisor } from '../helpers/pretended-supervisor.ts';
-import { until } from '../helpers/processes.ts';
+import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
+import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { quietLog, startMosquitto, TestBroker } from '../helpers/mqtt/mqtt.ts';
+import { RawServer } from '../helpers/net/ports.ts';
 import { Shelly, Shelly1, Tasmota } from '../helpers/relays/network-devices.ts';
 import type { RelayDevice } from '../helpers/relays/relay-device.ts';
 import { UsbDevice, type UsbKind } from '../helpers/relays/usb-devices.ts';
-import { NO_SOCAT, SerialCable } from '../helpers/serial-cable.ts';
-import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { missing } from '../helpers/supervisor-programs.ts';
+import { until } from '../helpers/system/processes.ts';
 
 /** Time runs twice as fast for those who wait long for an answer: it never comes. */
 const context: RelayContext = {

@@ -1,4 +1,6 @@
-/** What released versions have written opens, whole: in the tools, and in a peer that starts on it. */
+/**
+ * What released versions have written opens, whole: in the tools, and in a peer that starts on it.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,12 +10,17 @@ import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 import { loadAges } from '../../node/log/snapshots/ages-file.ts';
 import { readVoters } from '../../node/replica/voters-file.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { asTold, contentOf, type PeerContent, znodesBehind } from '../helpers/peer-content.ts';
-import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
-import { claimPorts } from '../helpers/processes.ts';
-import { RELEASES } from '../helpers/released.ts';
-import { ServerHome } from '../helpers/server-home.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { RELEASES } from '../helpers/apache/released.ts';
+import {
+  asTold,
+  contentOf,
+  type PeerContent,
+  znodesBehind,
+} from '../helpers/servers/peer-content.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts } from '../helpers/system/processes.ts';
 
 const FIXTURES = path.join(REPO_DIR, 'test/fixtures');
 const folders = RELEASES.flatMap(({ version }) => {

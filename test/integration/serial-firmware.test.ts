@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupervisorLink } from '../../firmware-host/serial/supervisor-link.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { quietLog } from '../helpers/mqtt.ts';
-import { until } from '../helpers/processes.ts';
-import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { missing } from '../helpers/supervisor-programs.ts';
+import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { quietLog } from '../helpers/mqtt/mqtt.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 

@@ -11,10 +11,10 @@ import {
   type SupervisorState,
 } from '../../firmware-host/serial/supervisor-link.ts';
 import { systemTimers } from '../../node/net/system-clock.ts';
-import { quietLog } from '../helpers/mqtt.ts';
-import { PretendedSupervisor } from '../helpers/pretended-supervisor.ts';
-import { until } from '../helpers/processes.ts';
-import { NO_SOCAT, SerialCable } from '../helpers/serial-cable.ts';
+import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
+import { quietLog } from '../helpers/mqtt/mqtt.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const RELAY_ERROR = { name: 'RelayError' };

@@ -11,9 +11,8 @@ import { segmentName } from '../../node/log/journal/segment-header.ts';
 import { openSegment, scanSegment } from '../../node/log/journal/segment-reader.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, until } from '../helpers/processes.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import {
   endOf,
   flipByte,
@@ -22,7 +21,8 @@ import {
   remount,
   ServerHome,
   unmount,
-} from '../helpers/server-home.ts';
+} from '../helpers/servers/server-home.ts';
+import { claimPorts, until } from '../helpers/system/processes.ts';
 
 const SEGMENT_BYTES = 65_536;
 const noMount = mountMissing();

@@ -6,8 +6,6 @@ import net from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { serverAs } from '../helpers/other-user.ts';
-import { claimPorts, Program } from '../helpers/processes.ts';
 import {
   endOf,
   MAIN,
@@ -16,7 +14,9 @@ import {
   type ServerEnd,
   ServerHome,
   unmount,
-} from '../helpers/server-home.ts';
+} from '../helpers/servers/server-home.ts';
+import { serverAs } from '../helpers/system/other-user.ts';
+import { claimPorts, Program } from '../helpers/system/processes.ts';
 
 /** Its uid and gid wherever there is one. */
 const NOBODY = 65_534;

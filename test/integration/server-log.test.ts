@@ -4,9 +4,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { fourLetter, parseMntr, serverReport } from '../helpers/four-letter.ts';
-import { NotifySocket, notifyMissing } from '../helpers/notify-socket.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/processes.ts';
+import { fourLetter, parseMntr, serverReport } from '../helpers/admin/four-letter.ts';
 import {
   endOf,
   MAIN,
@@ -14,7 +12,9 @@ import {
   mountTmpfs,
   ServerHome,
   unmount,
-} from '../helpers/server-home.ts';
+} from '../helpers/servers/server-home.ts';
+import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
+import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 let home: ServerHome;

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { fourLetter, serverReport } from '../helpers/four-letter.ts';
-import { serverAs } from '../helpers/other-user.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/processes.ts';
-import { ServerHome } from '../helpers/server-home.ts';
+import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { serverAs } from '../helpers/system/other-user.ts';
+import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
 
 const UID_WITHOUT_ENTRY = 54_321;
 const WORDS = ['4lw.commands.whitelist=*', 'admin.enableServer=false'];

@@ -1,10 +1,10 @@
 /** What the commands that take a server have in common: its spellings, and a missing quorum. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { claimMembers, PicketEnsemble } from '../helpers/picket.ts';
-import { Program, until } from '../helpers/processes.ts';
-import { endOf, MAIN } from '../helpers/server-home.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { claimMembers, PicketEnsemble } from '../helpers/servers/picket.ts';
+import { endOf, MAIN } from '../helpers/servers/server-home.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 
 function picket(t: TestContext, line: string): Program {
   const program = new Program(process.execPath, [MAIN, ...line.split(' ')]);

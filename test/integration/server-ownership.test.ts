@@ -4,9 +4,9 @@ import { execSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { serverAs } from '../helpers/other-user.ts';
-import { claimPorts, endAll } from '../helpers/processes.ts';
-import { endOf, ServerHome } from '../helpers/server-home.ts';
+import { endOf, ServerHome } from '../helpers/servers/server-home.ts';
+import { serverAs } from '../helpers/system/other-user.ts';
+import { claimPorts, endAll } from '../helpers/system/processes.ts';
 
 const USER = 65_534;
 const NO_ADMIN = 'admin.enableServer=false';

@@ -4,10 +4,10 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { serverReport } from '../helpers/four-letter.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { claimPorts, endAll, Program, until } from '../helpers/processes.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, endAll, Program, until } from '../helpers/system/processes.ts';
 
 const skip = process.platform !== 'linux' && 'needs Linux';
 const NO_ADMIN = 'admin.enableServer=false';

@@ -4,13 +4,13 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { awaitLeader, connectStringOf } from '../helpers/ensemble.ts';
-import { retained, TestBroker } from '../helpers/mqtt.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { MAIN, ServerHome } from '../helpers/server-home.ts';
-import { statusJson } from '../helpers/status-command.ts';
-import { Writer } from '../helpers/writer.ts';
+import { Writer } from '../helpers/clients/writer.ts';
+import { statusJson } from '../helpers/commands/status-command.ts';
+import { retained, TestBroker } from '../helpers/mqtt/mqtt.ts';
+import { awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 

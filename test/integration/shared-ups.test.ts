@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { startHosts } from '../helpers/board-host.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { statusJson } from '../helpers/status-command.ts';
-import { UpsServer } from '../helpers/ups-server.ts';
+import { startHosts } from '../helpers/boards/board-host.ts';
+import { UpsServer } from '../helpers/boards/ups-server.ts';
+import { statusJson } from '../helpers/commands/status-command.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2];

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
-import { board, boardsView, ensemble, WordServer } from '../helpers/board-views.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { APACHE_VERSION } from '../helpers/server-view.ts';
-import { picketSpare, spareJson } from '../helpers/spare-command.ts';
+import { APACHE_VERSION } from '../helpers/admin/server-view.ts';
+import { board, boardsView, ensemble, WordServer } from '../helpers/boards/board-views.ts';
+import { picketSpare, spareJson } from '../helpers/commands/spare-command.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const cleanups: (() => Promise<unknown>)[] = [];

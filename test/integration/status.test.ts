@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
-import { board, boardsView, ensemble, WordServer } from '../helpers/board-views.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { RawServer } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
-import { APACHE_VERSION } from '../helpers/server-view.ts';
-import { picketStatus, statusJson } from '../helpers/status-command.ts';
+import { APACHE_VERSION } from '../helpers/admin/server-view.ts';
+import { board, boardsView, ensemble, WordServer } from '../helpers/boards/board-views.ts';
+import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
+import { RawServer } from '../helpers/net/ports.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 const cleanups: (() => Promise<unknown>)[] = [];

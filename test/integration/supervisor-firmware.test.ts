@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { type Said, SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { built, missing } from '../helpers/supervisor-programs.ts';
+import { type Said, SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 
 const BOARDS_ARE = 16;
 const FELL = 17;

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { startHost } from '../helpers/board-host.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, type Program, until } from '../helpers/processes.ts';
-import { ServerHome } from '../helpers/server-home.ts';
-import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { missing } from '../helpers/supervisor-programs.ts';
+import { startHost } from '../helpers/boards/board-host.ts';
+import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, type Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const skip = missing('board');

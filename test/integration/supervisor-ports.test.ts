@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { it } from 'node:test';
 import tty from 'node:tty';
-import { until } from '../helpers/processes.ts';
-import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { missing } from '../helpers/supervisor-programs.ts';
+import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { until } from '../helpers/system/processes.ts';
 
 /** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, as hw/vectors.json has them. */
 const IS_HERE = Buffer.from('00088401010207eddb00', 'hex');

@@ -5,12 +5,12 @@ import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { encodeFrame } from '../../firmware-host/serial/frames.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { PretendedSupervisor } from '../helpers/pretended-supervisor.ts';
-import { Program, until } from '../helpers/processes.ts';
-import { NO_SOCAT, SerialCable } from '../helpers/serial-cable.ts';
-import { SupervisorBoard } from '../helpers/supervisor-board.ts';
-import { missing } from '../helpers/supervisor-programs.ts';
+import { PretendedSupervisor } from '../helpers/boards/fake-supervisor.ts';
+import { NO_SOCAT, SerialCable } from '../helpers/boards/serial-cable.ts';
+import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
+import { missing } from '../helpers/boards/supervisor-programs.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 
 const TRY = path.join(REPO_DIR, 'hw/try.js');
 const tried = (...args: readonly string[]) => new Program(process.execPath, [TRY, ...args]);

@@ -9,11 +9,11 @@ import type { Request } from '../../node/core/request/requests.ts';
 import { readStrings } from '../../node/jute/records.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { framed } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
-import { WireClient } from '../helpers/wire-client.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import { WireClient } from '../helpers/clients/wire-client.ts';
+import { framed } from '../helpers/net/ports.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { quoted } from '../../node/config/shell-word.ts';
-import { claimPorts, Program, run } from '../helpers/processes.ts';
-import { endOf, MAIN, ServerHome } from '../helpers/server-home.ts';
+import { endOf, MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, Program, run } from '../helpers/system/processes.ts';
 
 const HOSTILE = '\u001b]0;owned\u0007\u009b2J\rover';
 const home = new ServerHome();

@@ -1,14 +1,16 @@
-/** The command where the program is missing or cannot run: it says what to do, in lines to paste. */
+/**
+ * The command where the program is missing or cannot run: it says what to do, in lines to paste.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { Program, run } from '../helpers/processes.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { Program, run } from '../helpers/system/processes.ts';
 
 const OF_AN_INSTALLATION = ['package.json', 'deploy'];
-const OF_A_CLONE = [...OF_AN_INSTALLATION, 'package-lock.json', 'prepare.js', 'bundle.js'];
+const OF_A_CLONE = [...OF_AN_INSTALLATION, 'package-lock.json', 'scripts'];
 
 let root = '';
 beforeEach(() => {
@@ -57,7 +59,7 @@ test('a git URL that npm installed without running scripts', async () => {
 });
 
 test('a Node.js that is too old, for the command and for the build', async () => {
-  const home = folderOf([...OF_A_CLONE, 'build.js']);
+  const home = folderOf(OF_A_CLONE);
   const manifest = path.join(home, 'package.json');
   const text = fs.readFileSync(manifest, 'utf8').replace('>=20.19', '>=99.1');
   fs.writeFileSync(manifest, text);

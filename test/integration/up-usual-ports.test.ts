@@ -5,9 +5,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { MOSQUITTO_PROGRAM, mosquittoMissing } from '../helpers/mqtt.ts';
-import { Program } from '../helpers/processes.ts';
-import { endOf, MAIN } from '../helpers/server-home.ts';
+import { MOSQUITTO_PROGRAM, mosquittoMissing } from '../helpers/mqtt/mqtt.ts';
+import { endOf, MAIN } from '../helpers/servers/server-home.ts';
+import { Program } from '../helpers/system/processes.ts';
 
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
 const skip = mosquittoMissing() || (!hasNamespaces && 'needs root and iproute2');

@@ -1,11 +1,13 @@
-/** What a host makes of a UPS service, on real sockets: its words, and everything it may do wrong. */
+/**
+ * What a host makes of a UPS service, on real sockets: its words, and everything it may do wrong.
+ */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
 import { HostReadings } from '../../firmware-host/signals/sources/host-readings.ts';
-import type { ToldReading } from '../../node/net/host-words.ts';
-import { eventually, ManualTimers, RecordingLog } from '../helpers/ports.ts';
-import { UpsServer } from '../helpers/ups-server.ts';
+import type { ToldReading } from '../../node/net/local/host-messages.ts';
+import { UpsServer } from '../helpers/boards/ups-server.ts';
+import { eventually, ManualTimers, RecordingLog } from '../helpers/net/ports.ts';
 
 const WELL = { 'ups.status': 'OL', 'battery.charge': '84' };
 

@@ -1,13 +1,15 @@
-/** deploy/bin with a real peer: zkServer.sh and zkCli.sh as scripts written for ZooKeeper use them. */
+/**
+ * deploy/bin with a real peer: zkServer.sh and zkCli.sh as scripts written for ZooKeeper use them.
+ */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { picketMissing, REPO_DIR } from '../helpers/picket.ts';
-import { claimPorts, Program, until } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { picketMissing, REPO_DIR } from '../helpers/servers/picket.ts';
+import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 
 const BIN = path.join(REPO_DIR, 'deploy/bin');
 const ZK_SERVER = path.join(BIN, 'zkServer.sh');

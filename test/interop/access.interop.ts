@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { clientOf } from '../helpers/client-tree.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts } from '../helpers/processes.ts';
-import { ServerHome } from '../helpers/server-home.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { clientOf } from '../helpers/clients/client-tree.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts } from '../helpers/system/processes.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
 const DIGEST = 'DigestAuthenticationProvider';

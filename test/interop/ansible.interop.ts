@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { runPlaybook } from '../helpers/ansible.ts';
+import { runPlaybook } from '../helpers/commands/ansible.ts';
 import { interopTestOnEach, PROGRAMS_DIR, withTempDir } from './harness.ts';
 
 interface Result {

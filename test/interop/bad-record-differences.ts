@@ -2,7 +2,7 @@
  * Where Picket answers a bad record unlike ZooKeeper 3.8, each with its reason. No client library
  * sends any of these.
  */
-import type { BadRecord } from '../helpers/bad-records.ts';
+import type { BadRecord } from '../helpers/clients/bad-records.ts';
 
 export interface Difference {
   readonly reason: string;

@@ -3,11 +3,11 @@
  * error by both, or costs the connection with both, but for the listed differences.
  */
 import assert from 'node:assert/strict';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { BadClient, type BadRecord, badRecords, TREE } from '../helpers/bad-records.ts';
-import { clientOf } from '../helpers/client-tree.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { BadClient, type BadRecord, badRecords, TREE } from '../helpers/clients/bad-records.ts';
+import { clientOf } from '../helpers/clients/client-tree.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { DIFFERENCES, isNotAsked } from './bad-record-differences.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 

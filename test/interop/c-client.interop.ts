@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { Program } from '../helpers/processes.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 import { interopTestOnEach, withTempDir } from './harness.ts';
 

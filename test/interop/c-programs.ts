@@ -1,6 +1,6 @@
 /** The C programs of programs/*.c: compiled into a directory, linked with either library. */
 import path from 'node:path';
-import { run } from '../helpers/processes.ts';
+import { run } from '../helpers/system/processes.ts';
 import { PROGRAMS_DIR } from './harness.ts';
 
 const FLAGS = ['-std=gnu11', '-O1', '-Wall', '-Wextra', '-Werror'];

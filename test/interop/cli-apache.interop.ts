@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { ApacheEnsemble, apacheClassPath, apacheMissing } from '../helpers/apache.ts';
+import { ApacheEnsemble, apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
 import { withoutDifferences } from './zkcli-differences.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;

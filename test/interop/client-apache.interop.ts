@@ -12,8 +12,8 @@ import type { WatchEvent } from '../../node/client/watch-registry.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ApacheEnsemble, apacheMissing } from '../helpers/apache.ts';
-import { questionsAndAnswers, watchesThatStay } from '../helpers/client-operations.ts';
+import { ApacheEnsemble, apacheMissing } from '../helpers/apache/apache.ts';
+import { questionsAndAnswers, watchesThatStay } from '../helpers/clients/client-operations.ts';
 
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheMissing() ?? false);

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { COLLECTION_DIR, collectionIn } from '../helpers/ansible.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { run } from '../helpers/processes.ts';
+import { COLLECTION_DIR, collectionIn } from '../helpers/commands/ansible.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { run } from '../helpers/system/processes.ts';
 import { filesIn } from '../tidy/source-files.ts';
 import { interopTest, withTempDir } from './harness.ts';
 

@@ -1,11 +1,11 @@
 /** Apache servers with reconfigEnabled raise their configuration's version when they first lead. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { apacheMissing } from '../helpers/apache.ts';
-import { assertEqualTrees, clientOf } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, awaitLeader } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { MixedEnsemble } from '../helpers/mixed.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { apacheMissing } from '../helpers/apache/apache.ts';
+import { MixedEnsemble } from '../helpers/apache/mixed.ts';
+import { assertEqualTrees, clientOf } from '../helpers/clients/client-tree.ts';
+import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 
 const skip = apacheMissing() ?? false;
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { Program, run } from '../helpers/processes.ts';
+import { Program, run } from '../helpers/system/processes.ts';
 import { type EnsembleOptions, PROGRAMS_DIR } from './harness.ts';
 import { CURATOR_CLASS_PATH } from './software.ts';
 

@@ -1,8 +1,8 @@
 /** What is asked of a Debian package without installing it: lintian, and a run under emulation. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { claimPorts, Program, run } from '../helpers/processes.ts';
-import { MAIN, ServerHome } from '../helpers/server-home.ts';
+import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
+import { claimPorts, Program, run } from '../helpers/system/processes.ts';
 
 const SLOW_MS = 300_000;
 

@@ -5,9 +5,9 @@
 import path from 'node:path';
 import { ARCH_NAMES } from '../../deploy/debian/architectures.ts';
 import { makePackage } from '../../deploy/debian/make-package.ts';
-import { packageVersion } from '../../node/cli/package-version.ts';
-import { buildPackage } from '../helpers/debian-package.ts';
-import { run } from '../helpers/processes.ts';
+import { packageVersion } from '../../node/cli/package-files.ts';
+import { buildPackage } from '../helpers/commands/debian-package.ts';
+import { run } from '../helpers/system/processes.ts';
 import { assertLintianIsClean, assertServesEmulated, unpacked } from './debian-checks.ts';
 import { interopTest, withTempDir } from './harness.ts';
 

@@ -3,12 +3,12 @@
  * it has to say what is so, and to wait until a server has what was committed before the question.
  */
 import assert from 'node:assert/strict';
-import { runModule } from '../helpers/ansible.ts';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { awaitLeader, type Ensemble, hostPort } from '../helpers/ensemble.ts';
-import { serverReport } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
+import { runModule } from '../helpers/commands/ansible.ts';
+import { awaitLeader, type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { interopTest, withEnsemble, withTempDir } from './harness.ts';
 
 interface Result {

@@ -8,10 +8,10 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache.ts';
-import { type Ensemble, logsOf } from '../helpers/ensemble.ts';
-import { PicketEnsemble, picketMissing, REPO_DIR } from '../helpers/picket.ts';
-import { endAll, Program } from '../helpers/processes.ts';
+import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache/apache.ts';
+import { type Ensemble, logsOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, picketMissing, REPO_DIR } from '../helpers/servers/picket.ts';
+import { endAll, Program } from '../helpers/system/processes.ts';
 import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
 const { PICKET_INTEROP_ON, PICKET_REQUIRE_INTEROP } = process.env;

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { parseSrvr } from '../helpers/four-letter.ts';
-import { LocalPeers } from '../helpers/local-peers.ts';
-import { claimMembers } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
+import { parseSrvr } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { LocalPeers } from '../helpers/servers/local-peers.ts';
+import { claimMembers } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
 
 const GUEST = { address: '10.0.0.7', auth: [{ scheme: 'digest', auth: 'anna:secret' }] } as const;

@@ -4,7 +4,7 @@
  * keeps and what the ensemble holds when the server under it is killed.
  */
 import assert from 'node:assert/strict';
-import { awaitLeader, type Ensemble } from '../helpers/ensemble.ts';
+import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { interopTest, interopTestOnEach, kazoo, startThree, withEnsemble } from './harness.ts';
 
 const PROGRAMS: readonly [program: string, path: string][] = [

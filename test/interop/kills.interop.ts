@@ -5,9 +5,9 @@
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { Program } from '../helpers/processes.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { compileC, SINGLE_THREADED, THREADED } from './c-programs.ts';
 import { ansibleLoad, nodeClientLoad, ownClientLoad, patroniLoad } from './client-loads.ts';
 import { checksOf, curator, FOR_CURATOR } from './curator.ts';

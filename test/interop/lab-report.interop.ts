@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { htmlReport } from '../../node/lab/report/html-report.ts';
-import { openBrowser } from '../helpers/browser.ts';
-import { runCourse } from '../helpers/lab-course.ts';
-import { sampleRecord } from '../helpers/lab-record.ts';
+import { openBrowser } from '../helpers/admin/browser.ts';
+import { runCourse } from '../helpers/lab/lab-course.ts';
+import { sampleRecord } from '../helpers/lab/lab-record.ts';
 import { interopTest } from './harness.ts';
 
 const PHONE = { width: 360, height: 740 };

@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { PICKET_MAIN } from '../../node/lab/boards/commands.ts';
 import { virtualMissing } from '../../node/lab/boards/virtual/requirements.ts';
 import { localBoardsContract } from '../contract/local-boards-contract.ts';
-import { Program, run } from '../helpers/processes.ts';
+import { Program, run } from '../helpers/system/processes.ts';
 import { killedRuns, localSubject } from '../lab/killed/killed-runs.ts';
 import { eachFaultOnce, KINDS } from '../lab/lab-plan.ts';
 import { runPlan } from '../lab/lab-run.ts';

@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { clientOf } from '../helpers/client-tree.ts';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { MixedEnsemble } from '../helpers/mixed.ts';
+import { MixedEnsemble } from '../helpers/apache/mixed.ts';
+import { clientOf } from '../helpers/clients/client-tree.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
 

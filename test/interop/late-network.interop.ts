@@ -7,11 +7,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import { apacheClassPath, apacheMissing } from '../helpers/apache.ts';
-import { hostLines, LateBoard, lateBoardsMissing } from '../helpers/late-boards.ts';
-import { NotifySocket, notifyMissing } from '../helpers/notify-socket.ts';
-import { type Program, until } from '../helpers/processes.ts';
-import { endOf } from '../helpers/server-home.ts';
+import { apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
+import { hostLines, LateBoard, lateBoardsMissing } from '../helpers/net/late-boards.ts';
+import { endOf } from '../helpers/servers/server-home.ts';
+import { NotifySocket, notifyMissing } from '../helpers/system/notify-socket.ts';
+import { type Program, until } from '../helpers/system/processes.ts';
 
 const { PICKET_REQUIRE_INTEROP, PICKET_LATE_SECONDS = '0' } = process.env;
 const LATE_MS = Number(PICKET_LATE_SECONDS) * 1000;

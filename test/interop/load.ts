@@ -4,10 +4,10 @@
  * talks as UnderKills.java does, or steps repeated in this process.
  */
 
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { LeaderKiller } from '../helpers/leader-killer.ts';
-import type { Program } from '../helpers/processes.ts';
-import { until } from '../helpers/processes.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { LeaderKiller } from '../helpers/servers/leader-killer.ts';
+import type { Program } from '../helpers/system/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const { PICKET_KILLS = '0' } = process.env;
 

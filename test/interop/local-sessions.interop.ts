@@ -5,11 +5,11 @@
  */
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { awaitEqualZxids, awaitLeader, type Ensemble } from '../helpers/ensemble.ts';
-import { MixedEnsemble } from '../helpers/mixed.ts';
-import { SessionStory } from '../helpers/session-story.ts';
-import { storyWithout, storyWithUpgrading } from '../helpers/session-story-lines.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { MixedEnsemble } from '../helpers/apache/mixed.ts';
+import { SessionStory } from '../helpers/clients/session-story.ts';
+import { storyWithout, storyWithUpgrading } from '../helpers/clients/session-story-lines.ts';
+import { awaitEqualZxids, awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
 const ENABLED = ['localSessionsEnabled=true'];

@@ -10,12 +10,12 @@ import { type RestoredTree, restoreApacheTree } from '../../node/apache/restore.
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { epochOf } from '../../node/core/zxid.ts';
-import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache.ts';
-import { type ClientTree, clientOf, readTree } from '../helpers/client-tree.ts';
-import { awaitEqualZxids, type Ensemble } from '../helpers/ensemble.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { PicketEnsemble, REPO_DIR } from '../helpers/picket.ts';
-import { run } from '../helpers/processes.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble, type ApacheOptions } from '../helpers/apache/apache.ts';
+import { type ClientTree, clientOf, readTree } from '../helpers/clients/client-tree.ts';
+import { awaitEqualZxids, type Ensemble } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
+import { run } from '../helpers/system/processes.ts';
 import { interopTest, withEnsemble } from './harness.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');

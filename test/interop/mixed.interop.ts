@@ -8,9 +8,14 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { awaitLeader, connectStringOf, type Ensemble, hostPort } from '../helpers/ensemble.ts';
-import { MixedEnsemble, type MixedPlan } from '../helpers/mixed.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { MixedEnsemble, type MixedPlan } from '../helpers/apache/mixed.ts';
+import {
+  awaitLeader,
+  connectStringOf,
+  type Ensemble,
+  hostPort,
+} from '../helpers/servers/ensemble.ts';
 import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
 

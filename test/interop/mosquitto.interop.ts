@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { awaitLeader, hostPort } from '../helpers/ensemble.ts';
-import { MixedEnsemble } from '../helpers/mixed.ts';
-import { cleanUp, connect, statusShows } from '../helpers/mqtt-bridge.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { claimPorts, Program, until } from '../helpers/processes.ts';
+import { MixedEnsemble } from '../helpers/apache/mixed.ts';
+import { cleanUp, connect, statusShows } from '../helpers/mqtt/mqtt-bridge.ts';
+import { awaitLeader, hostPort } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 import { interopTest, kazoo, onApache, withEnsemble, withTempDir } from './harness.ts';
 import { MOSQUITTO, MOSQUITTO_SUB } from './software.ts';
 import { ZkCliSession } from './zkcli-session.ts';

@@ -4,18 +4,18 @@
  */
 import assert from 'node:assert/strict';
 import { ACL, CreateMode, Event, Exception, Id, Permission } from 'node-zookeeper-client';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { until } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { until } from '../helpers/system/processes.ts';
 import { interopTestOnEach } from './harness.ts';
 import { closeAllNodeClients, NodeClient, zxidOf } from './node-client.ts';
 
 interopTestOnEach('node-zookeeper-client', [], async (ensemble) => {
   try {
     await everyMethod(ensemble.connectString);
-    // A starting Apache server fails to close a connection made before its tree is loaded (an NPE in
-    // NIOServerCnxn.close of 3.8.0), and this client waits for its answer for ever.
+    // A starting Apache server fails to close a connection made before its tree is loaded (an NPE
+    // in NIOServerCnxn.close of 3.8.0), and this client waits for its answer for ever.
     if (!(ensemble instanceof ApacheEnsemble)) await killedServer(ensemble);
   } finally {
     closeAllNodeClients();

@@ -13,7 +13,7 @@ import {
   type State,
   type Transaction,
 } from 'node-zookeeper-client';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const PATIENCE_MS = 60_000;
 const DEFAULTS: Options = { sessionTimeout: 8_000, spinDelay: 100 };

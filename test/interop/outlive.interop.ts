@@ -3,9 +3,9 @@
  * before and after. (Clients of Apache's servers have to reconnect, as ever.)
  */
 import assert from 'node:assert/strict';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { MixedEnsemble, type MixedPlan } from '../helpers/mixed.ts';
-import { killLeaderUnder } from '../helpers/steadfast-client.ts';
+import { MixedEnsemble, type MixedPlan } from '../helpers/apache/mixed.ts';
+import { killLeaderUnder } from '../helpers/clients/steadfast-client.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 
 interface Scene extends MixedPlan {

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { shell, useAsPrinted } from '../helpers/as-printed.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { run } from '../helpers/processes.ts';
+import { shell, useAsPrinted } from '../helpers/commands/as-printed.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { run } from '../helpers/system/processes.ts';
 import { binaryOf, installLines, LINES } from '../versions/node-lines.ts';
 import { interopTest, withTempDir } from './harness.ts';
 

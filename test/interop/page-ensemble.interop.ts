@@ -1,11 +1,11 @@
 /** The page of three boards in Chromium, on a phone, while one after the other fails. */
 import assert from 'node:assert/strict';
-import { adminPortOf } from '../helpers/admin-port.ts';
-import { openBrowser } from '../helpers/browser.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
-import { anasClient, PAGE_CONFIG, textAt } from '../helpers/page.ts';
-import { until } from '../helpers/processes.ts';
-import { startRegistries } from '../helpers/registry.ts';
+import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { openBrowser } from '../helpers/admin/browser.ts';
+import { startRegistries } from '../helpers/admin/registry.ts';
+import { anasClient, PAGE_CONFIG, textAt } from '../helpers/admin/web-ui.ts';
+import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { until } from '../helpers/system/processes.ts';
 import { interopTest } from './harness.ts';
 import { PHONE, Visitor } from './page-visitor.ts';
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { TestContext } from 'node:test';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
-import { ANAS_PASSWORD } from '../helpers/page.ts';
+import { ANAS_PASSWORD } from '../helpers/admin/web-ui.ts';
 
 export const DESK = { viewport: { width: 1200, height: 900 } };
 export const PHONE = {

@@ -4,13 +4,20 @@ import type { TestContext } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
-import { READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../node/sessions/authentication.ts';
-import { adminPortOf, loggedIn } from '../helpers/admin-port.ts';
-import { openBrowser } from '../helpers/browser.ts';
-import { ANA, ANAS_PASSWORD, anasClient, ONLY_ANA, PAGE_CONFIG, textAt } from '../helpers/page.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { create } from '../helpers/tree-driver.ts';
+import { adminPortOf, loggedIn } from '../helpers/admin/admin-port.ts';
+import { openBrowser } from '../helpers/admin/browser.ts';
+import {
+  ANA,
+  ANAS_PASSWORD,
+  anasClient,
+  ONLY_ANA,
+  PAGE_CONFIG,
+  textAt,
+} from '../helpers/admin/web-ui.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { create } from '../helpers/tree/tree-driver.ts';
 import { interopTest } from './harness.ts';
 import { PHONE, proxyTo, siteFor, Visitor } from './page-visitor.ts';
 

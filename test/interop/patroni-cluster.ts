@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { claimPorts, Program, until } from '../helpers/processes.ts';
+import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 import { PATRONI, PATRONICTL, postgresBinDir } from './software.ts';
 
 const PASSWORD = 'of-this-test-only';

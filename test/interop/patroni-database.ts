@@ -2,8 +2,8 @@
  * What the Patroni tests do with their database: bring up three nodes, write rows, and see that
  * nodes hold them.
  */
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { until } from '../helpers/processes.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { until } from '../helpers/system/processes.ts';
 import { withTempDir } from './harness.ts';
 import { PatroniCluster, type PatroniNode } from './patroni-cluster.ts';
 

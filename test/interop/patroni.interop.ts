@@ -4,8 +4,8 @@
  * dies and the database does not notice, and a switchover that somebody asks for takes place.
  */
 import assert from 'node:assert/strict';
-import { awaitLeader, type Ensemble } from '../helpers/ensemble.ts';
-import { until } from '../helpers/processes.ts';
+import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
+import { until } from '../helpers/system/processes.ts';
 import { interopTest, startThree, withEnsemble } from './harness.ts';
 import {
   CLUSTER_NAME,

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { SessionId } from '../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../node/core/tree/data-tree.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
 import { type Notification, PeerState } from '../../node/core/zab/election/vote.ts';
@@ -26,12 +26,18 @@ import { encodeRequest, encodeRequestFrame } from '../../node/jute/requests.ts';
 import type { SnapshotSink } from '../../node/jute/snapshot-body.ts';
 import { decodeTxn, encodeTxn } from '../../node/jute/txns.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
-import { ElectionPort } from '../../node/net/election-port.ts';
-import { QuorumPort } from '../../node/net/quorum-port.ts';
-import { ApacheEnsemble, apacheMissing, freePorts } from '../helpers/apache.ts';
-import { eventually, RawSocket, RecordingLog } from '../helpers/ports.ts';
-import { until } from '../helpers/processes.ts';
-import { READ_ACL, RecordingImage, SESSION, sourceOf, znode } from '../helpers/quorum-samples.ts';
+import { ElectionPort } from '../../node/net/peer/election-port.ts';
+import { QuorumPort } from '../../node/net/peer/quorum-port.ts';
+import { ApacheEnsemble, apacheMissing, freePorts } from '../helpers/apache/apache.ts';
+import { eventually, RawSocket, RecordingLog } from '../helpers/net/ports.ts';
+import {
+  READ_ACL,
+  RecordingImage,
+  SESSION,
+  sourceOf,
+  znode,
+} from '../helpers/net/quorum-samples.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const skip = apacheMissing() ?? false;
 const PATIENCE_MS = 60_000;

@@ -6,15 +6,15 @@
 import { OpCode } from '../../node/core/request/op-code.ts';
 import type { Request } from '../../node/core/request/requests.ts';
 import { NO_SESSION, SessionId } from '../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
-import { sessionPassword } from '../../node/core/tree/session-password.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
+import { sessionPassword } from '../../node/core/tree/sessions/session-password.ts';
 import type { ConnectRequest, ConnectResponse } from '../../node/jute/connect.ts';
 import { JuteWriter } from '../../node/jute/writer.ts';
 import { Xid } from '../../node/jute/xids.ts';
-import type { Ensemble } from '../helpers/ensemble.ts';
-import { fourLetter, parseMntr } from '../helpers/four-letter.ts';
-import { until } from '../helpers/processes.ts';
-import { type Credentials, WireClient, type WireReply } from '../helpers/wire-client.ts';
+import { fourLetter, parseMntr } from '../helpers/admin/four-letter.ts';
+import { type Credentials, WireClient, type WireReply } from '../helpers/clients/wire-client.ts';
+import type { Ensemble } from '../helpers/servers/ensemble.ts';
+import { until } from '../helpers/system/processes.ts';
 
 const READ_ONLY_TIMEOUT_MS = 60_000;
 const OPEN = OPEN_ACL_UNSAFE;

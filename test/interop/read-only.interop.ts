@@ -4,9 +4,9 @@
  * are back at work when the ensemble is.
  */
 import assert from 'node:assert/strict';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { type Ensemble, hostPort } from '../helpers/ensemble.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
 import { converse, leaveAlone, prepare } from './read-only-conversation.ts';
 import { ZkCliSession } from './zkcli-session.ts';

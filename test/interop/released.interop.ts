@@ -5,12 +5,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/ensemble.ts';
-import { OwnBoard, ownBoardsMissing } from '../helpers/own-board.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 
 /** The peer of the released version. */
 const OLD = 3;
@@ -34,8 +34,8 @@ for (const release of RELEASES) {
       await writer.client.connect();
       await writer.client.create(LOAD, '');
       await writer.start();
-      // A hot board does lead where no other stands: where the other has just handed over, or lacks a
-      // proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
+      // A hot board does lead where no other stands: where the other has just handed over, or lacks
+      // a proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
       await until('the released version to lead', WAIT_MS, async () => {
         const leader = await awaitLeader(ensemble);
         if (leader === OLD) return true;

@@ -1,8 +1,8 @@
 /** `npm run test:interop`: every file of interop tests. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runFiles } from '../helpers/runner.ts';
-import { TESTS_DIR } from '../helpers/test-files.ts';
+import { runFiles } from '../helpers/runner/runner.ts';
+import { TESTS_DIR } from '../helpers/runner/test-files.ts';
 
 /** Most of these files start several JVMs. */
 const AT_ONCE = 2;

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, it, type TestContext } from 'node:test';
-import { LateBoard, lateBoardsMissing } from '../helpers/late-boards.ts';
-import { type Program, until } from '../helpers/processes.ts';
+import { LateBoard, lateBoardsMissing } from '../helpers/net/late-boards.ts';
+import { type Program, until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 const LINES = [

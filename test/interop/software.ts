@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { apacheClassPath, apacheMissing } from '../helpers/apache.ts';
-import { chromiumPath } from '../helpers/browser.ts';
+import { chromiumPath } from '../helpers/admin/browser.ts';
+import { apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
 
 /** Curator beside Debian's ZooKeeper client and what that needs. */
 export const CURATOR_CLASS_PATH = [

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { MixedEnsemble } from '../helpers/mixed.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { until } from '../helpers/processes.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
-import { picketStatus, statusJson } from '../helpers/status-command.ts';
+import { MixedEnsemble } from '../helpers/apache/mixed.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { until } from '../helpers/system/processes.ts';
 import { interopTest, onApache, withEnsemble } from './harness.ts';
 
 const WAIT_MS = 20_000;

@@ -3,7 +3,7 @@
  * Stat, so that two servers count as equal only when no client could tell them apart.
  */
 import assert from 'node:assert/strict';
-import { awaitEqualZxids, connectStringOf, type Ensemble } from '../helpers/ensemble.ts';
+import { awaitEqualZxids, connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { kazoo } from './harness.ts';
 
 /** Path to its data, ACL and Stat. */

@@ -1,16 +1,16 @@
 /** A rolling upgrade from each release and a rolling rollback to it, while clients write. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { packageVersion } from '../../node/cli/package-version.ts';
+import { packageVersion } from '../../node/cli/package-files.ts';
 import type { RunRecord } from '../../node/lab/record.ts';
-import { assertEqualTrees } from '../helpers/client-tree.ts';
-import { awaitLeader } from '../helpers/ensemble.ts';
-import { fourLetter, serverReport } from '../helpers/four-letter.ts';
-import { PicketEnsemble } from '../helpers/picket.ts';
-import { Program, until } from '../helpers/processes.ts';
-import { buildReleased, RELEASES, releasedMissing } from '../helpers/released.ts';
-import { MAIN } from '../helpers/server-home.ts';
-import { LIGHT_MS, LOAD, Writer } from '../helpers/writer.ts';
+import { fourLetter, serverReport } from '../helpers/admin/four-letter.ts';
+import { buildReleased, RELEASES, releasedMissing } from '../helpers/apache/released.ts';
+import { assertEqualTrees } from '../helpers/clients/client-tree.ts';
+import { LIGHT_MS, LOAD, Writer } from '../helpers/clients/writer.ts';
+import { awaitLeader } from '../helpers/servers/ensemble.ts';
+import { PicketEnsemble } from '../helpers/servers/picket.ts';
+import { MAIN } from '../helpers/servers/server-home.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 import { Scratch } from '../lab/killed/scratch.ts';
 
 const SIDS = [1, 2, 3];

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
-import type { ToldReading } from '../../node/net/host-words.ts';
+import type { ToldReading } from '../../node/net/local/host-messages.ts';
 import { systemClock } from '../../node/net/system-clock.ts';
-import { RecordingLog } from '../helpers/ports.ts';
-import { claimPorts, Program, until } from '../helpers/processes.ts';
+import { RecordingLog } from '../helpers/net/ports.ts';
+import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 const WAIT_MS = 30_000;

@@ -4,7 +4,7 @@
  * list of their own. Zxids, times, sessions and ports are replaced by names that say only which are
  * equal, so that two transcripts can be compared line by line.
  */
-import { Program, until } from '../helpers/processes.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 import { ZKCLI } from './software.ts';
 
 /** zkCli answers `version` without asking the server: what came before it is the answer. */

@@ -4,10 +4,10 @@
  * another.
  */
 import assert from 'node:assert/strict';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { awaitLeader, type Ensemble, hostPort } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { Program } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { awaitLeader, type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { interopTest, startThree, withEnsemble } from './harness.ts';
 import { ZKCLI } from './software.ts';
 import { SCRIPT } from './zkcli-script.ts';

@@ -3,9 +3,9 @@
  * draws what it read. It runs in a terminal of its own, whose screen is read back.
  */
 import assert from 'node:assert/strict';
-import { awaitLeader, type Ensemble } from '../helpers/ensemble.ts';
-import { fourLetter } from '../helpers/four-letter.ts';
-import { Program, until } from '../helpers/processes.ts';
+import { fourLetter } from '../helpers/admin/four-letter.ts';
+import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 import { interopTestOnEach, kazoo } from './harness.ts';
 import { screenOf } from './screen.ts';
 import { PYTHON, ZKTOP } from './software.ts';

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { collectionIn, runPlaybook } from '../helpers/ansible.ts';
-import { ApacheEnsemble } from '../helpers/apache.ts';
-import { type Ensemble, hostPort } from '../helpers/ensemble.ts';
-import { Program } from '../helpers/processes.ts';
+import { ApacheEnsemble } from '../helpers/apache/apache.ts';
+import { collectionIn, runPlaybook } from '../helpers/commands/ansible.ts';
+import { type Ensemble, hostPort } from '../helpers/servers/ensemble.ts';
+import { Program } from '../helpers/system/processes.ts';
 import { blocksOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 import { interopTest, PROGRAMS_DIR, startThree, withEnsemble, withTempDir } from './harness.ts';

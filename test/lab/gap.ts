@@ -3,7 +3,7 @@
  * default settings. Each writer has one write in flight; of each the longest wait is taken.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import type { SimClient } from '../sim/world/sim-client.ts';
 import type { LabBoard } from './lab-board.ts';
 import { leaderOf } from './lab-nemesis.ts';

@@ -5,8 +5,8 @@ import { errorCode } from '../../node/core/system-error.ts';
 import type { BoardEvent } from '../../node/lab/boards/boards.ts';
 import type { LocalBoard } from '../../node/lab/boards/local/local-board.ts';
 import { ExitCode as Exit } from '../../node/runtime/exit-codes.ts';
-import { fourLetter, parseSrvr, type ServerReport } from '../helpers/four-letter.ts';
-import { attempt, command } from '../helpers/system-commands.ts';
+import { fourLetter, parseSrvr, type ServerReport } from '../helpers/admin/four-letter.ts';
+import { attempt, command } from '../helpers/system/system-commands.ts';
 import type { LabFault } from './lab-plan.ts';
 
 type End = number | string;

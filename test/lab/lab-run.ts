@@ -9,7 +9,7 @@ import { openLocal } from '../../node/lab/boards/local/open-local.ts';
 import { isWrite } from '../../node/lab/checkers/attribution.ts';
 import { Violation } from '../../node/lab/checkers/violation.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import { Workload } from '../sim/workload.ts';
 import { SimClient } from '../sim/world/sim-client.ts';
 import { LabBoard } from './lab-board.ts';

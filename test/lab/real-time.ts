@@ -1,6 +1,6 @@
 /** Time and network of the simulator's clients, as they are. */
 import net from 'node:net';
-import type { Timeline } from '../helpers/virtual-time.ts';
+import type { Timeline } from '../helpers/sim/virtual-time.ts';
 import type { ClientNetwork } from '../sim/world/sim-client.ts';
 
 export class RealTime implements Timeline {

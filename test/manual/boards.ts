@@ -7,8 +7,8 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { endWithUs, Program, until } from '../helpers/processes.ts';
-import { command } from '../helpers/system-commands.ts';
+import { endWithUs, Program, until } from '../helpers/system/processes.ts';
+import { command } from '../helpers/system/system-commands.ts';
 
 /** Three, and two that join them. */
 const BOARDS = 5;

@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { Program, SOURCE_MAPS } from '../helpers/processes.ts';
+import { Program, SOURCE_MAPS } from '../helpers/system/processes.ts';
 import { SOFTWARE } from '../interop/software.ts';
 import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from './pages.ts';
 

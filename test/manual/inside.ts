@@ -5,9 +5,9 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ApacheFixture, create } from '../helpers/apache-files.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { type Program, until } from '../helpers/processes.ts';
+import { ApacheFixture, create } from '../helpers/apache/apache-files.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { type Program, until } from '../helpers/system/processes.ts';
 import { readFile } from '../tidy/source-files.ts';
 import { Boards } from './boards.ts';
 import { type Block, blocksOf, boardsOf, patternOf, SETTING_UP } from './pages.ts';

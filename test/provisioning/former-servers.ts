@@ -1,8 +1,8 @@
 /** The ensembles that people have before they use the playbooks, set up as they would by hand. */
 import path from 'node:path';
 import process from 'node:process';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { buildReleased, RELEASES, type Release } from '../helpers/released.ts';
+import { buildReleased, RELEASES, type Release } from '../helpers/apache/released.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Board } from './rig/board.ts';
 import type { Site } from './site.ts';
 

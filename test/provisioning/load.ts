@@ -1,8 +1,8 @@
 /** Clients that write and hold locks while playbooks run, one beginning at each board. */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
-import { until } from '../helpers/processes.ts';
-import { LOAD, Writer } from '../helpers/writer.ts';
+import { LOAD, Writer } from '../helpers/clients/writer.ts';
+import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 import { type Site, WAIT_MS } from './site.ts';
 

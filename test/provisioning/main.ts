@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { fetchNodeForPackage } from '../helpers/debian-package.ts';
+import { fetchNodeForPackage } from '../helpers/commands/debian-package.ts';
 import { cardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
 import { runInLab } from './rig/run-in-lab.ts';

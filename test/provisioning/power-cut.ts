@@ -1,6 +1,6 @@
 /** A playbook whose board loses its power at the worst moment: while its server is stopped. */
 import assert from 'node:assert/strict';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import type { Load } from './load.ts';
 import { type Site, WAIT_MS } from './site.ts';
 

@@ -1,5 +1,5 @@
 /** What systemd on a virtual board says about Picket's services. */
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 
 const TIMEOUT_MS = 40_000;
@@ -16,7 +16,9 @@ export function logComesToSay(board: Board, unit: string, pattern: RegExp): Prom
   return comesToPrint(board, `journalctl -o cat -u ${unit}`, pattern);
 }
 
-/** Repeats `script` until its output matches. Rejects with the last output and the services' log. */
+/**
+ * Repeats `script` until its output matches. Rejects with the last output and the services' log.
+ */
 export async function comesToPrint(board: Board, script: string, pattern: RegExp): Promise<void> {
   let output = '';
   await until(`${pattern} from "${script}" on ${board.name}`, TIMEOUT_MS, async () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import type { Operation } from '../../node/lab/clients/history.ts';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
 import { Boards } from '../sim/boards.ts';

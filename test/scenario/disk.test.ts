@@ -24,8 +24,8 @@ import {
   txnBytes,
   txns,
   zxidsOf,
-} from '../helpers/log-journal.ts';
-import { SimDisk } from '../helpers/sim-disk.ts';
+} from '../helpers/storage/log-journal.ts';
+import { SimDisk } from '../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 const SMALL = { segmentBytes: 768 };

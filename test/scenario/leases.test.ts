@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { Boards } from '../sim/boards.ts';
 import type { SimBoard } from '../sim/world/sim-board.ts';
 import type { SimClient } from '../sim/world/sim-client.ts';

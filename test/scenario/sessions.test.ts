@@ -8,7 +8,7 @@ import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { SessionId } from '../../node/core/session-id.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
-import { createOf, LeaderBench } from '../helpers/leader-bench.ts';
+import { createOf, LeaderBench } from '../helpers/tree/leader-bench.ts';
 import {
   CLOSE,
   create,
@@ -16,7 +16,7 @@ import {
   OTHER_SESSION,
   SESSION,
   TreeDriver,
-} from '../helpers/tree-driver.ts';
+} from '../helpers/tree/tree-driver.ts';
 
 const CLIENT = new SessionId(0x02000000, 1);
 const TIMEOUT_MS = 4000;

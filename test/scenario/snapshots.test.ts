@@ -9,14 +9,14 @@ import { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { CreateMode, type WriteRequest } from '../../node/core/request/requests.ts';
 import type { SessionId } from '../../node/core/session-id.ts';
-import { READ_ACL_UNSAFE } from '../../node/core/tree/acl.ts';
+import { READ_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import type { DataTree } from '../../node/core/tree/data-tree.ts';
 import { FuzzyReplay } from '../../node/core/tree/fuzzy-replay.ts';
+import { recordOf } from '../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../node/core/tree/tree-image.ts';
 import type { Txn, TxnHeader } from '../../node/core/tree/txn.ts';
-import { WatchTable } from '../../node/core/tree/watches.ts';
-import { recordOf } from '../../node/core/tree/znode.ts';
-import { randomRequest } from '../helpers/random-requests.ts';
+import { WatchTable } from '../../node/core/tree/watches/watches.ts';
+import { randomRequest } from '../helpers/tree/random-requests.ts';
 import {
   CLOSE,
   create,
@@ -28,8 +28,8 @@ import {
   setAcl,
   setData,
   TreeDriver,
-} from '../helpers/tree-driver.ts';
-import { Recorder } from '../helpers/watch-recorder.ts';
+} from '../helpers/tree/tree-driver.ts';
+import { Recorder } from '../helpers/tree/watch-recorder.ts';
 
 const OPEN_SESSION: WriteRequest = { type: OpCode.createSession, timeoutMs: 4000 };
 const EPHEMERAL = CreateMode.ephemeral;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateMode, WatcherType } from '../../node/core/request/requests.ts';
-import type { WatchTable } from '../../node/core/tree/watches.ts';
-import { CLOSE, create, multi, remove, setData } from '../helpers/tree-driver.ts';
-import { Recorder, setUp } from '../helpers/watch-recorder.ts';
+import type { WatchTable } from '../../node/core/tree/watches/watches.ts';
+import { CLOSE, create, multi, remove, setData } from '../helpers/tree/tree-driver.ts';
+import { Recorder, setUp } from '../helpers/tree/watch-recorder.ts';
 
 const NONE = {
   dataWatches: [],

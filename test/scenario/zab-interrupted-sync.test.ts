@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { isNext } from '../../node/core/zab/history.ts';
-import { LabCommands } from '../helpers/zab-lab-commands.ts';
+import { LabCommands } from '../helpers/zab/zab-lab-commands.ts';
 
 interface Case {
   readonly name: string;

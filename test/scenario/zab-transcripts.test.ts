@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Output } from '../../node/core/zab/outputs.ts';
-import { ClusterNode } from '../helpers/zab-cluster-node.ts';
-import { brokenRule } from '../helpers/zab-lab-rules.ts';
-import { parseZxid } from '../helpers/zab-text.ts';
-import { checkTranscript, rerun, transcriptNames } from '../helpers/zab-transcript.ts';
+import { ClusterNode } from '../helpers/zab/zab-cluster-node.ts';
+import { brokenRule } from '../helpers/zab/zab-lab-rules.ts';
+import { parseZxid } from '../helpers/zab/zab-text.ts';
+import { checkTranscript, rerun, transcriptNames } from '../helpers/zab/zab-transcript.ts';
 
 describe('transcripts', () => {
   for (const name of transcriptNames()) it(name.replace(/\.txt$/, ''), () => checkTranscript(name));

@@ -5,7 +5,7 @@ import type { PeerConfig } from '../../node/config/peer-config.ts';
 import { Prng } from '../../node/core/prng.ts';
 import { WINDOW } from '../../node/core/zab/history.ts';
 import type { PeerHooks } from '../../node/runtime/peer-options.ts';
-import { VirtualTime } from '../helpers/virtual-time.ts';
+import { VirtualTime } from '../helpers/sim/virtual-time.ts';
 import { LinkFaults } from './link-faults.ts';
 import { Operator } from './operator.ts';
 import type { Plan } from './plan.ts';

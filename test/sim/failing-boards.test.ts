@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
-import { findingOf } from '../helpers/set-board.ts';
+import { findingOf } from '../helpers/boards/set-board.ts';
 import { Boards } from './boards.ts';
 import { boardPlanOf } from './plan.ts';
 import { run } from './run.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
-import type { SimDisk } from '../helpers/sim-disk.ts';
+import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import { Boards } from './boards.ts';
 import { foreignCards, identityPlanOf } from './foreign-data.ts';
 import { run } from './run.ts';

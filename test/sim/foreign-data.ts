@@ -3,7 +3,7 @@
  * faults strike while the ensemble id is agreed on.
  */
 import { Prng } from '../../node/core/prng.ts';
-import type { SimDisk } from '../helpers/sim-disk.ts';
+import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import { Boards } from './boards.ts';
 import { type Plan, planOf, type Target, type TimedFault } from './plan.ts';
 

@@ -1,7 +1,7 @@
 /** Carries the faults of a plan out, and takes each back when its time is over. */
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
-import type { SimDisk } from '../helpers/sim-disk.ts';
+import type { SimDisk } from '../helpers/storage/sim-disk.ts';
 import type { SimEnsemble } from './ensemble.ts';
 import { nameOf, type Plan, type Target, type TimedFault } from './plan.ts';
 import { relapse } from './relapse.ts';

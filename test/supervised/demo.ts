@@ -8,8 +8,8 @@ import readline from 'node:readline/promises';
 import { gapOf } from '../bench/failover-gap.ts';
 import { haveWritten, startWriters, WRITES_AFTER } from '../bench/failover-round.ts';
 import type { FailoverWriter } from '../bench/failover-writer.ts';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { Program, until } from '../helpers/processes.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
+import { Program, until } from '../helpers/system/processes.ts';
 import { type SupervisedBoard, SupervisedBoards } from './boards.ts';
 import { enter, missing } from './space.ts';
 

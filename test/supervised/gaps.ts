@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { gapOf } from '../bench/failover-gap.ts';
 import { haveWritten, startWriters, WRITES_AFTER } from '../bench/failover-round.ts';
 import { medianOf } from '../bench/results.ts';
-import { until } from '../helpers/processes.ts';
+import { until } from '../helpers/system/processes.ts';
 import { SupervisedBoards } from './boards.ts';
 import { enter, missing } from './space.ts';
 

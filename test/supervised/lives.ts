@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import { decodeFromPeer, PEER_SOCKET } from '../../node/net/host-words.ts';
-import { LocalLink, localAddress } from '../../node/net/local-link.ts';
+import { decodeFromPeer, PEER_SOCKET } from '../../node/net/local/host-messages.ts';
+import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
 interface Life {

@@ -6,8 +6,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { inNewNetwork } from '../../node/lab/boards/virtual/network.ts';
-import { endWithUs, SOURCE_MAPS } from '../helpers/processes.ts';
-import { missing as missingPrograms } from '../helpers/supervisor-programs.ts';
+import { missing as missingPrograms } from '../helpers/boards/supervisor-programs.ts';
+import { endWithUs, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
 /** In the environment of a process that is in there. */
 const MARK = 'PICKET_IN_SPACE';

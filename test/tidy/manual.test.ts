@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { FOUR_LETTER_WORDS } from '../../node/admin/words/four-letter.ts';
-import { KNOWN_KEYS } from '../../node/config/known-keys.ts';
+import { KNOWN_KEYS } from '../../node/config/keys/known-keys.ts';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
 import {
   anchorOf,

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
-import { TESTS_DIR, testFiles } from '../helpers/test-files.ts';
+import { TESTS_DIR, testFiles } from '../helpers/runner/test-files.ts';
 import {
   codeOf,
   filesDirectlyIn,

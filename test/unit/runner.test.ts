@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { TESTS_DIR } from '../helpers/test-files.ts';
+import { TESTS_DIR } from '../helpers/runner/test-files.ts';
 
 const TESTS = `
 import { describe, it } from 'node:test';
@@ -21,7 +21,7 @@ test('the end of a report names what failed, where and why, and then sums up', (
   const file = path.join(dir, 'some.mjs');
   fs.writeFileSync(file, TESTS);
   const main = path.join(dir, 'main.mjs');
-  const runner = JSON.stringify(path.join(TESTS_DIR, 'helpers/runner.js'));
+  const runner = JSON.stringify(path.join(TESTS_DIR, 'helpers/runner/runner.js'));
   fs.writeFileSync(
     main,
     `import { runFiles } from ${runner}; await runFiles([process.argv[2]], 1);`,

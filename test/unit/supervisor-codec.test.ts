@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { built, missing } from '../helpers/supervisor-programs.ts';
-import { vectors } from '../helpers/supervisor-vectors.ts';
+import { built, missing } from '../helpers/boards/supervisor-programs.ts';
+import { vectors } from '../helpers/boards/supervisor-vectors.ts';
 
 /** What the codec answers to each line. */
 function answers(lines: readonly string[]): string {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, it } from 'node:test';
-import { built, missing } from '../helpers/supervisor-programs.ts';
+import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 import { readFile } from '../tidy/source-files.ts';
 
 /** Of Debian 12. Another version makes other code of the same sources. */

@@ -8,7 +8,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { REPO_DIR } from '../helpers/picket.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 
 export const LINES = ['20', '22', '24'] as const;
 

@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
-import { REPO_DIR } from '../helpers/picket.ts';
-import { testFiles } from '../helpers/test-files.ts';
+import { testFiles } from '../helpers/runner/test-files.ts';
+import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { binaryOf, installLines, LINES } from './node-lines.ts';
 
 const SUITES = ['unit', 'scenario'];

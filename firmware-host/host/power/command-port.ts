@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
-import { type Fields, LocalLink, localAddress } from '../../../node/net/local-link.ts';
+import { type Fields, LocalLink, localAddress } from '../../../node/net/local/local-link.ts';
 import { closeServer } from '../../../node/net/sockets.ts';
 import {
   BEAT_MS,

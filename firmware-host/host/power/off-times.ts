@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
-import { SID_MAX } from '../../../node/core/tree/session-id-generator.ts';
+import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 
 export interface OffTimesOptions {
   /** The peer's dataDir. */

@@ -2,8 +2,8 @@
  * What a host is asked to do about power, and what it says while it does it. The words are the same
  * for a person's command, over a socket on the board, and for another host, over the network.
  */
-import { SID_MAX } from '../../../node/core/tree/session-id-generator.ts';
-import type { Fields } from '../../../node/net/local-link.ts';
+import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
+import type { Fields } from '../../../node/net/local/local-link.ts';
 
 /**
  * busy: which board is being switched there. shutDown: a board ends before its power is cut. Both

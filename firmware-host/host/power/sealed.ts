@@ -8,7 +8,7 @@
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { Encoder } from 'cbor-x/encode';
-import type { Fields } from '../../../node/net/local-link.ts';
+import type { Fields } from '../../../node/net/local/local-link.ts';
 import { decodeOrder, decodeWord, type Order, type Word } from './orders.ts';
 
 export const CHALLENGE_BYTES = 32;

@@ -5,11 +5,11 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ApacheSnapshot } from '../../apache/write-snapshot.ts';
-import type { AdminConfig } from '../../config/http-keys.ts';
+import type { AdminConfig } from '../../config/keys/http-keys.ts';
 import type { Log } from '../../core/log-sink.ts';
-import { checkAcl } from '../../core/tree/access.ts';
-import { Perms } from '../../core/tree/acl.ts';
-import { grantedTo } from '../../core/tree/acl-grants.ts';
+import { checkAcl } from '../../core/tree/acl/access.ts';
+import { Perms } from '../../core/tree/acl/acl.ts';
+import { grantedTo } from '../../core/tree/acl/acl-grants.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { asDownload, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';

@@ -2,7 +2,7 @@
  * ZooKeeper's AdminServer: finds the command of a URL and sends its answer. As there, an unknown
  * command or a missing quorum is status 200 with `error` set, which is what health checks look for.
  */
-import type { AdminConfig } from '../../config/http-keys.ts';
+import type { AdminConfig } from '../../config/keys/http-keys.ts';
 import type { Log } from '../../core/log-sink.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';

@@ -1,7 +1,7 @@
 /** The AdminServer's commands about this server: its settings, its statistics and its data. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { DIGEST_VERSION } from '../../core/tree/digest.ts';
+import { DIGEST_VERSION } from '../../core/tree/digest/digest.ts';
 import { snapshotName, snapshotZxid } from '../../log/snapshots/snapshot-format.ts';
 import type { LastMinMax } from '../view/view-types.ts';
 import { formatDouble, mntrNumbers, mntrStates } from '../words/mntr.ts';

@@ -2,7 +2,7 @@
  * What four-letter words do to a running peer: they set its statistics back, keep a mask, and show
  * the digests of its tree.
  */
-import type { DigestAt } from '../../core/tree/digest-log.ts';
+import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl } from './view-types.ts';
 

@@ -5,7 +5,7 @@
  */
 
 import type { SummarySet } from '../../metrics/summary.ts';
-import type { ClientPort } from '../../net/client-port.ts';
+import type { ClientPort } from '../../net/client/client-port.ts';
 import { droppedLogLines } from '../../runtime/logger.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { MetricsView, SummarySetView } from './view-types.ts';

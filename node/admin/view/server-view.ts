@@ -13,7 +13,7 @@ import { configText } from '../../config/config-text.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { PeerState } from '../../core/zab/election/vote.ts';
-import type { ClientConnection } from '../../net/client-connection.ts';
+import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { openFilesMax } from '../../net/open-files.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { boardsView } from '../words/boards.ts';

@@ -3,7 +3,7 @@
  */
 import type { SessionId } from '../../core/session-id.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
-import type { Watcher } from '../../core/tree/watches.ts';
+import type { Watcher } from '../../core/tree/watches/watches.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import { ClientSession } from '../../sessions/client-session.ts';
 import type { SessionsView } from './view-types.ts';

@@ -5,7 +5,7 @@
  */
 import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
-import type { DigestAt } from '../../core/tree/digest-log.ts';
+import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import type { BoardsView } from '../words/boards.ts';
 

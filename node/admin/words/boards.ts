@@ -12,7 +12,7 @@ import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
-import type { IdConflict } from '../../net/election-identity.ts';
+import type { IdConflict } from '../../net/peer/election-identity.ts';
 import type { ServerView } from '../view/view-types.ts';
 
 export interface BoardsView extends EnsembleView {

@@ -4,7 +4,7 @@
  */
 import { InvariantError } from '../../core/invariant.ts';
 import type { Log } from '../../core/log-sink.ts';
-import type { ClientConnection } from '../../net/client-connection.ts';
+import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogBurst } from '../../net/log-burst.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { type SlicedJob, type SlicedWork, WorkUnits } from '../../sessions/sliced-work.ts';

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { OpCode } from '../../core/request/op-code.ts';
-import { OPEN_ACL_UNSAFE } from '../../core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
 import { dealt } from './load-client.ts';
 import { type LoadSession, requestFrame } from './load-session.ts';
 

@@ -4,10 +4,10 @@
  */
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { isAnyAddress } from '../../config/keys/zookeeper-keys.ts';
 import type { ConfigReading } from '../../config/load-config.ts';
 import { localNames } from '../../config/local-names.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
-import { isAnyAddress } from '../../config/zookeeper-keys.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
 import { isLoopback } from '../../net/names.ts';

@@ -10,7 +10,7 @@ import { isApacheLog, isApacheSnapshot } from '../../apache/files.ts';
 import { ApacheLogReader } from '../../apache/log-file.ts';
 import { readApacheSnapshot } from '../../apache/snapshot-file.ts';
 import type { SessionId } from '../../core/session-id.ts';
-import type { ZnodeRecord } from '../../core/tree/znode.ts';
+import type { ZnodeRecord } from '../../core/tree/table/znode.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { JournalDamagedError } from '../../log/errors.ts';
 import { readSegments } from '../../log/journal/journal-files.ts';

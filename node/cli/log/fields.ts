@@ -5,12 +5,12 @@ import { isUtf8 } from 'node:buffer';
 import { escaped } from '../../core/printable.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
+import type { ZnodeRecord } from '../../core/tree/table/znode.ts';
 import type { SingleTxn, TxnHeader } from '../../core/tree/txn.ts';
-import type { ZnodeRecord } from '../../core/tree/znode.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { decodeTxn } from '../../jute/txns.ts';
-import { aclText } from '../cli/acl-text.ts';
+import { aclText } from '../shell/acl-text.ts';
 
 export type Field = string | number | boolean | null | readonly Fields[];
 export interface Fields {

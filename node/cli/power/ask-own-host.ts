@@ -13,7 +13,7 @@ import {
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { quoted } from '../../config/shell-word.ts';
 import { errorCode } from '../../core/system-error.ts';
-import { LocalLink, localAddress } from '../../net/local-link.ts';
+import { LocalLink, localAddress } from '../../net/local/local-link.ts';
 import { NotAllowedError } from './own-config.ts';
 
 type Place = Pick<PeerConfig, 'dataDir' | 'file'>;

@@ -7,10 +7,10 @@ import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts'
 import { BOARD_ROLES, type BoardView, HEALTHS } from '../../core/boards/board-report.ts';
 import type { LethalDomain } from '../../core/boards/domains.ts';
 import { BRIDGE_STATES } from '../../core/bridge-report.ts';
-import { MEMBER_SID_MAX } from '../../core/tree/session-id-generator.ts';
+import { MEMBER_SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
 import { isIdText } from '../../core/zab/identity.ts';
 import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
-import type { IdConflict } from '../../net/election-identity.ts';
+import type { IdConflict } from '../../net/peer/election-identity.ts';
 
 const TEXT_MAX = 300;
 /** A reason may name many servers. */

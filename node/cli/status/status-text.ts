@@ -5,7 +5,7 @@ import { durationText, sparesText } from '../../core/boards/board-words.ts';
 import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
 import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
-import { idConflictText } from '../../net/election-identity.ts';
+import { idConflictText } from '../../net/peer/election-identity.ts';
 import { bridgeNotes, hasBridgeProblem } from '../mqtt/bridge-status.ts';
 import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-status.ts';
 

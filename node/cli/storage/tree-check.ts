@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SessionId } from '../../core/session-id.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
-import { recordOf, type ZnodeRecord } from '../../core/tree/znode.ts';
+import { recordOf, type ZnodeRecord } from '../../core/tree/table/znode.ts';
 import { StorageError } from '../../log/errors.ts';
 
 export class TreeCheck {

@@ -6,7 +6,7 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { SEGMENT_BYTES_DEFAULT } from '../../config/picket-keys.ts';
+import { SEGMENT_BYTES_DEFAULT } from '../../config/keys/picket-keys.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import { OsDisk } from '../../log/os-disk.ts';

@@ -1,6 +1,6 @@
 /** The broker of `--mqtt`: what would otherwise stand only in the peers' logs is said at once. */
 import { ZooKeeperError } from '../../client/client-error.ts';
-import { BASE_RULE, isUsableBase } from '../../config/mqtt-base.ts';
+import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
 import { isBrokerUrl } from '../../mqtt/broker-link.ts';
 import { BrokerError } from '../../mqtt/cursor-client.ts';

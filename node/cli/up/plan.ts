@@ -7,7 +7,7 @@
  * the usual ones; another base port moves all of them by the same distance.
  */
 import path from 'node:path';
-import { DEFAULT_BASE } from '../../config/mqtt-base.ts';
+import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';
 import { UpError } from './up-error.ts';
 

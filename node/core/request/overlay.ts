@@ -6,7 +6,7 @@
  */
 import { broken, invariant } from '../invariant.ts';
 import { type SessionId, SessionMap } from '../session-id.ts';
-import type { AclList } from '../tree/acl.ts';
+import type { AclList } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { ownerKind } from '../tree/owner.ts';
 import type { Zxid } from '../zxid.ts';

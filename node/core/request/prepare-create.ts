@@ -1,6 +1,6 @@
 /** The four kinds of create: modes, sequence numbers and what may be a parent. */
 import { NO_SESSION, type SessionId } from '../session-id.ts';
-import { type AclList, Perms } from '../tree/acl.ts';
+import { type AclList, Perms } from '../tree/acl/acl.ts';
 import { CONTAINER_OWNER, isTtl, ownerKind, ttlOwner } from '../tree/owner.ts';
 import { PATH_LENGTH_MAX, parentOf, validatePath } from '../tree/path.ts';
 import type { SingleTxn } from '../tree/txn.ts';

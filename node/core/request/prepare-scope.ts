@@ -3,8 +3,8 @@
 import { invariant } from '../invariant.ts';
 import { LIMITS, type Limits } from '../limits.ts';
 import type { SessionId } from '../session-id.ts';
-import { aclBytes, checkAcl, fixupAcl } from '../tree/access.ts';
-import type { AclList } from '../tree/acl.ts';
+import { aclBytes, checkAcl, fixupAcl } from '../tree/acl/access.ts';
+import type { AclList } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import type { QuotaExcess } from '../tree/quota.ts';
 import type { ErrorTxn } from '../tree/txn.ts';

@@ -8,7 +8,7 @@
  * Must never change the tree: what is prepared stands in the overlay until it is applied.
  */
 import { assertNever, invariant } from '../invariant.ts';
-import { Perms } from '../tree/acl.ts';
+import { Perms } from '../tree/acl/acl.ts';
 import type { DataTree } from '../tree/data-tree.ts';
 import { ownerKind } from '../tree/owner.ts';
 import { parentOf, validatePath } from '../tree/path.ts';

@@ -3,7 +3,7 @@
  * from the tree; writes go through `prepare` on the leader. The records are ZooKeeper's
  * (zookeeper.jute).
  */
-import type { AclList, Id } from '../tree/acl.ts';
+import type { AclList, Id } from '../tree/acl/acl.ts';
 import type { Data } from '../tree/txn.ts';
 import type { OpCode } from './op-code.ts';
 

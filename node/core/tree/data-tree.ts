@@ -13,22 +13,22 @@ import { ErrorCode } from '../request/error-code.ts';
 import { OpCode } from '../request/op-code.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
-import type { AclList } from './acl.ts';
+import type { AclList } from './acl/acl.ts';
+import { RunningDigest } from './digest/running-digest.ts';
 import { ChildRows, NameWalk, OwnedRows, type RowSource } from './name-walk.ts';
 import { OwnedZnodes } from './owned-znodes.ts';
 import { CONTAINER_OWNER, ttlOwner } from './owner.ts';
 import { childPath, parentOf } from './path.ts';
-import { type HashKey, PUBLIC_KEY } from './path-hash.ts';
 import { Quotas } from './quota.ts';
-import { RunningDigest } from './running-digest.ts';
 import { CONFIG_PATH, freshRecord, SPECIAL_PATHS } from './special-znodes.ts';
+import { type HashKey, PUBLIC_KEY } from './table/path-hash.ts';
+import { newRecord, statOf, Znode, type ZnodeRecord } from './table/znode.ts';
+import { Field, NO_ROW } from './table/znode-rows.ts';
+import { ZnodeTable } from './table/znode-table.ts';
 import { TreeWalk } from './tree-walk.ts';
 import type { Data, MultiTxn, SingleTxn, Txn, TxnHeader } from './txn.ts';
 import { done, failed, type TxnResult } from './txn-result.ts';
 import { encodeUtf8 } from './utf8.ts';
-import { newRecord, statOf, Znode, type ZnodeRecord } from './znode.ts';
-import { Field, NO_ROW } from './znode-rows.ts';
-import { ZnodeTable } from './znode-table.ts';
 
 /**
  * Hears each change right after it is in the tree, in the order of the transactions and of the

@@ -6,8 +6,8 @@
  *
  * The walk keeps a bit for each row that is dealt with, as `TreeWalk` does.
  */
-import { Field } from './znode-rows.ts';
-import type { NameSink, ZnodeTable } from './znode-table.ts';
+import { Field } from './table/znode-rows.ts';
+import type { NameSink, ZnodeTable } from './table/znode-table.ts';
 
 /** Where the rows come from, and what is written of each. */
 export interface RowSource {

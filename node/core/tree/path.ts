@@ -31,7 +31,7 @@ export function validatePath(path: string, isSequential: boolean): string | null
 /**
  * Longer paths cannot be created or watched. ZooKeeper has no such limit. V8 does not hash longer
  * texts, so a map would compare such a path with all others of its length. Who raises this has to
- * hash the paths in request/overlay.ts and tree/watch-index.ts first, as text-map.ts does.
+ * hash the paths in request/overlay.ts and tree/watches/watch-index.ts first, as text-map.ts does.
  */
 export const PATH_LENGTH_MAX = HASHED_LENGTH_MAX;
 

@@ -7,9 +7,10 @@
  * Text: `count=N,bytes=M`, and where there are hard limits `count=N,bytes=M=;byteHardLimit=B;
  * countHardLimit=C`. -1 is no limit. Only a hard limit refuses writes.
  */
-import { PathTrie } from './path-trie.ts';
+
+import type { Znode } from './table/znode.ts';
 import { decodeAscii, encodeUtf8 } from './utf8.ts';
-import type { Znode } from './znode.ts';
+import { PathTrie } from './watches/path-trie.ts';
 
 const QUOTA_ROOT = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';

@@ -1,7 +1,7 @@
 /** The znodes that ZooKeeper starts with, and what they are before anything happened. */
 import { NO_SESSION } from '../session-id.ts';
-import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from './acl.ts';
-import type { ZnodeRecord } from './znode.ts';
+import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from './acl/acl.ts';
+import type { ZnodeRecord } from './table/znode.ts';
 
 export const CONFIG_PATH = '/zookeeper/config';
 

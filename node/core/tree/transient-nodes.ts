@@ -6,7 +6,7 @@
 import type { Zxid } from '../zxid.ts';
 import type { DataTree } from './data-tree.ts';
 import { ownerKind, ttlOf } from './owner.ts';
-import type { Znode } from './znode.ts';
+import type { Znode } from './table/znode.ts';
 
 export interface TransientRules {
   /** A container that never had a child goes after this long; 0 for never. */

@@ -7,9 +7,9 @@ import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
 import { DataTree } from './data-tree.ts';
 import { parentOf, validatePath } from './path.ts';
-import { type HashKey, PUBLIC_KEY } from './path-hash.ts';
 import { freshRecord, SPECIAL_PATHS } from './special-znodes.ts';
-import type { Znode, ZnodeRecord } from './znode.ts';
+import { type HashKey, PUBLIC_KEY } from './table/path-hash.ts';
+import type { Znode, ZnodeRecord } from './table/znode.ts';
 
 const SLASH = 0x2f;
 

@@ -10,9 +10,9 @@
 import { invariant } from '../invariant.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
-import { recordOf, Znode, type ZnodeRecord } from './znode.ts';
-import { Field } from './znode-rows.ts';
-import type { ZnodeTable } from './znode-table.ts';
+import { recordOf, Znode, type ZnodeRecord } from './table/znode.ts';
+import { Field } from './table/znode-rows.ts';
+import type { ZnodeTable } from './table/znode-table.ts';
 
 export type WalkedNode = ZnodeRecord;
 

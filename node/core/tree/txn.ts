@@ -6,7 +6,7 @@
 import type { OpCode } from '../request/op-code.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
-import type { AclList } from './acl.ts';
+import type { AclList } from './acl/acl.ts';
 
 export interface TxnHeader {
   /** The session that asked for it. */

@@ -5,7 +5,7 @@
  */
 import type { BoardNews, BoardReport } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
-import type { Id } from '../tree/acl.ts';
+import type { Id } from '../tree/acl/acl.ts';
 import type { Zxid } from '../zxid.ts';
 import type { HistorySummary } from './election/vote.ts';
 import type { EnsembleId } from './identity.ts';

@@ -2,7 +2,7 @@
  * Who may do what, as ZooKeeper's documentation has it and with nothing of the product's in it: the
  * bits of a permission, the list that is stored for the one that was sent, and what each may see.
  */
-import type { Acl, AclList } from '../../core/tree/acl.ts';
+import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
 import type { Who } from '../clients/who.ts';
 
 export const May = { read: 1, write: 2, create: 4, delete: 8, admin: 16 } as const;

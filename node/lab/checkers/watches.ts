@@ -6,7 +6,7 @@
  * again on the next one (`restored.ts`). Who may not read a znode hears nothing of it.
  */
 import { OpCode } from '../../core/request/op-code.ts';
-import type { AclList } from '../../core/tree/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { ClientHistory, Operation, SeenEvent } from '../clients/history.ts';
 import { NOBODY, type Who } from '../clients/who.ts';

@@ -8,7 +8,7 @@ import { OpCode } from '../../core/request/op-code.ts';
 import type { CreateRequest, MultiOp, Request } from '../../core/request/requests.ts';
 import { CreateMode } from '../../core/request/requests.ts';
 import { NO_SESSION, SessionId } from '../../core/session-id.ts';
-import type { AclList } from '../../core/tree/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import type { Data } from '../../core/tree/txn.ts';
 import type { Zxid } from '../../core/zxid.ts';

@@ -1,7 +1,7 @@
 /** The record of a successful reply, by the request that it answers. */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { Request } from '../../core/request/requests.ts';
-import type { AclList } from '../../core/tree/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import type { Stat } from '../../core/tree/stat.ts';
 import type { Data } from '../../core/tree/txn.ts';
 import type { TxnResult } from '../../core/tree/txn-result.ts';

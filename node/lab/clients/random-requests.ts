@@ -5,7 +5,7 @@
 import type { Prng } from '../../core/prng.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, type MultiOp, type Request } from '../../core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
 import type { RecordingClient } from './recording-client.ts';
 
 const KEYS = ['/a', '/b', '/c', '/d', '/d/e'];

@@ -5,7 +5,7 @@
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import { CreateMode, type MultiOp } from '../../core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../core/tree/acl/acl.ts';
 import { type CourseClient, unless } from './course-client.ts';
 
 const CLOCKS = '/clocks';

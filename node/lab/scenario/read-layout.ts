@@ -1,6 +1,6 @@
 /** The keys of a scenario file that describe its boards: how many, where, and what they run. */
 
-import { findKnownKey, nearestKnownKey } from '../../config/known-keys.ts';
+import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
 import { BOARDS_MAX, refusedSettings } from '../boards/local/zoo-cfg.ts';
 import { Mistake, quote, suggestion } from './mistake.ts';

@@ -9,7 +9,7 @@
 import { crc32 } from 'node:zlib';
 import { SessionId } from '../../core/session-id.ts';
 import { TextMap } from '../../core/text-map.ts';
-import type { Acl, AclList } from '../../core/tree/acl.ts';
+import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import {
   CborError,

@@ -10,7 +10,7 @@
  * the znode before, czxid, ctime, zeros, the first ACL list.
  */
 import { NO_SESSION, SessionId } from '../../core/session-id.ts';
-import type { AclList } from '../../core/tree/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import { CborError } from '../cbor.ts';
 import type { AclWriter, SnapshotNode, SnapshotSink } from './snapshot-format.ts';
 

@@ -7,7 +7,7 @@
 import path from 'node:path';
 import { crc32, inflateRawSync } from 'node:zlib';
 import { errorCode } from '../../core/system-error.ts';
-import type { AclList } from '../../core/tree/acl.ts';
+import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import {
   CborError,

@@ -7,7 +7,7 @@
  * it drops or refuses requests only where ZooKeeper's keys ask for that.
  */
 
-import type { LargeRequestRules, ThrottleRules } from '../../config/throttle-rules.ts';
+import type { LargeRequestRules, ThrottleRules } from '../../config/keys/throttle-rules.ts';
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Limits } from '../../core/limits.ts';
 import type { Log } from '../../core/log-sink.ts';

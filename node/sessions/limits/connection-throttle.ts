@@ -3,7 +3,10 @@
  * takes, and on top of it BLUE, which turns away a growing share of handshakes at random while the
  * bucket stays empty, so that a stampede does not become a queue. It reads no clock of its own.
  */
-import type { ConnectionThrottleRules, HandshakeWeights } from '../../config/throttle-rules.ts';
+import type {
+  ConnectionThrottleRules,
+  HandshakeWeights,
+} from '../../config/keys/throttle-rules.ts';
 
 export class ConnectionThrottle {
   private readonly rules: ConnectionThrottleRules;

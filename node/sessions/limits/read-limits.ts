@@ -10,7 +10,7 @@ import type { Log } from '../../core/log-sink.ts';
 import { OpCode } from '../../core/request/op-code.ts';
 import type { ReadRequest } from '../../core/request/requests.ts';
 import { PATH_LENGTH_MAX } from '../../core/tree/path.ts';
-import type { ClientConnection } from '../../net/client-connection.ts';
+import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogBurst } from '../../net/log-burst.ts';
 
 interface ReadLimitsOptions {

@@ -6,7 +6,7 @@
  *
  * It is handed the time and reads no clock.
  */
-import type { ThrottleRules } from '../../config/throttle-rules.ts';
+import type { ThrottleRules } from '../../config/keys/throttle-rules.ts';
 import { PendingQueue } from '../../core/pending-queue.ts';
 import { isWrite, OpCode } from '../../core/request/op-code.ts';
 

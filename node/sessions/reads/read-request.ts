@@ -21,11 +21,11 @@ import {
   type WatchKindRequest,
 } from '../../core/request/requests.ts';
 import type { SessionId } from '../../core/session-id.ts';
-import { checkAcl, maskDigest } from '../../core/tree/access.ts';
-import { type AclList, type Id, Perms } from '../../core/tree/acl.ts';
+import { checkAcl, maskDigest } from '../../core/tree/acl/access.ts';
+import { type AclList, type Id, Perms } from '../../core/tree/acl/acl.ts';
 import { pathToRead } from '../../core/tree/path.ts';
-import type { Watcher } from '../../core/tree/watches.ts';
-import { type ChildNames, statOf, type Znode } from '../../core/tree/znode.ts';
+import { type ChildNames, statOf, type Znode } from '../../core/tree/table/znode.ts';
+import type { Watcher } from '../../core/tree/watches/watches.ts';
 import {
   type ReadResult,
   writeGetAclReply,

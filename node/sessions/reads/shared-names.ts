@@ -4,7 +4,7 @@
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { NameWalk } from '../../core/tree/name-walk.ts';
-import type { Znode } from '../../core/tree/znode.ts';
+import type { Znode } from '../../core/tree/table/znode.ts';
 import { WriterFullError } from '../../jute/errors.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 

@@ -1,5 +1,5 @@
 /** LCUS, Numato and Devantech as their data sheets describe them, each with four relays. */
-import { SerialCable } from '../serial-cable.ts';
+import { SerialCable } from '../boards/serial-cable.ts';
 import type { RelayDevice } from './relay-device.ts';
 
 export type UsbKind = 'lcus' | 'numato' | 'devantech';

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { after, it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
-import { WAIT_MS } from '../../helpers/lab-boards.ts';
-import { Program, run, until } from '../../helpers/processes.ts';
-import { attempt, command } from '../../helpers/system-commands.ts';
+import { WAIT_MS } from '../../helpers/lab/lab-boards.ts';
+import { Program, run, until } from '../../helpers/system/processes.ts';
+import { attempt, command } from '../../helpers/system/system-commands.ts';
 import { Scratch } from './scratch.ts';
 
 const KILL_AT_STEP = path.join(import.meta.dirname, 'kill-at-step.js');

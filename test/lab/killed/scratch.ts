@@ -7,8 +7,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { PICKET_MAIN } from '../../../node/lab/boards/commands.ts';
-import { WAIT_MS } from '../../helpers/lab-boards.ts';
-import { until } from '../../helpers/processes.ts';
+import { WAIT_MS } from '../../helpers/lab/lab-boards.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 export class Scratch {
   readonly dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scratch-'));

@@ -7,8 +7,8 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { REPO_DIR } from '../../helpers/picket.ts';
-import { run } from '../../helpers/processes.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 const RECIPE = path.join(REPO_DIR, 'test/provisioning/rig/build-image.sh');
 const CACHE_DIR = path.join(os.tmpdir(), 'picket-board-images');

@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { attempt } from '../../helpers/system-commands.ts';
+import { attempt } from '../../helpers/system/system-commands.ts';
 
 /** A group can be removed only once its killed processes are gone. */
 const REMOVE = `echo 1 >"$0/cgroup.kill"

@@ -1,8 +1,8 @@
 /** One run of ansible-playbook against the boards, with the collection of this checkout. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { collectionIn } from '../../helpers/ansible.ts';
-import { Program } from '../../helpers/processes.ts';
+import { collectionIn } from '../../helpers/commands/ansible.ts';
+import { Program } from '../../helpers/system/processes.ts';
 import type { SshAccess } from './ssh.ts';
 
 const SILENCE_MAX_MS = 60 * 60_000;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
 import { inNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
-import { SOURCE_MAPS } from '../../helpers/processes.ts';
+import { SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { removeCgroups, sweepCgroups } from './cgroups.ts';
 
 /**

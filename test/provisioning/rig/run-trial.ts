@@ -1,7 +1,7 @@
 /** Runs a trial from another test, and says whether this machine can run one. */
 import path from 'node:path';
 import { virtualMissing } from '../../../node/lab/boards/virtual/requirements.ts';
-import { Program, SOURCE_MAPS } from '../../helpers/processes.ts';
+import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { softwareMissing } from '../../interop/software.ts';
 
 const MAIN = path.join(import.meta.dirname, '../main.js');

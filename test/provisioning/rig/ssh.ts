@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
-import { run } from '../../helpers/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 export interface SshAccess {
   /** For `ssh -F`. It knows the boards by name, too. */

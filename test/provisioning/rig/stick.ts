@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { run } from '../../helpers/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 /** Its name on the boards. */
 export const STICK = '/dev/sda1';

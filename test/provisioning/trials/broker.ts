@@ -1,7 +1,7 @@
 /** A broker in the inventory: the peers publish to it, and a listener of its own hears them. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { run } from '../../helpers/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 import { MOSQUITTO_SUB } from '../../interop/software.ts';
 import { Site } from '../site.ts';
 

@@ -1,7 +1,7 @@
 /** Servers come, are replaced and go while clients write. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { fourLetter } from '../../helpers/four-letter.ts';
+import { fourLetter } from '../../helpers/admin/four-letter.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';
 import { Site } from '../site.ts';

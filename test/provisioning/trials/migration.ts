@@ -1,7 +1,7 @@
 /** Three of Debian's ZooKeeper servers become peers and ZooKeepers again, under load. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { until } from '../../helpers/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { startZooKeepers } from '../former-servers.ts';
 import { Load } from '../load.ts';
 import { playThroughPowerCut } from '../power-cut.ts';

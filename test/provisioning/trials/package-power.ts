@@ -1,7 +1,9 @@
-/** The Debian package and the power of its board: cuts while dpkg works, and the rule for polkit. */
+/**
+ * The Debian package and the power of its board: cuts while dpkg works, and the rule for polkit.
+ */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { buildPackage } from '../../helpers/debian-package.ts';
+import { buildPackage } from '../../helpers/commands/debian-package.ts';
 import { Rig } from '../rig/rig.ts';
 
 const INSTALL = 'dpkg -i /srv/current.deb';

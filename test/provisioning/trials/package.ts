@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
-import { packageVersion } from '../../../node/cli/package-version.ts';
-import { buildPackage } from '../../helpers/debian-package.ts';
-import { until } from '../../helpers/processes.ts';
+import { packageVersion } from '../../../node/cli/package-files.ts';
+import { buildPackage } from '../../helpers/commands/debian-package.ts';
+import { until } from '../../helpers/system/processes.ts';
 import { blocksOf, boardsOf, patternOf } from '../../manual/pages.ts';
 import { readFile } from '../../tidy/source-files.ts';
 import type { Board } from '../rig/board.ts';

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { run, until } from '../../helpers/processes.ts';
+import { run, until } from '../../helpers/system/processes.ts';
 import type { Board } from '../rig/board.ts';
 import { Site, WAIT_MS } from '../site.ts';
 

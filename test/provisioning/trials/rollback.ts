@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { packageVersion } from '../../../node/cli/package-version.ts';
-import { buildReleased, RELEASES, type Release } from '../../helpers/released.ts';
+import { packageVersion } from '../../../node/cli/package-files.ts';
+import { buildReleased, RELEASES, type Release } from '../../helpers/apache/released.ts';
 import { Load } from '../load.ts';
 import { Site } from '../site.ts';
 

@@ -1,8 +1,8 @@
 /** upgrade.yml takes over checkouts of the released versions that zkServer.sh has started. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { packageVersion } from '../../../node/cli/package-version.ts';
-import { RELEASES, type Release } from '../../helpers/released.ts';
+import { packageVersion } from '../../../node/cli/package-files.ts';
+import { RELEASES, type Release } from '../../helpers/apache/released.ts';
 import {
   CHECKOUT_CONFIG,
   checkoutBinds,

@@ -53,7 +53,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'memory-not-looked-over',
     what: 'a znode that has changed in memory without a transaction is not found',
-    file: 'core/tree/tree-scrub',
+    file: 'core/tree/digest/tree-scrub',
     from: 'return step.value;',
     to: 'continue;',
     narrow: (plan) => corrupted(plan, 1, 'memory'),

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { Promised } from '../../../node/lab/promises/catalogue.ts';
 import { ToClients } from '../../../node/lab/promises/to-clients.ts';
 import type { JudgedPromise, RunRecord } from '../../../node/lab/record.ts';
-import { REPO_DIR } from '../../helpers/picket.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import { BUGS } from './bugs.ts';
 import { makeMutant } from './mutant.ts';
 

@@ -12,7 +12,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'open-socket-trusted',
     what: 'a silent election connection is never replaced',
-    file: 'net/election-port',
+    file: 'net/peer/election-port',
     from: 'lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)',
     to: 'true',
     seedsMax: 10,
@@ -39,7 +39,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'copy-is-elected',
     what: 'a server that does not answer at its configured address is elected again and again',
-    file: 'net/election-port',
+    file: 'net/peer/election-port',
     from: 'lane.cancelRecheck !== null && vote.leader === lane.sid',
     to: 'false',
     seedsMax: 30,
@@ -48,7 +48,7 @@ export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'any-address-is-believed',
     what: 'a copy of a server is taken for the original',
-    file: 'net/election-identity',
+    file: 'net/peer/election-identity',
     from: 'return source === host || source === this.reached.get(sid);',
     to: 'return true;',
     seedsMax: 5,

@@ -6,7 +6,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   {
     name: 'change-while-away-not-told',
     what: 'a watch that is set again waits for the next change, whatever its client has missed',
-    file: 'core/tree/watches',
+    file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'false',
     narrow: moving,
@@ -15,7 +15,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   {
     name: 'children-while-away-not-told',
     what: 'watches on children that are set again go by the znode and not by its children',
-    file: 'core/tree/watches',
+    file: 'core/tree/watches/watches',
     from: 'node.pzxid > relativeZxid',
     to: 'node.mzxid > relativeZxid',
     narrow: moving,
@@ -24,7 +24,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   {
     name: 'watch-set-again-told-twice',
     what: 'what a client has seen already is told once more',
-    file: 'core/tree/watches',
+    file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'node.mzxid >= relativeZxid',
     narrow: moving,

@@ -2,7 +2,7 @@
  * A board halts for divergence exactly when its memory has lied, comes back with a leader's tree
  * only, and in the end all trees are equal: by the digests that they keep and by ones made anew.
  */
-import { treeDigest } from '../../../node/core/tree/digest.ts';
+import { treeDigest } from '../../../node/core/tree/digest/digest.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';

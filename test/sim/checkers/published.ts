@@ -6,7 +6,7 @@
  * Data is published only if anybody may read its znode, both at the commit and in the tree of the
  * server that sends it. In the end the broker retains the data of exactly those znodes.
  */
-import type { AclList } from '../../../node/core/tree/acl.ts';
+import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { isAllowed, May } from '../../../node/lab/checkers/access-model.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';

@@ -3,7 +3,7 @@
  * or with a leader's tree), now and then, and in the end it has counted what a look at the tree
  * finds.
  */
-import type { Znode } from '../../../node/core/tree/znode.ts';
+import type { Znode } from '../../../node/core/tree/table/znode.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Applied } from '../../../node/replica/replica.ts';
 import type { SimBoard } from '../world/sim-board.ts';

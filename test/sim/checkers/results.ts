@@ -2,7 +2,7 @@
  * The lab's checks of every answer against a model and of the clients' order, with what only the
  * simulator can see: by which tree a leader judged a quota, and each board's tree in the end.
  */
-import { statOf } from '../../../node/core/tree/znode.ts';
+import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import { Answers, differenceOf, isSame, RULE } from '../../../node/lab/checkers/answers.ts';
 import { checkClientOrder } from '../../../node/lab/checkers/client-order.ts';

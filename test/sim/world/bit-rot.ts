@@ -8,8 +8,8 @@ import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { findJournal, readSegment } from '../../../node/log/journal/journal-files.ts';
 import { scanSegment } from '../../../node/log/journal/segment-reader.ts';
 import { snapshotZxid } from '../../../node/log/snapshots/snapshot-format.ts';
-import type { SimDisk } from '../../helpers/sim-disk.ts';
-import { SECTOR_BYTES } from '../../helpers/sim-inode.ts';
+import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { SECTOR_BYTES } from '../../helpers/storage/sim-inode.ts';
 
 export interface RotOptions {
   /** Where: 0 for the first of all places, up to 1. */

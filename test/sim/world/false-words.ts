@@ -3,8 +3,8 @@
  * are forged, and true ones come late, more than once, again in a later run, or not at all.
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { decodeGasp, encodeGasp, type Gasp } from '../../../node/net/gasp-port.ts';
-import type { VirtualTime } from '../../helpers/virtual-time.ts';
+import { decodeGasp, encodeGasp, type Gasp } from '../../../node/net/peer/gasp-port.ts';
+import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';
 import type { Datagram, SimNetwork } from './sim-network.ts';
 

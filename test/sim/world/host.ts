@@ -3,7 +3,7 @@
  * one process at a time, which can be frozen. Whatever happens to a process reaches it through
  * `run`, so a frozen process gets it all, in order, when it goes on, and a dead one never.
  */
-import type { Timeline } from '../../helpers/virtual-time.ts';
+import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
 export class SimHost {
   readonly address: string;

@@ -1,7 +1,7 @@
 /** The hosts of all boards, and the supervisor whose line reaches two of them. */
 import type { Run } from '../../../firmware-host/host/last-words.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import { encodeGasp } from '../../../node/net/gasp-port.ts';
+import { encodeGasp } from '../../../node/net/peer/gasp-port.ts';
 import { BoardHost, type HostTrouble } from './board-host.ts';
 import { type CableTrouble, SerialCable } from './serial-cable.ts';
 import { CLUSTER_KEY, type SimBoard } from './sim-board.ts';

@@ -4,7 +4,7 @@
  */
 import type { Port, PortSource } from '../../../firmware-host/serial/serial-line.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { Timeline } from '../../helpers/virtual-time.ts';
+import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
 export const CABLE_TROUBLES = ['garbage', 'half frames', 'silence', 'pulled out'] as const;
 export type CableTrouble = (typeof CABLE_TROUBLES)[number];

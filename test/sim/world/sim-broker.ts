@@ -9,7 +9,7 @@ import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
 import { ChangeNumbering, treeSource } from '../../../node/mqtt/peer-bridge.ts';
 import type { PeerHooks } from '../../../node/runtime/peer-options.ts';
-import type { VirtualTime } from '../../helpers/virtual-time.ts';
+import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { SimBoard } from './sim-board.ts';
 import type { SimLog } from './sim-log.ts';
 

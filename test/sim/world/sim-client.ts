@@ -4,7 +4,7 @@ import {
   type RecordingClientOptions,
 } from '../../../node/lab/clients/recording-client.ts';
 import type { Network } from '../../../node/net/network.ts';
-import type { Timeline } from '../../helpers/virtual-time.ts';
+import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import { SimHost } from './host.ts';
 
 const CLIENT_PORT = 2181;

@@ -3,7 +3,7 @@
  * slow; the wall clock may be set to anything at any time, and nothing but dates may follow it.
  */
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
-import type { Timeline } from '../../helpers/virtual-time.ts';
+import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import type { SimHost } from './host.ts';
 
 /** 2026-01-01 UTC, so that dates look like dates. */

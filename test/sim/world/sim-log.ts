@@ -4,7 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Log } from '../../../node/core/log-sink.ts';
-import type { VirtualTime } from '../../helpers/virtual-time.ts';
+import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export class SimLog {
   /** Of every line so far. */

@@ -4,7 +4,7 @@
  * lying one says that it has flushed.
  */
 import type { Prng } from '../../../node/core/prng.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import type { SimHost } from './host.ts';
 
 export interface MediumTemper {

@@ -6,7 +6,7 @@
 import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { DatagramPort, ListenAt, Network, Server, Socket } from '../../../node/net/network.ts';
-import type { VirtualTime } from '../../helpers/virtual-time.ts';
+import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import type { SimHost } from './host.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
 
@@ -285,7 +285,9 @@ class SimServer extends EventEmitter implements Server {
   readonly host: SimHost;
   readonly allowHalfOpen: boolean;
   readonly onConnection: (socket: Socket) => void;
-  /** A promise may go on in a process that has been killed; it must not take the next one's port. */
+  /**
+   * A promise may go on in a process that has been killed; it must not take the next one's port.
+   */
   private readonly isGone: () => boolean;
   private readonly servers: Map<string, SimServer>;
   private key = '';

@@ -5,8 +5,8 @@ import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
 import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { unknown } from '../../../firmware-host/signals/sources/source.ts';
-import { SetBoard } from '../../helpers/set-board.ts';
-import type { VirtualTime } from '../../helpers/virtual-time.ts';
+import { SetBoard } from '../../helpers/boards/set-board.ts';
+import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export const ROOM_CELSIUS = 50;
 

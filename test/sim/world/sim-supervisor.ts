@@ -5,7 +5,7 @@
 import { encodeFrame, FrameReader } from '../../../firmware-host/serial/frames.ts';
 import { BOARDS_MAX, decodeItems, encodeItems } from '../../../firmware-host/serial/messages.ts';
 import type { Prng } from '../../../node/core/prng.ts';
-import type { Timeline } from '../../helpers/virtual-time.ts';
+import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
 export const SUPERVISOR_TROUBLES = ['resets', 'is silent', 'is late'] as const;
 export type SupervisorTrouble = (typeof SUPERVISOR_TROUBLES)[number];

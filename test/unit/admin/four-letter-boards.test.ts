@@ -9,9 +9,9 @@ import {
 } from '../../../node/admin/words/four-letter.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { EnsembleView } from '../../../node/core/boards/board-report.ts';
-import { board, boardsView, ensemble } from '../../helpers/board-views.ts';
-import { parseMntr } from '../../helpers/four-letter.ts';
-import { LEADER, RecordingControl } from '../../helpers/server-view.ts';
+import { parseMntr } from '../../helpers/admin/four-letter.ts';
+import { LEADER, RecordingControl } from '../../helpers/admin/server-view.ts';
+import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MEMBERS = { own: '1:2:3', differing: new Map([[2, '1:2']]), remembered: ['1:2:3'] };
 

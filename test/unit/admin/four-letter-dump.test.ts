@@ -20,7 +20,7 @@ import {
   LEADER_SESSION,
   RecordingControl,
   STANDALONE,
-} from '../../helpers/server-view.ts';
+} from '../../helpers/admin/server-view.ts';
 
 // Dates are written in the zone of the process; the captures are from one in UTC.
 Object.assign(process.env, { TZ: 'UTC' });

@@ -23,7 +23,7 @@ import {
   LEADER_SESSION,
   RecordingControl,
   STANDALONE,
-} from '../../helpers/server-view.ts';
+} from '../../helpers/admin/server-view.ts';
 
 type Answers = Readonly<Record<string, string>>;
 const FIXTURES = new URL('../../../../test/fixtures/four-letter/', import.meta.url);

@@ -4,8 +4,8 @@ import { afterEach, describe, it } from 'node:test';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import { Summary } from '../../../node/metrics/summary.ts';
-import { RecordingLog } from '../../helpers/ports.ts';
-import { FOLLOWER, LEADER } from '../../helpers/server-view.ts';
+import { FOLLOWER, LEADER } from '../../helpers/admin/server-view.ts';
+import { RecordingLog } from '../../helpers/net/ports.ts';
 
 const open: PrometheusPort[] = [];
 

@@ -5,9 +5,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { collectionIn } from '../../helpers/ansible.ts';
-import { REPO_DIR } from '../../helpers/picket.ts';
-import { run } from '../../helpers/processes.ts';
+import { collectionIn } from '../../helpers/commands/ansible.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
+import { run } from '../../helpers/system/processes.ts';
 import { readFile } from '../../tidy/source-files.ts';
 
 const PYTHON = '/usr/bin/python3';

@@ -11,7 +11,7 @@ import { readApacheSnapshot } from '../../../node/apache/snapshot-file.ts';
 import { Prng } from '../../../node/core/prng.ts';
 import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { ApacheFixture, create } from '../../helpers/apache-files.ts';
+import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
 
 test("Adler-32 is zlib's, in one piece and in several", () => {
   const prng = new Prng(1);

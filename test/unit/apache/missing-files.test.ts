@@ -14,8 +14,8 @@ import {
 } from '../../../node/apache/restore.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { ApacheFixture, create, TIME_MS } from '../../helpers/apache-files.ts';
-import { flipByte } from '../../helpers/server-home.ts';
+import { ApacheFixture, create, TIME_MS } from '../../helpers/apache/apache-files.ts';
+import { flipByte } from '../../helpers/servers/server-home.ts';
 
 let fixture: ApacheFixture;
 

@@ -10,8 +10,8 @@ import { ApacheDataDamagedError, NotApacheDataError } from '../../../node/apache
 import { type RestoredTree, restoreApacheTree } from '../../../node/apache/restore.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
-import { ApacheFixture, create, SESSION } from '../../helpers/apache-files.ts';
-import { flipByte } from '../../helpers/server-home.ts';
+import { ApacheFixture, create, SESSION } from '../../helpers/apache/apache-files.ts';
+import { flipByte } from '../../helpers/servers/server-home.ts';
 
 const OPEN_SESSION = { type: OpCode.createSession, timeoutMs: 4000 } as const;
 const SET_ACL = { type: OpCode.setAcl, aversion: 1 } as const;

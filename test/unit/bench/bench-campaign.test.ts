@@ -6,7 +6,7 @@ import { LoadDriver } from '../../../node/cli/bench/load-driver.ts';
 import { Campaign } from '../../bench/campaign.ts';
 import { type Results, valueFor } from '../../bench/results.ts';
 import type { BenchWork, ServerKind } from '../../bench/server-kind.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 /** Answers everything after a millisecond of `clock`; `error` is the answer. */
 function open(clock: VirtualClock, events: LoadEvents, error: string | null): LoadClient {

@@ -8,8 +8,8 @@ import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import { type Asked, askBoard, type BoardLook } from '../../../node/cli/board/board-look.ts';
 import { boardLines } from '../../../node/cli/board/board-text.ts';
 import { policyLines } from '../../../node/cli/board/policy-lines.ts';
-import { type BoardKind, BoardTree, UPS } from '../../helpers/board-tree.ts';
-import { UpsServer } from '../../helpers/ups-server.ts';
+import { type BoardKind, BoardTree, UPS } from '../../helpers/boards/board-tree.ts';
+import { UpsServer } from '../../helpers/boards/ups-server.ts';
 
 const MAIN = path.join(import.meta.dirname, '../../../node/cli/main.js');
 

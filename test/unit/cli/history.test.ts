@@ -8,7 +8,7 @@ import {
   historyFile,
   loadHistory,
   saveHistory,
-} from '../../../node/cli/cli/history-file.ts';
+} from '../../../node/cli/shell/history-file.ts';
 
 let dir: string;
 beforeEach(() => {

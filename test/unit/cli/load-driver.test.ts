@@ -7,7 +7,7 @@ import {
   type LoadResult,
   type LoadShape,
 } from '../../../node/cli/bench/load-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const SHAPE: LoadShape = {
   connections: 2,

@@ -13,7 +13,7 @@ import {
 import { parseConnectString } from '../../../node/client/connect-string.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
-import { type FakeConnection, FakeZooKeeper } from '../../helpers/fake-zookeeper.ts';
+import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 
 const PATHS = ['/load/0', '/load/1', '/load/2'];
 

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { writeHeaderReply, writeWatcherEvent } from '../../../node/jute/replies.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { type FakeConnection, FakeZooKeeper } from '../../helpers/fake-zookeeper.ts';
+import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 
 const READ = requestFrame({ type: OpCode.getData, path: '/a/17', watch: true });
 

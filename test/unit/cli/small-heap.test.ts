@@ -3,7 +3,7 @@ import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { keepHeapSmall } from '../../../node/cli/small-heap.ts';
+import { keepHeapSmall } from '../../../node/cli/daemon/small-heap.ts';
 
 const MIB = 1024 * 1024;
 

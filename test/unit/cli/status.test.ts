@@ -10,7 +10,7 @@ import { isPlainAnswer, plainLines } from '../../../node/cli/status/plain-answer
 import { statusLines } from '../../../node/cli/status/status-text.ts';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { durationText } from '../../../node/core/boards/board-words.ts';
-import { board, boardsView, ensemble } from '../../helpers/board-views.ts';
+import { board, boardsView, ensemble } from '../../helpers/boards/board-views.ts';
 
 const MINUTE_MS = 60_000;
 

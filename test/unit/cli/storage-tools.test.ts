@@ -9,14 +9,14 @@ import { TargetExistsError } from '../../../node/cli/storage/staging.ts';
 import { TreeCheck } from '../../../node/cli/storage/tree-check.ts';
 import { writePicketData } from '../../../node/cli/storage/write-picket-data.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { recordOf } from '../../../node/core/tree/znode.ts';
+import { recordOf } from '../../../node/core/tree/table/znode.ts';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
 import { DataDirLockedError } from '../../../node/log/errors.ts';
 import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { Quarantine } from '../../../node/replica/quarantine.ts';
-import { ApacheFixture, create, SESSION } from '../../helpers/apache-files.ts';
-import { Program } from '../../helpers/processes.ts';
+import { ApacheFixture, create, SESSION } from '../../helpers/apache/apache-files.ts';
+import { Program } from '../../helpers/system/processes.ts';
 
 const EPOCHS = { acceptedEpoch: 5, currentEpoch: 4 };
 let fixture: ApacheFixture;

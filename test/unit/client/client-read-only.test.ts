@@ -9,10 +9,10 @@ import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
-import { freePorts } from '../../helpers/apache.ts';
-import { FakeZooKeeper } from '../../helpers/fake-zookeeper.ts';
-import { ManualTimers } from '../../helpers/ports.ts';
-import { until } from '../../helpers/processes.ts';
+import { freePorts } from '../../helpers/apache/apache.ts';
+import { FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
+import { ManualTimers } from '../../helpers/net/ports.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 /** A promise that never settles fails its test, and does not hang the run. */
 function test(name: string, body: () => Promise<void>): void {

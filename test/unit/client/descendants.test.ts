@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
-import { create, remove, setData, TreeDriver } from '../../helpers/tree-driver.ts';
+import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 function below(tree: DataTree, path: string): { readonly count: number; readonly bytes: number } {
   const prefix = path === '/' ? '/' : `${path}/`;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandLine } from '../../../node/cli/command-line.ts';
-import { nearestKnownKey } from '../../../node/config/known-keys.ts';
+import { nearestKnownKey } from '../../../node/config/keys/known-keys.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 
 type Cases = Record<string, string | undefined>;

@@ -8,8 +8,8 @@ import { readClusterKey } from '../../../node/config/cluster-key.ts';
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { CLUSTER_KEY, MQTT_PASSWORD, readSecret } from '../../../node/config/secret-file.ts';
 import { readWrittenFile } from '../../../node/config/written-text.ts';
-import { decodeGasp, encodeGasp } from '../../../node/net/gasp-port.ts';
-import { savedForms } from '../../helpers/saved-forms.ts';
+import { decodeGasp, encodeGasp } from '../../../node/net/peer/gasp-port.ts';
+import { savedForms } from '../../helpers/commands/saved-forms.ts';
 
 const KEY = 'der Schlüssel aller Boards';
 const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-written-'));

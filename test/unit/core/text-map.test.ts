@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { HASHED_LENGTH_MAX, TextMap } from '../../../node/core/text-map.ts';
-import { processorMs } from '../../helpers/processor-time.ts';
+import { processorMs } from '../../helpers/system/processor-time.ts';
 
 test('it holds what a map holds, however long the texts are', () => {
   const prng = new Prng(3);

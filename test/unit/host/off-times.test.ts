@@ -6,8 +6,8 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
 import { Refusals } from '../../../firmware-host/host/power/refusals.ts';
-import { ManualTimers, RecordingLog, turns } from '../../helpers/ports.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { ManualTimers, RecordingLog, turns } from '../../helpers/net/ports.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const MINUTE_MS = 60_000;
 

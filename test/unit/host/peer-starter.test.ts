@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { PeerStarter } from '../../../firmware-host/host/peer-starter.ts';
 import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 describe('the starter of a peer', () => {
   let directory: string;

@@ -14,8 +14,8 @@ import {
   sealWord,
 } from '../../../firmware-host/host/power/sealed.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import { eventually, RawServer, RawSocket, RecordingLog } from '../../helpers/ports.ts';
-import { claimPorts } from '../../helpers/processes.ts';
+import { eventually, RawServer, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/system/processes.ts';
 
 const KEY = Buffer.from('a key that only these hosts have');
 const OFF: Order = { deed: 'off', sid: 3, forMs: 60_000, isNow: true, anyway: null };

@@ -10,8 +10,8 @@ import { findMachine } from '../../../firmware-host/host/power/machine.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
-import { eventually, RawServer, RecordingLog } from '../../helpers/ports.ts';
-import { Program } from '../../helpers/processes.ts';
+import { eventually, RawServer, RecordingLog } from '../../helpers/net/ports.ts';
+import { Program } from '../../helpers/system/processes.ts';
 
 /** What happened, in order. Without `poweroff`, the default of a trial holds: nothing. */
 async function shutDownWith(

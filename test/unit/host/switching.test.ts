@@ -23,8 +23,8 @@ import { RelayBank } from '../../../firmware-host/host/power/relay-bank.ts';
 import { PACES, pause } from '../../../firmware-host/host/power/workbench.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
-import { RecordingLog, turns } from '../../helpers/ports.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { RecordingLog, turns } from '../../helpers/net/ports.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 /** From power to a peer that answers. */
 const BOOT_MS = 1000;

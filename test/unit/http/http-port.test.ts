@@ -13,9 +13,9 @@ import type { HttpLimits } from '../../../node/http/limits.ts';
 import { Logins } from '../../../node/http/logins.ts';
 import { OwnNames } from '../../../node/http/own-names.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
-import { ask, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin-port.ts';
-import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/ports.ts';
-import { until } from '../../helpers/processes.ts';
+import { ask, type HttpCall, loggedIn, open, SUPER_LOGIN } from '../../helpers/admin/admin-port.ts';
+import { eventually, ManualTimers, RawSocket, RecordingLog } from '../../helpers/net/ports.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 const ANA = 'ana:pão com: queijo';
 const NODES_FETCH = { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' };

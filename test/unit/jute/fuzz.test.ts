@@ -16,8 +16,8 @@ import * as decoder from '../../../node/jute/reply-decoder.ts';
 import { decodeRequest, encodeRequest } from '../../../node/jute/requests.ts';
 import { decodeTxn, decodeTxnHeader, encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertFuzzContained } from '../../helpers/jute.ts';
-import { HEADER, MULTI_RESULTS, REQUESTS, TXNS } from '../../helpers/jute-samples.ts';
+import { assertFuzzContained } from '../../helpers/net/jute.ts';
+import { HEADER, MULTI_RESULTS, REQUESTS, TXNS } from '../../helpers/net/jute-samples.ts';
 
 const RUNS = 3000;
 const writer = new JuteWriter();

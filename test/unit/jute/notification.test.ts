@@ -6,7 +6,7 @@ import { makeZxid } from '../../../node/core/zxid.ts';
 import { JuteError } from '../../../node/jute/errors.ts';
 import { encodeInitialMessage, readInitialMessage } from '../../../node/jute/initial-message.ts';
 import { decodeNotification, encodeNotification } from '../../../node/jute/notification.ts';
-import { hex } from '../../helpers/jute.ts';
+import { hex } from '../../helpers/net/jute.ts';
 
 const VOTE: Notification = {
   state: PeerState.leading,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import { JuteError } from '../../../node/jute/errors.ts';
 import { JuteReader } from '../../../node/jute/reader.ts';
@@ -18,7 +18,7 @@ import {
   writeStrings,
 } from '../../../node/jute/records.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, hex } from '../../helpers/jute.ts';
+import { assertCutsRefused, hex } from '../../helpers/net/jute.ts';
 
 function written(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter(1);

@@ -9,8 +9,8 @@ import {
   encodeMessage,
 } from '../../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, assertFuzzContained, hex } from '../../helpers/jute.ts';
-import { FROM_LEADER, FROM_LEARNER } from '../../helpers/quorum-samples.ts';
+import { assertCutsRefused, assertFuzzContained, hex } from '../../helpers/net/jute.ts';
+import { FROM_LEADER, FROM_LEARNER } from '../../helpers/net/quorum-samples.ts';
 
 function encode(message: ZabMessage): Buffer {
   return encodeMessage(new JuteWriter(), message).take();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import type { AclList } from '../../../node/core/tree/acl.ts';
+import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import { JuteError } from '../../../node/jute/errors.ts';
@@ -10,7 +10,6 @@ import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
 import { QuorumStream } from '../../../node/jute/quorum-stream.ts';
 import { snapshotChunks } from '../../../node/jute/snapshot-stream.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { processorMs } from '../../helpers/processor-time.ts';
 import {
   FROM_LEADER,
   FROM_LEARNER,
@@ -20,7 +19,8 @@ import {
   sourceOf,
   TREE,
   znode,
-} from '../../helpers/quorum-samples.ts';
+} from '../../helpers/net/quorum-samples.ts';
+import { processorMs } from '../../helpers/system/processor-time.ts';
 
 const ZXID = makeZxid(2, 5);
 const PACKET_BYTES_MAX = 4096;

@@ -8,9 +8,9 @@ import { JuteReader } from '../../../node/jute/reader.ts';
 import * as replies from '../../../node/jute/replies.ts';
 import * as decoder from '../../../node/jute/reply-decoder.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, childNames, hex } from '../../helpers/jute.ts';
-import { ACL, MULTI_RESULTS, STAT } from '../../helpers/jute-samples.ts';
-import { create, TreeDriver } from '../../helpers/tree-driver.ts';
+import { assertCutsRefused, childNames, hex } from '../../helpers/net/jute.ts';
+import { ACL, MULTI_RESULTS, STAT } from '../../helpers/net/jute-samples.ts';
+import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 const ZXID = 0x0000_0003_0000_0005;
 const HEADER = '00000009 0000000300000005 00000000';

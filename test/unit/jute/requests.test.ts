@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { MultiRequest, Request } from '../../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { JuteError, UnknownOpCodeError } from '../../../node/jute/errors.ts';
 import { JuteReader } from '../../../node/jute/reader.ts';
 import {
@@ -13,8 +13,8 @@ import {
   isClientOpCode,
 } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertLongerRead, hex } from '../../helpers/jute.ts';
-import { MULTI, REQUESTS } from '../../helpers/jute-samples.ts';
+import { assertLongerRead, hex } from '../../helpers/net/jute.ts';
+import { MULTI, REQUESTS } from '../../helpers/net/jute-samples.ts';
 
 function encoded(request: Request): Buffer {
   const writer = new JuteWriter();

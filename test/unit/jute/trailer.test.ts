@@ -11,8 +11,8 @@ import {
 } from '../../../node/jute/quorum-packet.ts';
 import { decodeTrailer, encodeTrailer } from '../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { hex } from '../../helpers/jute.ts';
-import { leaderInfo, learnerInfo } from '../../helpers/zab-driver.ts';
+import { hex } from '../../helpers/net/jute.ts';
+import { leaderInfo, learnerInfo } from '../../helpers/zab/zab-driver.ts';
 
 function encode(message: ZabMessage): Buffer {
   return encodeMessage(new JuteWriter(), message).take();

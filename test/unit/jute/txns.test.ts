@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import { JuteError } from '../../../node/jute/errors.ts';
 import { decodeTxn, decodeTxnHeader, encodeTxn, txnHeaderType } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { assertCutsRefused, hex } from '../../helpers/jute.ts';
-import { FAILED_MULTI, HEADER, TXNS } from '../../helpers/jute-samples.ts';
+import { assertCutsRefused, hex } from '../../helpers/net/jute.ts';
+import { FAILED_MULTI, HEADER, TXNS } from '../../helpers/net/jute-samples.ts';
 
 const HEADER_HEX = '01020304fffffffa 0000002a 0000000700000009 0000018bcfe56800';
 const OPEN = '00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65';

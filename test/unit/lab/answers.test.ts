@@ -6,7 +6,7 @@ import { htmlReport } from '../../../node/lab/report/html-report.ts';
 import { clientWaits, latenciesOf, writeGaps } from '../../../node/lab/report/waits.ts';
 import { Recorder } from '../../../node/lab/run/recorder.ts';
 import type { RunClock } from '../../../node/lab/run/run-clock.ts';
-import { sampleRecord, write } from '../../helpers/lab-record.ts';
+import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 
 const unknown = { outcome: 'unknown' } as const;
 

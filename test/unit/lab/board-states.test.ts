@@ -6,7 +6,7 @@ import type { Board } from '../../../node/lab/boards/boards.ts';
 import { BoardStates } from '../../../node/lab/run/board-states.ts';
 import { Recorder } from '../../../node/lab/run/recorder.ts';
 import { RunClock } from '../../../node/lab/run/run-clock.ts';
-import { until } from '../../helpers/processes.ts';
+import { until } from '../../helpers/system/processes.ts';
 
 test('"the leader" is not a deposed one that has just woken up', async (t) => {
   const clock = new RunClock(t.signal);

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import type { RunListener } from '../../../node/lab/record.ts';
 import { liveView } from '../../../node/lab/report/live-view.ts';
 import type { Screen } from '../../../node/lab/report/terminal.ts';
-import { sampleRecord } from '../../helpers/lab-record.ts';
+import { sampleRecord } from '../../helpers/lab/lab-record.ts';
 import { screenOf } from '../../interop/screen.ts';
 
 Object.assign(process.env, { TERM: 'xterm' });

@@ -21,7 +21,7 @@ import type { Znodes } from '../../../node/lab/run/own-tree.ts';
 import type { MadeFault } from '../../../node/lab/run/scene.ts';
 import { parseScenario } from '../../../node/lab/scenario/read-scenario.ts';
 import type { Remains } from '../../../node/lab/workload.ts';
-import { Told, zxidOf } from '../../helpers/told.ts';
+import { Told, zxidOf } from '../../helpers/sim/told.ts';
 
 const PAUSE = 'writes pause for at most 1s';
 const CUT: MadeFault = {

@@ -18,7 +18,7 @@ import {
 import type { FaultStep } from '../../../node/lab/scenario/scenario.ts';
 import { STEP_EXAMPLES } from '../../../node/lab/scenario/sentences.ts';
 import { resolveTarget } from '../../../node/lab/scenario/targets.ts';
-import { savedForms } from '../../helpers/saved-forms.ts';
+import { savedForms } from '../../helpers/commands/saved-forms.ts';
 import { blocksOf, codesIn, pages, rowsOf } from '../../manual/pages.ts';
 import { ROOT, readFile } from '../../tidy/source-files.ts';
 

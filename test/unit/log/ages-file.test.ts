@@ -10,7 +10,7 @@ import {
   saveAges,
 } from '../../../node/log/snapshots/ages-file.ts';
 import { frameHeader } from '../../../node/log/snapshots/snapshot-format.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const DIRECTORY = '/data/snapshots';
 const FILE = `${DIRECTORY}/${AGES_NAME}`;

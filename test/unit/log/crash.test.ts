@@ -6,9 +6,9 @@ import { Prng } from '../../../node/core/prng.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { epochOf, makeZxid } from '../../../node/core/zxid.ts';
 import { StorageError } from '../../../node/log/errors.ts';
-import { appendNow, summary, txnBytes } from '../../helpers/log-journal.ts';
-import { checkStable, recoverSmall, Workload } from '../../helpers/log-workload.ts';
-import { SimCrash, SimDisk } from '../../helpers/sim-disk.ts';
+import { appendNow, summary, txnBytes } from '../../helpers/storage/log-journal.ts';
+import { checkStable, recoverSmall, Workload } from '../../helpers/storage/log-workload.ts';
+import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const STEPS = 60;
 const LIVES = 6;

@@ -22,8 +22,8 @@ import {
   txn,
   txns,
   zxidsOf,
-} from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 const MARK_BYTES = recordBytes(MARK_PAYLOAD_BYTES);

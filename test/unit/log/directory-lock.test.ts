@@ -1,4 +1,6 @@
-/** One owner a directory: real processes, in namespaces of their own where this machine has them. */
+/**
+ * One owner a directory: real processes, in namespaces of their own where this machine has them.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -13,7 +15,7 @@ import {
   lockDirectory,
   lockOwner,
 } from '../../../node/log/lock/lock-file.ts';
-import { Program, until } from '../../helpers/processes.ts';
+import { Program, until } from '../../helpers/system/processes.ts';
 
 const MODULE = new URL('../../../node/log/lock/lock-file.js', import.meta.url).href;
 const NAMESPACE = ['unshare', '-pf', '--mount-proc', '--kill-child'];

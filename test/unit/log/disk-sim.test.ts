@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { diskContract } from '../../contract/disk-contract.ts';
-import { SimCrash, SimDisk } from '../../helpers/sim-disk.ts';
+import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 diskContract('simulated disk', () => {
   const disk = new SimDisk();

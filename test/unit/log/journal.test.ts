@@ -16,8 +16,8 @@ import {
   txn,
   txns,
   zxidsOf,
-} from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 test('what arrives while a flush is in flight is one next batch with one flush', () => {
   const disk = new SimDisk();

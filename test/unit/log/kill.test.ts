@@ -14,7 +14,7 @@ import { openDataDirs } from '../../../node/log/data-dir.ts';
 import { recoverJournal } from '../../../node/log/journal/recovery.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 
-const APPENDER = fileURLToPath(new URL('../../helpers/log-appender.js', import.meta.url));
+const APPENDER = fileURLToPath(new URL('../../helpers/storage/log-appender.js', import.meta.url));
 
 /** Lets the appender run until it has acknowledged `count` more, then kills it. */
 async function appendAndKill(directory: string, count: number): Promise<number[]> {

@@ -19,8 +19,8 @@ import {
   segmentPaths,
   snapshotNow,
   txn,
-} from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 let disk: SimDisk;
 let recovered: Recovered;

@@ -11,8 +11,8 @@ import {
   snapshotNow,
   txns,
   zxidsOf,
-} from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 

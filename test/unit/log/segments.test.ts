@@ -14,8 +14,8 @@ import {
   txn,
   txns,
   zxidsOf,
-} from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 

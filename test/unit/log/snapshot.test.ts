@@ -6,7 +6,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { SessionId } from '../../../node/core/session-id.ts';
 import { errorCode } from '../../../node/core/system-error.ts';
-import type { AclList } from '../../../node/core/tree/acl.ts';
+import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import { makeZxid } from '../../../node/core/zxid.ts';
 import type { Done } from '../../../node/log/disk.ts';
@@ -14,8 +14,8 @@ import { SnapshotDamagedError } from '../../../node/log/errors.ts';
 import type { SnapshotNode, SnapshotSource } from '../../../node/log/snapshots/snapshot-format.ts';
 import { loadSnapshot, verifySnapshot } from '../../../node/log/snapshots/snapshot-reader.ts';
 import { type SnapshotReport, writeSnapshot } from '../../../node/log/snapshots/snapshot-writer.ts';
-import { node, SID, SNAPSHOTS, snapshotPath, sourceOf } from '../../helpers/log-journal.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+import { node, SID, SNAPSHOTS, snapshotPath, sourceOf } from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const ZXID = makeZxid(70_000, 12);
 

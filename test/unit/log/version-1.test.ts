@@ -8,6 +8,7 @@ import { epochOf } from '../../../node/core/zxid.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
 import type { Recovered } from '../../../node/log/journal/recovery.ts';
+import { REPO_DIR } from '../../helpers/servers/picket.ts';
 import {
   appendNow,
   JOURNAL,
@@ -18,9 +19,8 @@ import {
   snapshotNow,
   txnBytes,
   zxidsOf,
-} from '../../helpers/log-journal.ts';
-import { REPO_DIR } from '../../helpers/picket.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
+} from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const FIXTURE = path.join(REPO_DIR, 'test/fixtures/journal-of-version-1');
 const expected: unknown = JSON.parse(fs.readFileSync(path.join(FIXTURE, 'expected.json'), 'utf8'));

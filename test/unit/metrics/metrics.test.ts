@@ -4,10 +4,10 @@ import { describe, it } from 'node:test';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
-import { PortStats } from '../../../node/net/connection-stats.ts';
+import { PortStats } from '../../../node/net/client/connection-stats.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { counted, message, role, setUp } from '../../helpers/metrics-bench.ts';
-import { create, remove, setData, TreeDriver } from '../../helpers/tree-driver.ts';
+import { counted, message, role, setUp } from '../../helpers/admin/metrics-bench.ts';
+import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 describe('the counts of a peer', () => {
   it('time an election, what followed it, and how long nobody was served', () => {

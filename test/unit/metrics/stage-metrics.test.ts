@@ -9,16 +9,16 @@ import { encodeTxn } from '../../../node/jute/txns.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { Summary } from '../../../node/metrics/summary.ts';
-import { QuorumLink } from '../../../node/net/quorum-link.ts';
+import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
 import { PrepMeter } from '../../../node/proposals/prep-meter.ts';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
 import { watchPauses } from '../../../node/runtime/pause-monitor.ts';
 import type { Pending } from '../../../node/sessions/pending-request.ts';
 import { SessionQueue } from '../../../node/sessions/session-queue.ts';
-import { FakeSocket } from '../../helpers/client-bench.ts';
-import { counted, message, role, setUp, sumOf } from '../../helpers/metrics-bench.ts';
-import { create, TreeDriver } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { counted, message, role, setUp, sumOf } from '../../helpers/admin/metrics-bench.ts';
+import { FakeSocket } from '../../helpers/clients/client-bench.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 /** A transaction to which the leader gave its time at this moment. */
 function txnAt({ wallMs }: { wallMs: number }): Uint8Array {

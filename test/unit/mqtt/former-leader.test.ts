@@ -5,8 +5,8 @@ import { makeZxid } from '../../../node/core/zxid.ts';
 import { MqttBridge } from '../../../node/mqtt/bridge.ts';
 import type { BrokerLink, LinkEvents } from '../../../node/mqtt/broker-link.ts';
 import { encodeCursor } from '../../../node/mqtt/envelope.ts';
-import { FakeTree, quietLog } from '../../helpers/mqtt.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const CURSOR = 'picket/cursor';
 

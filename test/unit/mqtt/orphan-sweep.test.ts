@@ -1,12 +1,14 @@
-/** The sweep for retained state of znodes that are gone, on a link and a clock of the test's own. */
+/**
+ * The sweep for retained state of znodes that are gone, on a link and a clock of the test's own.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerLink } from '../../../node/mqtt/broker-link.ts';
 import { DeletedPaths } from '../../../node/mqtt/deleted-paths.ts';
 import { BRIDGE_LIMITS } from '../../../node/mqtt/limits.ts';
 import { OrphanSweep } from '../../../node/mqtt/orphan-sweep.ts';
-import { quietLog } from '../../helpers/mqtt.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 /** A broker that answers at once and says nothing by itself. */
 class Bench {

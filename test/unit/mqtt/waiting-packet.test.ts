@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { MqttBridge } from '../../../node/mqtt/bridge.ts';
 import type { LinkEvents } from '../../../node/mqtt/broker-link.ts';
 import { encodeCursor } from '../../../node/mqtt/envelope.ts';
-import { FakeTree, quietLog } from '../../helpers/mqtt.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 test('a message that waits to be sent alone loses its data when the ACL is closed', () => {
   const [tree, clock] = [new FakeTree(), new VirtualClock()];

@@ -1,7 +1,7 @@
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { type ClockUnderTest, clockContract } from '../../contract/clock-contract.ts';
-import { eventually } from '../../helpers/ports.ts';
-import { VirtualClock, VirtualTime } from '../../helpers/virtual-time.ts';
+import { eventually } from '../../helpers/net/ports.ts';
+import { VirtualClock, VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimHost } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
-import { decodeGasp, encodeGasp, type Gasp, GaspPort } from '../../../node/net/gasp-port.ts';
-import { RecordingLog } from '../../helpers/ports.ts';
-import { VirtualTime } from '../../helpers/virtual-time.ts';
+import { decodeGasp, encodeGasp, type Gasp, GaspPort } from '../../../node/net/peer/gasp-port.ts';
+import { RecordingLog } from '../../helpers/net/ports.ts';
+import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimHost } from '../../sim/world/host.ts';
 import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardFactsOf } from '../../../node/core/boards/board-facts.ts';
-import { decodeFromHost, type ToldReading } from '../../../node/net/host-words.ts';
+import { decodeFromHost, type ToldReading } from '../../../node/net/local/host-messages.ts';
 
 function readings(...items: readonly unknown[]): readonly ToldReading[] {
   const word = decodeFromHost(

@@ -7,15 +7,15 @@ import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
 import { dial, LOOK_AGAIN_MS, type Names, systemNames } from '../../../node/net/names.ts';
-import { bindUdp } from '../../../node/net/udp-port.ts';
+import { bindUdp } from '../../../node/net/peer/udp-port.ts';
 import {
   eventually,
   ManualTimers,
   RawServer,
   RawSocket,
   RecordingLog,
-} from '../../helpers/ports.ts';
-import { claimPorts } from '../../helpers/processes.ts';
+} from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/system/processes.ts';
 
 const HOST = 'pi.localhost';
 const noIpv6 = (await systemNames.isOwn('::1')) ? false : 'needs ::1';

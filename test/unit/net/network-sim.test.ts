@@ -1,7 +1,7 @@
 import { Prng } from '../../../node/core/prng.ts';
 import { datagramContract } from '../../contract/datagram-contract.ts';
 import { type NetworkUnderTest, networkContract } from '../../contract/network-contract.ts';
-import { VirtualTime } from '../../helpers/virtual-time.ts';
+import { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 import { SimHost } from '../../sim/world/host.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 

@@ -1,7 +1,7 @@
 /** What waits for all clients together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OutboundLedger } from '../../../node/net/outbound-ledger.ts';
+import { OutboundLedger } from '../../../node/net/client/outbound-ledger.ts';
 
 test('it sums up what was noted last, and names the worst', () => {
   const ledger = new OutboundLedger<string>(100);

@@ -4,8 +4,8 @@ import { it } from 'node:test';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { encodeMessage } from '../../../node/jute/quorum-packet.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
-import { QuorumLink } from '../../../node/net/quorum-link.ts';
-import { FakeSocket } from '../../helpers/client-bench.ts';
+import { QuorumLink } from '../../../node/net/peer/quorum-link.ts';
+import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 
 const TXN = new Uint8Array(20);
 

@@ -1,7 +1,7 @@
 /** `127.1` is no IP address to Node.js, so it goes to the child, but it needs no name server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { run } from '../../helpers/processes.ts';
+import { run } from '../../helpers/system/processes.ts';
 
 const MODULE = new URL('../../../node/net/resolver-process.js', import.meta.url).href;
 

@@ -1,9 +1,9 @@
 /** What systemd hears of a process. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ServiceManager } from '../../../node/net/service-manager.ts';
-import { NotifySocket, notifyMissing } from '../../helpers/notify-socket.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+import { ServiceManager } from '../../../node/net/local/service-manager.ts';
+import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { NotifySocket, notifyMissing } from '../../helpers/system/notify-socket.ts';
 
 const skip = notifyMissing() ?? false;
 

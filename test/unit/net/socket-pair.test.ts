@@ -1,7 +1,7 @@
 /** A connection within the process keeps the contract of those on the network. */
 import { connectionContract } from '../../contract/network-contract.ts';
-import { PairNetwork } from '../../helpers/pair-network.ts';
-import { eventually, turns } from '../../helpers/ports.ts';
+import { PairNetwork } from '../../helpers/net/pair-network.ts';
+import { eventually, turns } from '../../helpers/net/ports.ts';
 
 connectionContract('socket pair', () => {
   const network = new PairNetwork();

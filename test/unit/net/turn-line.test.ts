@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { TurnLine } from '../../../node/net/turn-line.ts';
-import { ClientBench } from '../../helpers/client-bench.ts';
+import { TurnLine } from '../../../node/net/client/read-scheduler.ts';
+import { ClientBench } from '../../helpers/clients/client-bench.ts';
 
 const FRAME_MS = 20;
 

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { createOf, LeaderBench } from '../../helpers/leader-bench.ts';
+import { createOf, LeaderBench } from '../../helpers/tree/leader-bench.ts';
 
 const SHORT = new SessionId(0x02000000, 1);
 const LONG = new SessionId(0x02000000, 2);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { EventMemory } from '../../../node/admin/page/memory/event-memory.ts';
 import { systemTimers } from '../../../node/net/system-clock.ts';
 import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
-import { RecordingLog } from '../../helpers/ports.ts';
+import { RecordingLog } from '../../helpers/net/ports.ts';
 
 test('the page, which everybody may read, does not name the znode of an exceeded quota', () => {
   const events = new EventMemory();

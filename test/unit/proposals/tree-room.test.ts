@@ -8,8 +8,8 @@ import { Preparer } from '../../../node/core/request/prepare.ts';
 import type { WriteRequest } from '../../../node/core/request/requests.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { TreeRoom } from '../../../node/proposals/tree-room.ts';
-import { create, errOf, header, multi, remove, setData } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { create, errOf, header, multi, remove, setData } from '../../helpers/tree/tree-driver.ts';
 
 const BYTES_MAX = 1_000_000;
 

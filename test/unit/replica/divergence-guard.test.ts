@@ -5,11 +5,11 @@ import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { DivergenceGuard } from '../../../node/replica/divergence-guard.ts';
 import { Quarantine } from '../../../node/replica/quarantine.ts';
 import { Replica } from '../../../node/replica/replica.ts';
-import { quietLog } from '../../helpers/mqtt.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
-import { create, TreeDriver } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
-import { zabConfig } from '../../helpers/zab-config.ts';
+import { quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
+import { zabConfig } from '../../helpers/zab/zab-config.ts';
 
 class Guarded {
   readonly clock = new VirtualClock();

@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import type { Disk } from '../../../node/log/disk.ts';
 import { Quarantine } from '../../../node/replica/quarantine.ts';
-import { SimCrash, SimDisk } from '../../helpers/sim-disk.ts';
+import { SimCrash, SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const DIRS = { dataDir: '/data', dataLogDir: '/log' };
 

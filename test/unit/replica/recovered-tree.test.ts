@@ -12,12 +12,12 @@ import { type JournalReading, readJournal } from '../../../node/log/journal/jour
 import type { CommittedSink } from '../../../node/log/journal/replay.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { type OpenedStore, Store } from '../../../node/replica/store.ts';
-import { options } from '../../helpers/log-journal.ts';
-import { Workload } from '../../helpers/log-workload.ts';
-import { quietLog } from '../../helpers/mqtt.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
-import { create, dump, header, setData, TreeDriver } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { options } from '../../helpers/storage/log-journal.ts';
+import { Workload } from '../../helpers/storage/log-workload.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { create, dump, header, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 const PENDING = 30;
 

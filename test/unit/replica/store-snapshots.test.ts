@@ -8,11 +8,11 @@ import type { TxnRecord } from '../../../node/core/zab/journal-record.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { HASH_KEY } from '../../../node/replica/hash-key.ts';
 import { Store, type StoreOptions } from '../../../node/replica/store.ts';
-import { txn } from '../../helpers/log-journal.ts';
-import { quietLog } from '../../helpers/mqtt.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
-import { create, header, TreeDriver } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { quietLog } from '../../helpers/mqtt/mqtt.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { txn } from '../../helpers/storage/log-journal.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { create, header, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 const SNAPSHOTS = '/data/snapshots';
 const ZNODES = 3000;

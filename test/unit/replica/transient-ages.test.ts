@@ -6,9 +6,9 @@ import { CreateMode } from '../../../node/core/request/requests.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { Replica } from '../../../node/replica/replica.ts';
 import { TransientAges } from '../../../node/replica/transient-ages.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
-import { copyOf, create, TreeDriver } from '../../helpers/tree-driver.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { copyOf, create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 const DIRECTORY = '/data/snapshots';
 const TICK_MS = 2000;

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import { removeBootstrapMarker, vouchedFor } from '../../../node/replica/vouching.ts';
-import { SimDisk } from '../../helpers/sim-disk.ts';
-import { stateOf } from '../../helpers/zab-driver.ts';
+import { SimDisk } from '../../helpers/storage/sim-disk.ts';
+import { stateOf } from '../../helpers/zab/zab-driver.ts';
 
 const ONE = 'server.1=a:2888:3888\n';
 const THREE = `${ONE}server.2=b:2888:3888\nserver.3=c:2888:3888\n`;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
 import { KeyCheck } from '../../../node/runtime/key-check.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/ports.ts';
-import { learnerInfo } from '../../helpers/zab-driver.ts';
+import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
+import { learnerInfo } from '../../helpers/zab/zab-driver.ts';
 
 function checkWith(key: string): KeyCheck {
   const parts = { sids: new Set([2]), timers: new ManualTimers(), log: new RecordingLog() };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogOutput } from '../../../node/runtime/log-output.ts';
-import { ManualTimers } from '../../helpers/ports.ts';
+import { ManualTimers } from '../../helpers/net/ports.ts';
 
 /** An output that takes `space` bytes and then fails with `code`. */
 function outputWith(space: number, code: string) {

@@ -10,8 +10,8 @@ import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { SlowFlushes } from '../../../node/runtime/waiting/slow-flushes.ts';
 import type { WaitingPeer } from '../../../node/runtime/waiting/wait-reason.ts';
 import { WaitWatch } from '../../../node/runtime/waiting/wait-watch.ts';
-import { RecordingLog } from '../../helpers/ports.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { RecordingLog } from '../../helpers/net/ports.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const verifier = new MajorityVerifier({ version: 0, participants: [1, 2, 3], observers: [] });
 const servers = [1, 2, 3].map((sid): ServerSpec => {

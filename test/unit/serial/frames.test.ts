@@ -9,7 +9,7 @@ import {
   encodeItems,
   readMessage,
 } from '../../../firmware-host/serial/messages.ts';
-import { vectors } from '../../helpers/supervisor-vectors.ts';
+import { vectors } from '../../helpers/boards/supervisor-vectors.ts';
 
 /** What comes out of a stream that arrives in pieces of some size. */
 function read(hex: string, pieceBytes: number): { messages: number[][]; dropped: number } {

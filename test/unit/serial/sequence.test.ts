@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
 import { encodeHello } from '../../../firmware-host/serial/messages.ts';
 import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
-import { eventually, ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 test('the host of server 0 leaves out sequence number 0, which marks a report', async () => {
   const sent: Uint8Array[] = [];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BoardView } from '../../../node/core/boards/board-report.ts';
 import { peerStatus } from '../../../node/server/peer-status.ts';
-import { board, ensemble } from '../../helpers/board-views.ts';
+import { board, ensemble } from '../../helpers/boards/board-views.ts';
 
 /** The status of server 1, which is the first of `states`. */
 function status(leaderSid: number | null, states: Partial<BoardView>[], waits = {}): string {

@@ -7,7 +7,7 @@ import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
 import { systemClock } from '../../../node/net/system-clock.ts';
 import { Admission } from '../../../node/sessions/limits/admission.ts';
 import { NO_THROTTLE } from '../../../node/sessions/limits/request-gate.ts';
-import { quietLog } from '../../helpers/mqtt.ts';
+import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 
 const SESSION = new SessionId(1, 1);
 

@@ -10,9 +10,9 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { writeGetChildrenReply, writePathReply } from '../../../node/jute/replies.ts';
 import { Xid } from '../../../node/jute/xids.ts';
-import { freePorts } from '../../helpers/apache.ts';
-import { type FakeConnection, FakeZooKeeper } from '../../helpers/fake-zookeeper.ts';
-import { childNames } from '../../helpers/jute.ts';
+import { freePorts } from '../../helpers/apache/apache.ts';
+import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
+import { childNames } from '../../helpers/net/jute.ts';
 
 /** A promise that never settles fails its test, and does not hang the run. */
 function test(name: string, body: () => Promise<void>): void {

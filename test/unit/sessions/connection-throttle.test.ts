@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ConnectionThrottleRules } from '../../../node/config/throttle-rules.ts';
+import type { ConnectionThrottleRules } from '../../../node/config/keys/throttle-rules.ts';
 import { ConnectionThrottle } from '../../../node/sessions/limits/connection-throttle.ts';
 
 const RULES: ConnectionThrottleRules = {

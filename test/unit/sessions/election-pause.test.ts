@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
-import { ClientBench, OPEN, TIMEOUT_MS } from '../../helpers/client-bench.ts';
+import { ClientBench, OPEN, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
 
 const PATIENCE_MS = 3000;
 const SET: Request = { type: OpCode.setData, path: '/a', data: null, version: -1 };
@@ -56,8 +56,8 @@ test('a write of an earlier connection through another server answers nothing', 
   for (const isObserver of [false, true]) {
     const bench = new ClientBench();
     const before = bench.caller();
-    // The write with cxid 1 was proposed and is not applied here, when the client comes. A voter has
-    // heard of it; an observer has not, but its leader says so.
+    // The write with cxid 1 was proposed and is not applied here, when the client comes. A voter
+    // has heard of it; an observer has not, but its leader says so.
     const known = bench.replica.tree.lastZxid + 1;
     if (!isObserver) bench.lastLogged = known;
     const caller = bench.resume(before, isObserver ? known : undefined);

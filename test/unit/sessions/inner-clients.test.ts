@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { hasCode } from '../../../node/client/client-error.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
-import { connectWithin } from '../../../node/net/socket-pair.ts';
+import { connectWithin } from '../../../node/net/local/socket-pair.ts';
 import {
   type Identity,
   type InnerClient,
   InnerClients,
 } from '../../../node/sessions/inner-clients.ts';
-import { ManualTimers, turns } from '../../helpers/ports.ts';
+import { ManualTimers, turns } from '../../helpers/net/ports.ts';
 
 const IDLE_MS = 5 * 60_000;
 const MAX = 4;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { Request } from '../../../node/core/request/requests.ts';
-import { ClientBench, TIMEOUT_MS } from '../../helpers/client-bench.ts';
+import { ClientBench, TIMEOUT_MS } from '../../helpers/clients/client-bench.ts';
 
 const SET: Request = { type: OpCode.setData, path: '/a', data: null, version: -1 };
 const READ: Request = { type: OpCode.exists, path: '/a', watch: false };

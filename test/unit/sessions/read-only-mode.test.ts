@@ -9,7 +9,7 @@ import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/jute/connect.
 import { connectProblem } from '../../../node/sessions/connect-problem.ts';
 import { ReadOnlyMode } from '../../../node/sessions/reads/read-only-mode.ts';
 import { isRefusedReadOnly } from '../../../node/sessions/reads/read-only-service.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 function modeOf(tickTimeMs: number, isTreeCommitted = true) {
   const timers = new ManualTimers();

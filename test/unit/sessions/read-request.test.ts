@@ -10,7 +10,7 @@ import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Replica } from '../../../node/replica/replica.ts';
 import { answerRead } from '../../../node/sessions/reads/read-request.ts';
-import { create, TreeDriver } from '../../helpers/tree-driver.ts';
+import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
 function setUp() {
   const driver = new TreeDriver();

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ThrottleRules } from '../../../node/config/throttle-rules.ts';
+import type { ThrottleRules } from '../../../node/config/keys/throttle-rules.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_THROTTLE, RequestGate } from '../../../node/sessions/limits/request-gate.ts';
 

@@ -13,7 +13,7 @@ import { decodeReplyHeader, type ReplyHeader } from '../../../node/jute/reply-de
 import { encodeRequestFrame } from '../../../node/jute/requests.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
-import { type Caller, ClientBench, OPEN } from '../../helpers/client-bench.ts';
+import { type Caller, ClientBench, OPEN } from '../../helpers/clients/client-bench.ts';
 
 /** More than two turns may write. */
 const MANY = LIMITS.turnUnitsMax * 2 + 10;

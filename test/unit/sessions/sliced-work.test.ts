@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
-import { FlushLine } from '../../../node/net/flush-line.ts';
+import { FlushLine } from '../../../node/net/client/flush-scheduler.ts';
 import { type SlicedJob, SlicedWork } from '../../../node/sessions/sliced-work.ts';
-import { LeaderBench } from '../../helpers/leader-bench.ts';
-import { VirtualClock } from '../../helpers/virtual-time.ts';
+import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
+import { LeaderBench } from '../../helpers/tree/leader-bench.ts';
 
 const UNITS = 100;
 

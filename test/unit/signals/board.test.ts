@@ -5,8 +5,8 @@ import { Board, type BoardOptions, LOOK_EVERY_MS } from '../../../firmware-host/
 import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
 import type { BoardState, SignalName } from '../../../firmware-host/signals/signal.ts';
 import { HostReadings } from '../../../firmware-host/signals/sources/host-readings.ts';
-import { type BoardKind, BoardTree, POE_HAT, UPS } from '../../helpers/board-tree.ts';
-import { eventually, ManualTimers } from '../../helpers/ports.ts';
+import { type BoardKind, BoardTree, POE_HAT, UPS } from '../../helpers/boards/board-tree.ts';
+import { eventually, ManualTimers } from '../../helpers/net/ports.ts';
 
 const trees: BoardTree[] = [];
 afterEach(() => {

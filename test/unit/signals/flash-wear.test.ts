@@ -8,7 +8,7 @@ import { type FlashDevice, flashDeviceOf } from '../../../firmware-host/signals/
 import { FlashMonitor } from '../../../firmware-host/signals/flash-monitor.ts';
 import { bytesText, daysText, estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
 import { OsDisk, writtenBytes } from '../../../node/log/os-disk.ts';
-import { ManualTimers, RecordingLog } from '../../helpers/ports.ts';
+import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 const CARD: FlashDevice = {
   name: 'mmcblk0',

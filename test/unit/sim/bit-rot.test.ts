@@ -4,11 +4,11 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode } from '../../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import { JournalDamagedError } from '../../../node/log/errors.ts';
 import { readJournal } from '../../../node/log/journal/journal-reader.ts';
-import { liveEnsemble } from '../../helpers/live-ensemble.ts';
-import type { SimDisk } from '../../helpers/sim-disk.ts';
+import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
+import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { rot } from '../../sim/world/bit-rot.ts';
 import type { SimBoard } from '../../sim/world/sim-board.ts';
 

@@ -4,11 +4,11 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { CreateMode, type Request } from '../../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../node/core/tree/acl/acl.ts';
 import type { Stat } from '../../../node/core/tree/stat.ts';
 import type { Txn } from '../../../node/core/tree/txn.ts';
 import type { Operation } from '../../../node/lab/clients/history.ts';
-import { Told, zxidOf } from '../../helpers/told.ts';
+import { Told, zxidOf } from '../../helpers/sim/told.ts';
 import { Results } from '../../sim/checkers/results.ts';
 
 const DATA = Buffer.from('1');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
-import { liveEnsemble } from '../../helpers/live-ensemble.ts';
-import { Told, zxidOf } from '../../helpers/told.ts';
+import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
+import { Told, zxidOf } from '../../helpers/sim/told.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 
 test('a client may be told that its session has expired when that is committed', async () => {

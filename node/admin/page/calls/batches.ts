@@ -4,7 +4,7 @@
  */
 import { ZooKeeperError } from '../../../client/client-error.ts';
 import type { MultiOp } from '../../../core/request/requests.ts';
-import type { AclList } from '../../../core/tree/acl.ts';
+import type { AclList } from '../../../core/tree/acl/acl.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { refusalOf } from '../../../http/client-refusals.ts';
 import { HttpError } from '../../../http/http-error.ts';

@@ -1,6 +1,6 @@
 /** One call of the page: who asks, its parameters, and its ways to the tree. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { Exchange } from '../../../http/exchange.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Caller } from '../../../http/logins.ts';

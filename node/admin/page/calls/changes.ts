@@ -2,11 +2,11 @@
 import { createRequest } from '../../../client/create-request.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { CreateMode, type CreateRequest } from '../../../core/request/requests.ts';
-import { maskDigest } from '../../../core/tree/access.ts';
-import { Perms } from '../../../core/tree/acl.ts';
+import { maskDigest } from '../../../core/tree/acl/access.ts';
+import { Perms } from '../../../core/tree/acl/acl.ts';
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { parentOf } from '../../../core/tree/path.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import type { Change, ChangeDetail, Changes, Values } from '../answers.ts';

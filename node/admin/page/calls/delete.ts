@@ -1,8 +1,8 @@
 /** The recursive delete: it takes only what was counted, and begins only if all of it may go. */
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { DeleteRequest } from '../../../core/request/requests.ts';
-import { Perms } from '../../../core/tree/acl.ts';
-import { namesDigest } from '../../../core/tree/acl-table.ts';
+import { Perms } from '../../../core/tree/acl/acl.ts';
+import { namesDigest } from '../../../core/tree/acl/acl-table.ts';
 import { SPECIAL_PATHS } from '../../../core/tree/special-znodes.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';

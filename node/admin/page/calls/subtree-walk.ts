@@ -1,7 +1,7 @@
 /** Goes through a subtree in slices, parents first, as far as the caller may list it. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import { HttpError } from '../../../http/http-error.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import { PAGE_LIMITS } from '../limits.ts';

@@ -1,6 +1,6 @@
 /** Paths, data and ACLs between the JSON of a call and the tree. `field` names them in errors. */
-import { isValidId } from '../../../core/tree/access.ts';
-import { type AclList, Perms } from '../../../core/tree/acl.ts';
+import { isValidId } from '../../../core/tree/acl/access.ts';
+import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
 import type { Data } from '../../../core/tree/txn.ts';
 import { HttpError } from '../../../http/http-error.ts';

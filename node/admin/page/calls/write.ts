@@ -1,8 +1,8 @@
 /** The calls that change one znode. */
 import { createRequest } from '../../../client/create-request.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
-import { fixupAcl } from '../../../core/tree/access.ts';
-import { type AclList, Perms } from '../../../core/tree/acl.ts';
+import { fixupAcl } from '../../../core/tree/acl/access.ts';
+import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';

@@ -4,7 +4,7 @@
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
-import type { NameSink } from '../../../core/tree/znode-table.ts';
+import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Rows } from '../answers.ts';
 import type { Rights } from './rights.ts';

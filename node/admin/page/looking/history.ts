@@ -5,7 +5,7 @@
  *
  * Valid until the next transaction. What does not depend on the caller is worked out once.
  */
-import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';

@@ -3,8 +3,8 @@
  * the automaton of Knuth, Morris and Pratt: one step a byte whatever the data are, and no copy.
  */
 import { isAscii } from 'node:buffer';
-import type { Znode } from '../../../core/tree/znode.ts';
-import type { NameSink } from '../../../core/tree/znode-table.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
+import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 
 export class Needle implements NameSink {
   /** Bytes and characters that it has looked at. */

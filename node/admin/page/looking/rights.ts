@@ -1,8 +1,8 @@
 /** What a caller may do under an ACL, by the function that judges every client. */
 import type { Ids } from '../../../core/request/requests.ts';
-import { checkAcl } from '../../../core/tree/access.ts';
-import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
+import { checkAcl } from '../../../core/tree/acl/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl/acl.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { Row } from '../answers.ts';
 
 export class Rights {

@@ -6,7 +6,7 @@
  * that znode: even the time of a search would tell something of them.
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import { WorkUnits } from '../../../sessions/sliced-work.ts';
 import type { Row, Rows } from '../answers.ts';
 import { Needle } from './needle.ts';

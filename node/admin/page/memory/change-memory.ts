@@ -6,10 +6,10 @@
  * read the znode since, are worked out from the later changes.
  */
 import { NO_SESSION, type SessionId } from '../../../core/session-id.ts';
-import { aclBytes } from '../../../core/tree/access.ts';
-import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl.ts';
+import { aclBytes } from '../../../core/tree/acl/access.ts';
+import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
+import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { Data, TxnHeader } from '../../../core/tree/txn.ts';
-import type { Znode } from '../../../core/tree/znode.ts';
 import type { Zxid } from '../../../core/zxid.ts';
 import type { ChangeRecorder } from '../../../replica/replica.ts';
 import type { ChangeKind } from '../answers.ts';

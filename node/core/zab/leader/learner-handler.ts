@@ -3,7 +3,7 @@
  * acknowledged and when it was last heard. One connection, one handler: a learner that dials again
  * gets a new one, so nothing from an old connection is ever counted.
  */
-import { MEMBER_SID_MAX } from '../../tree/session-id-generator.ts';
+import { MEMBER_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 import type { HistoryEntry } from '../history.ts';

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { EventMemory } from '../../../../node/admin/page/memory/event-memory.ts';
 import type { BoardView } from '../../../../node/core/boards/board-report.ts';
 import { createLogger } from '../../../../node/runtime/logger.ts';
-import { board, ensemble } from '../../../helpers/board-views.ts';
-import { SetFaults } from '../../../helpers/set-board.ts';
+import { board, ensemble } from '../../../helpers/boards/board-views.ts';
+import { SetFaults } from '../../../helpers/boards/set-board.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 

@@ -9,14 +9,14 @@ import { search } from '../../../../node/admin/page/looking/search.ts';
 import { ChangeMemory } from '../../../../node/admin/page/memory/change-memory.ts';
 import { Prng } from '../../../../node/core/prng.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
-import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { nameOf } from '../../../../node/core/tree/path.ts';
 import { systemTimers } from '../../../../node/net/system-clock.ts';
 import { Replica } from '../../../../node/replica/replica.ts';
 import { SlicedWork } from '../../../../node/sessions/sliced-work.ts';
-import { ONLY_ANA } from '../../../helpers/page.ts';
-import { create, remove, setAcl, setData, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { ONLY_ANA } from '../../../helpers/admin/web-ui.ts';
+import { create, remove, setAcl, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 const STRANGER = new Rights([{ scheme: 'ip', id: '127.0.0.2' }], false);
 

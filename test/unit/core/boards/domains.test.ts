@@ -17,7 +17,7 @@ import {
   createQuorumVerifier,
   type QuorumVerifier,
 } from '../../../../node/core/zab/quorum-verifier.ts';
-import { randomQuorum } from '../../../helpers/random-quorum.ts';
+import { randomQuorum } from '../../../helpers/zab/random-quorum.ts';
 
 const SEED = 77;
 const ROUNDS = 600;

@@ -10,12 +10,14 @@ import {
   createQuorumVerifier,
   type QuorumVerifier,
 } from '../../../../node/core/zab/quorum-verifier.ts';
-import { randomQuorum, subsetsOf } from '../../../helpers/random-quorum.ts';
+import { randomQuorum, subsetsOf } from '../../../helpers/zab/random-quorum.ts';
 
 const SEED = 13;
 const ROUNDS = 1500;
 
-/** Follows the words of the definition: the fewest losses after which no quorum is left, less one. */
+/**
+ * Follows the words of the definition: the fewest losses after which no quorum is left, less one.
+ */
 function mayFailSlowly(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
   const voters = [...present].filter((sid) => verifier.isParticipant(sid));
   const deadly = subsetsOf(voters).filter((lost) => {

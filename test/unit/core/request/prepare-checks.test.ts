@@ -6,9 +6,14 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
-import { type AclList, ANYONE, OPEN_ACL_UNSAFE, Perms } from '../../../../node/core/tree/acl.ts';
+import {
+  type AclList,
+  ANYONE,
+  OPEN_ACL_UNSAFE,
+  Perms,
+} from '../../../../node/core/tree/acl/acl.ts';
+import { recordOf } from '../../../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../../../node/core/tree/tree-image.ts';
-import { recordOf } from '../../../../node/core/tree/znode.ts';
 import {
   check,
   create,
@@ -18,7 +23,7 @@ import {
   setAcl,
   setData,
   TreeDriver,
-} from '../../../helpers/tree-driver.ts';
+} from '../../../helpers/tree/tree-driver.ts';
 
 function anyone(perms: number): AclList {
   return [{ perms, id: ANYONE }];

@@ -6,9 +6,9 @@ import { sequence } from '../../../../node/core/request/prepare-create.ts';
 import { CreateMode } from '../../../../node/core/request/requests.ts';
 import { ownerKind } from '../../../../node/core/tree/owner.ts';
 import { PATH_LENGTH_MAX } from '../../../../node/core/tree/path.ts';
+import { recordOf } from '../../../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../../../node/core/tree/tree-image.ts';
-import { recordOf } from '../../../../node/core/tree/znode.ts';
-import { create, errOf, remove, SESSION, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { create, errOf, remove, SESSION, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 function pathOf(driver: TreeDriver, path: string, flags: number): string | null {
   return driver.write(create(path, flags)).path;

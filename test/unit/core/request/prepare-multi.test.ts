@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode, type CreateRequest } from '../../../../node/core/request/requests.ts';
 import { ownerKind } from '../../../../node/core/tree/owner.ts';
-import { create, errOf, multi, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { create, errOf, multi, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 function createAs(type: CreateRequest['type'], flags: number, ttlMs = 0): CreateRequest {
   return { ...create('/a', flags), type, ttlMs };

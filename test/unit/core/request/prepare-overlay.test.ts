@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { CreateMode, type WriteRequest } from '../../../../node/core/request/requests.ts';
-import { READ_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { READ_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import type { Txn } from '../../../../node/core/tree/txn.ts';
 import {
   CLOSE,
@@ -19,7 +19,7 @@ import {
   setAcl,
   setData,
   TreeDriver,
-} from '../../../helpers/tree-driver.ts';
+} from '../../../helpers/tree/tree-driver.ts';
 
 function errsOf(txn: Txn): readonly number[] {
   assert.ok(txn.type === OpCode.multi);

@@ -6,12 +6,12 @@ import { OpCode } from '../../../../node/core/request/op-code.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../../../node/core/session-id.ts';
 import type { DataTree } from '../../../../node/core/tree/data-tree.ts';
+import { recordOf } from '../../../../node/core/tree/table/znode.ts';
 import { TreeImage } from '../../../../node/core/tree/tree-image.ts';
 import type { TxnResult } from '../../../../node/core/tree/txn-result.ts';
-import { recordOf } from '../../../../node/core/tree/znode.ts';
-import { ModelTree } from '../../../helpers/model-tree.ts';
-import { randomRequest } from '../../../helpers/random-requests.ts';
-import { dump, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { ModelTree } from '../../../helpers/tree/model-tree.ts';
+import { randomRequest } from '../../../helpers/tree/random-requests.ts';
+import { dump, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 const STEPS = 300;
 

@@ -5,11 +5,11 @@ import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { Preparer } from '../../../../node/core/request/prepare.ts';
 import type { WriteRequest } from '../../../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { parseQuota } from '../../../../node/core/tree/quota.ts';
-import { processorMs } from '../../../helpers/processor-time.ts';
-import { copyOf } from '../../../helpers/tree-driver.ts';
+import { processorMs } from '../../../helpers/system/processor-time.ts';
+import { copyOf } from '../../../helpers/tree/tree-driver.ts';
 
 class Server {
   readonly tree = new DataTree();

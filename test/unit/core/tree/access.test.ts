@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
-import { checkAcl, fixupAcl, maskDigest } from '../../../../node/core/tree/access.ts';
-import { type Acl, ANYONE, Perms } from '../../../../node/core/tree/acl.ts';
-import { rangeBits } from '../../../../node/core/tree/ip-match.ts';
-import { processorMs } from '../../../helpers/processor-time.ts';
+import { checkAcl, fixupAcl, maskDigest } from '../../../../node/core/tree/acl/access.ts';
+import { type Acl, ANYONE, Perms } from '../../../../node/core/tree/acl/acl.ts';
+import { rangeBits } from '../../../../node/core/tree/acl/ip-match.ts';
+import { processorMs } from '../../../helpers/system/processor-time.ts';
 
 function entry(scheme: string, id: string, perms: number = Perms.all): Acl {
   return { perms, id: { scheme, id } };

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { InvariantError } from '../../../../node/core/invariant.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { NO_SESSION } from '../../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
+import { statOf } from '../../../../node/core/tree/table/znode.ts';
 import type { CreateTxn, SingleTxn } from '../../../../node/core/tree/txn.ts';
-import { statOf } from '../../../../node/core/tree/znode.ts';
-import { bytes, dump, header, OTHER_SESSION, SESSION } from '../../../helpers/tree-driver.ts';
+import { bytes, dump, header, OTHER_SESSION, SESSION } from '../../../helpers/tree/tree-driver.ts';
 
 function createTxn(path: string, parentCversion: number, ephemeral = false): CreateTxn {
   const acl = OPEN_ACL_UNSAFE;

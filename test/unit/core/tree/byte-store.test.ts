@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
-import { ByteStore } from '../../../../node/core/tree/byte-store.ts';
+import { ByteStore } from '../../../../node/core/tree/table/byte-store.ts';
 
 /** Owners with entries of a known filling. */
 class Owners {

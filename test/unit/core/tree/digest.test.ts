@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE, READ_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
-import { treeDigest } from '../../../../node/core/tree/digest.ts';
+import { treeDigest } from '../../../../node/core/tree/digest/digest.ts';
+import { statOf } from '../../../../node/core/tree/table/znode.ts';
 import type { Data, Txn } from '../../../../node/core/tree/txn.ts';
 import { encodeUtf8 } from '../../../../node/core/tree/utf8.ts';
-import { statOf } from '../../../../node/core/tree/znode.ts';
-import { bytes } from '../../../helpers/tree-driver.ts';
+import { bytes } from '../../../helpers/tree/tree-driver.ts';
 
 const session = SessionId.fromBigInt(0x100abcdef120000n);
 const acl = OPEN_ACL_UNSAFE;

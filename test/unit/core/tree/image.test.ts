@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NO_SESSION, SessionId } from '../../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
+import { recordOf, type ZnodeRecord } from '../../../../node/core/tree/table/znode.ts';
 import { BadTreeImageError, TreeImage } from '../../../../node/core/tree/tree-image.ts';
-import { recordOf, type ZnodeRecord } from '../../../../node/core/tree/znode.ts';
 import {
   create,
   dump,
@@ -12,7 +12,7 @@ import {
   SESSION,
   setData,
   TreeDriver,
-} from '../../../helpers/tree-driver.ts';
+} from '../../../helpers/tree/tree-driver.ts';
 
 function record(path: string, ephemeralOwner = NO_SESSION): ZnodeRecord {
   return {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
-import { PathTrie } from '../../../../node/core/tree/path-trie.ts';
+import { PathTrie } from '../../../../node/core/tree/watches/path-trie.ts';
 
 /** By comparing whole ancestors. */
 function membersAbove(members: ReadonlySet<string>, path: string): readonly string[] {

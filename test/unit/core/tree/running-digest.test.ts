@@ -3,14 +3,18 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { Prng } from '../../../../node/core/prng.ts';
-import { crc32 } from '../../../../node/core/tree/crc32.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
-import { treeDigest } from '../../../../node/core/tree/digest.ts';
-import { CHECKPOINTS_MAX, DigestLog, RECENT_MAX } from '../../../../node/core/tree/digest-log.ts';
+import { crc32 } from '../../../../node/core/tree/digest/crc32.ts';
+import { treeDigest } from '../../../../node/core/tree/digest/digest.ts';
+import {
+  CHECKPOINTS_MAX,
+  DigestLog,
+  RECENT_MAX,
+} from '../../../../node/core/tree/digest/digest-log.ts';
+import { digestText, RunningDigest } from '../../../../node/core/tree/digest/running-digest.ts';
 import { FuzzyReplay } from '../../../../node/core/tree/fuzzy-replay.ts';
-import { digestText, RunningDigest } from '../../../../node/core/tree/running-digest.ts';
-import { randomRequest } from '../../../helpers/random-requests.ts';
-import { bytes, copyOf, header, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { randomRequest } from '../../../helpers/tree/random-requests.ts';
+import { bytes, copyOf, header, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 function assertTrue(tree: DataTree, what: string): void {
   assert.equal(tree.digest.text, treeDigest(tree).toString(16).padStart(16, '0'), what);

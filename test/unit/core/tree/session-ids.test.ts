@@ -4,9 +4,9 @@ import { InvariantError } from '../../../../node/core/invariant.ts';
 import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { SessionId } from '../../../../node/core/session-id.ts';
 import { CONTAINER_OWNER, ownerKind, ttlOf, ttlOwner } from '../../../../node/core/tree/owner.ts';
-import { SessionIdGenerator } from '../../../../node/core/tree/session-id-generator.ts';
-import { sessionPassword } from '../../../../node/core/tree/session-password.ts';
-import { ClientBench } from '../../../helpers/client-bench.ts';
+import { SessionIdGenerator } from '../../../../node/core/tree/sessions/session-id-generator.ts';
+import { sessionPassword } from '../../../../node/core/tree/sessions/session-password.ts';
+import { ClientBench } from '../../../helpers/clients/client-bench.ts';
 
 /** What java.util.Random makes of these ids (OpenJDK 17). */
 const PASSWORDS: readonly (readonly [bigint, string])[] = [

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
 import { SessionId } from '../../../../node/core/session-id.ts';
-import { SessionTracker } from '../../../../node/core/tree/session-tracker.ts';
+import { SessionTracker } from '../../../../node/core/tree/sessions/session-tracker.ts';
 
 const TICK = 1000;
 const A = new SessionId(1, 1);

@@ -5,7 +5,7 @@ import { OpCode } from '../../../../node/core/request/op-code.ts';
 import { Preparer } from '../../../../node/core/request/prepare.ts';
 import { CreateMode, type WriteRequest } from '../../../../node/core/request/requests.ts';
 import { NO_SESSION } from '../../../../node/core/session-id.ts';
-import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl.ts';
+import { OPEN_ACL_UNSAFE } from '../../../../node/core/tree/acl/acl.ts';
 import { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { TTL_MAX_MS } from '../../../../node/core/tree/owner.ts';
 import { TransientScan } from '../../../../node/core/tree/transient-nodes.ts';

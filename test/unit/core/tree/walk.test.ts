@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
 import type { DataTree } from '../../../../node/core/tree/data-tree.ts';
 import { parentOf } from '../../../../node/core/tree/path.ts';
+import { recordOf } from '../../../../node/core/tree/table/znode.ts';
 import type { TreeWalk, WalkedNode } from '../../../../node/core/tree/tree-walk.ts';
-import { recordOf } from '../../../../node/core/tree/znode.ts';
-import { randomRequest } from '../../../helpers/random-requests.ts';
-import { CLOSE, create, remove, setData, TreeDriver } from '../../../helpers/tree-driver.ts';
+import { randomRequest } from '../../../helpers/tree/random-requests.ts';
+import { CLOSE, create, remove, setData, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 function byPath(nodes: readonly WalkedNode[]): readonly WalkedNode[] {
   return [...nodes].sort((a, b) => (a.path < b.path ? -1 : 1));

@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { WatcherType } from '../../../../node/core/request/requests.ts';
 import { PATH_LENGTH_MAX } from '../../../../node/core/tree/path.ts';
-import { WATCH_BYTES, WATCHED_PATH_BYTES } from '../../../../node/core/tree/watch-budget.ts';
-import { WatchTable } from '../../../../node/core/tree/watches.ts';
-import { create, TreeDriver } from '../../../helpers/tree-driver.ts';
+import {
+  WATCH_BYTES,
+  WATCHED_PATH_BYTES,
+} from '../../../../node/core/tree/watches/watch-budget.ts';
+import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
+import { create, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
 /** Of a path with two characters that nobody else watches. */
 const ONE = WATCH_BYTES + WATCHED_PATH_BYTES + 2;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '../../../../node/core/limits.ts';
 import { WatcherType } from '../../../../node/core/request/requests.ts';
-import type { AclList } from '../../../../node/core/tree/acl.ts';
-import { WatchBudget } from '../../../../node/core/tree/watch-budget.ts';
-import { WatchIndex, WatchMode } from '../../../../node/core/tree/watch-index.ts';
-import { WatchTable } from '../../../../node/core/tree/watches.ts';
-import { processorMs } from '../../../helpers/processor-time.ts';
+import type { AclList } from '../../../../node/core/tree/acl/acl.ts';
+import { WatchBudget } from '../../../../node/core/tree/watches/watch-budget.ts';
+import { WatchIndex, WatchMode } from '../../../../node/core/tree/watches/watch-index.ts';
+import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
+import { processorMs } from '../../../helpers/system/processor-time.ts';
 import {
   CLOSE,
   create,
@@ -15,8 +15,8 @@ import {
   setAcl,
   setData,
   TreeDriver,
-} from '../../../helpers/tree-driver.ts';
-import { NAME_OF, Recorder, setUp } from '../../../helpers/watch-recorder.ts';
+} from '../../../helpers/tree/tree-driver.ts';
+import { NAME_OF, Recorder, setUp } from '../../../helpers/tree/watch-recorder.ts';
 
 test('a data watch on a missing path hears of its creation', () => {
   const { driver, watches, client } = setUp();

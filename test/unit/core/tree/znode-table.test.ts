@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
-import { hashName, PUBLIC_KEY } from '../../../../node/core/tree/path-hash.ts';
 import { freshRecord } from '../../../../node/core/tree/special-znodes.ts';
-import { NO_ROW } from '../../../../node/core/tree/znode-rows.ts';
-import { ZnodeTable } from '../../../../node/core/tree/znode-table.ts';
+import { hashName, PUBLIC_KEY } from '../../../../node/core/tree/table/path-hash.ts';
+import { NO_ROW } from '../../../../node/core/tree/table/znode-rows.ts';
+import { ZnodeTable } from '../../../../node/core/tree/table/znode-table.ts';
 
 const PARENTS = ['/p', '/p/ÿ', '/p/ÿ/Ā中', '/Ā中'];
 

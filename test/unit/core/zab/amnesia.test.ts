@@ -1,4 +1,6 @@
-/** A peer that has forgotten: what it says, what of it is counted, and how it gets its vote back. */
+/**
+ * A peer that has forgotten: what it says, what of it is counted, and how it gets its vote back.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -8,8 +10,8 @@ import {
   newLeader,
   PeerDriver,
   say,
-} from '../../../helpers/zab-driver.ts';
-import { parseZxid } from '../../../helpers/zab-text.ts';
+} from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 const FORGETFUL = { hasVote: false };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { PeerDriver } from '../../../helpers/zab-driver.ts';
+import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 test('a lone peer on a degraded board leads again', () => {
   const driver = new PeerDriver({ participants: 1 });

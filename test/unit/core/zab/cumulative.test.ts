@@ -1,4 +1,6 @@
-/** One ACK and one COMMIT for many transactions between Picket peers, one for each with Apache's. */
+/**
+ * One ACK and one COMMIT for many transactions between Picket peers, one for each with Apache's.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Trailer } from '../../../../node/core/zab/messages.ts';
@@ -9,7 +11,7 @@ import {
   newLeader,
   PeerDriver,
   say,
-} from '../../../helpers/zab-driver.ts';
+} from '../../../helpers/zab/zab-driver.ts';
 
 const PICKET: Trailer = { isCumulative: true };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DigestJury } from '../../../../node/core/zab/digest-jury.ts';
-import { zabConfig } from '../../../helpers/zab-config.ts';
+import { zabConfig } from '../../../helpers/zab/zab-config.ts';
 
 function jury(participants: number, observers = 0): DigestJury {
   return new DigestJury(zabConfig({ sid: 1, participants, observers }).verifier);

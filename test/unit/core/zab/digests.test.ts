@@ -14,7 +14,7 @@ import {
 } from '../../../../node/jute/quorum-packet.ts';
 import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../../node/jute/writer.ts';
-import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab-driver.ts';
+import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab/zab-driver.ts';
 
 const zxid = makeZxid(2, 128);
 const digest = '00000092fa368cc2';

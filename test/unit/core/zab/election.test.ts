@@ -7,8 +7,8 @@ import {
   NO_VOTE,
   PeerState,
 } from '../../../../node/core/zab/election/vote.ts';
-import { PeerDriver } from '../../../helpers/zab-driver.ts';
-import { parseZxid } from '../../../helpers/zab-text.ts';
+import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 const MINE = 'LOOKING votes for 1 at 1.6 of epoch 1, round 1';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { LearnerDriver, PeerDriver } from '../../../helpers/zab-driver.ts';
+import { LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 /** The run that is announced to be over. */
 const BOOT = 'run-1';

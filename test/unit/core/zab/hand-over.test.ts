@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { NO_VOTE, PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { Trailer } from '../../../../node/core/zab/messages.ts';
-import { type DriverOptions, LearnerDriver, PeerDriver } from '../../../helpers/zab-driver.ts';
+import { type DriverOptions, LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const REASON = 'leadership goes over: shutdown';
 

@@ -10,8 +10,8 @@ import {
   type WindowLimits,
 } from '../../../../node/core/zab/history.ts';
 import type { Zxid } from '../../../../node/core/zxid.ts';
-import { type DriverOptions, stateOf } from '../../../helpers/zab-driver.ts';
-import { entriesText, entry, parseZxid, zxidText } from '../../../helpers/zab-text.ts';
+import { type DriverOptions, stateOf } from '../../../helpers/zab/zab-driver.ts';
+import { entriesText, entry, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 function history(options: DriverOptions, limits?: WindowLimits): History {
   return new History(stateOf(options), limits);

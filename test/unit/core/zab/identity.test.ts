@@ -5,9 +5,9 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { History } from '../../../../node/core/zab/history.ts';
 import { lastBeforeLoss } from '../../../../node/core/zab/lost-writes.ts';
-import { ZabCluster } from '../../../helpers/zab-cluster.ts';
-import { type DriverOptions, stateOf } from '../../../helpers/zab-driver.ts';
-import { parseZxid, zxidText } from '../../../helpers/zab-text.ts';
+import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
+import { type DriverOptions, stateOf } from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 const { PICKET_ID_SEEDS: SEEDS = '120' } = process.env;
 

@@ -4,8 +4,8 @@ import { describe, it } from 'node:test';
 import { InvariantError } from '../../../../node/core/invariant.ts';
 import { SessionId } from '../../../../node/core/session-id.ts';
 import { COUNTER_MAX, makeZxid } from '../../../../node/core/zxid.ts';
-import { type DriverOptions, PeerDriver } from '../../../helpers/zab-driver.ts';
-import { parseZxid } from '../../../helpers/zab-text.ts';
+import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 leads epoch 2; peer 2 follows on link 20 and, if there are five, peer 3 on link 30. */
 function serving(options: DriverOptions = {}): PeerDriver {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { EPOCH_MAX } from '../../../../node/core/zxid.ts';
-import { learnerInfo, PeerDriver } from '../../../helpers/zab-driver.ts';
+import { learnerInfo, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 /** The outputs of going back to LOOKING, after the links are closed. */
 const looks = (round: number, epoch = 1): string[] => [

@@ -1,7 +1,7 @@
 /** How often a leader pings, and when it has not heard enough learners to go on. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type DriverOptions, PeerDriver } from '../../../helpers/zab-driver.ts';
+import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
 const LOOKS = [

@@ -1,8 +1,8 @@
 /** The leader in synchronisation: what learners get, and when its history is established. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type DriverOptions, PeerDriver } from '../../../helpers/zab-driver.ts';
-import { parseZxid } from '../../../helpers/zab-text.ts';
+import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 of three with 1.1-6, of which 1.4 is known to be committed; peer 2 has LEADERINFO. */
 function discovered(options: DriverOptions = {}): PeerDriver {

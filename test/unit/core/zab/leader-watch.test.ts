@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { type DriverOptions, LearnerDriver } from '../../../helpers/zab-driver.ts';
+import { type DriverOptions, LearnerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 const HEARTBEAT = { heartbeatMs: 20, heartbeatLimitMs: 100 };
 

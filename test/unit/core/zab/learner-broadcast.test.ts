@@ -12,8 +12,8 @@ import {
   leaderInfo,
   newLeader,
   say,
-} from '../../../helpers/zab-driver.ts';
-import { entry } from '../../../helpers/zab-text.ts';
+} from '../../../helpers/zab/zab-driver.ts';
+import { entry } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 follows peer 2 in epoch 2 with 1.1-2 committed. */
 function serving(options: DriverOptions = {}): LearnerDriver {

@@ -1,7 +1,12 @@
 /** The learner from the dial to ACKEPOCH. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type DriverOptions, LearnerDriver, leaderInfo, say } from '../../../helpers/zab-driver.ts';
+import {
+  type DriverOptions,
+  LearnerDriver,
+  leaderInfo,
+  say,
+} from '../../../helpers/zab/zab-driver.ts';
 
 const OPTIONS: DriverOptions = { log: '1.1-6', committed: '1.4' };
 

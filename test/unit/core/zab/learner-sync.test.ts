@@ -8,8 +8,8 @@ import {
   leaderInfo,
   newLeader,
   say,
-} from '../../../helpers/zab-driver.ts';
-import { parseZxid, zxidText } from '../../../helpers/zab-text.ts';
+} from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 /** Peer 1 with 1.1-6, of which 1.4 is committed; it has promised epoch 2. */
 function promised(options: DriverOptions = {}): LearnerDriver {

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ZabCluster } from '../../../helpers/zab-cluster.ts';
+import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
 
 const { PICKET_MEMBERS_SEEDS, PICKET_MEMBERS_FIRST } = process.env;
 const SEEDS = Number(PICKET_MEMBERS_SEEDS ?? 25);

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HistoryEntry } from '../../../../node/core/zab/history.ts';
-import { ZabCluster } from '../../../helpers/zab-cluster.ts';
+import { ZabCluster } from '../../../helpers/zab/zab-cluster.ts';
 
 const { PICKET_ZAB_SEEDS, PICKET_ZAB_FIRST } = process.env;
 const SEEDS = Number(PICKET_ZAB_SEEDS ?? 60);

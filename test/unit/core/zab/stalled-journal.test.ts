@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { type DriverOptions, LearnerDriver, PeerDriver, say } from '../../../helpers/zab-driver.ts';
+import {
+  type DriverOptions,
+  LearnerDriver,
+  PeerDriver,
+  say,
+} from '../../../helpers/zab/zab-driver.ts';
 
 const STALL = { stallLimitMs: 300 };
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
-import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab-driver.ts';
-import { parseZxid } from '../../../helpers/zab-text.ts';
+import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab/zab-driver.ts';
+import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
 describe('a follower whose leader hands over', () => {
   function told(sid: number): LearnerDriver {

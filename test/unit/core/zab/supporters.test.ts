@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
-import { PeerDriver } from '../../../helpers/zab-driver.ts';
+import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 describe('a leader that is not established', () => {
   it('gives up when the voters that are left are no quorum (ZOOKEEPER-3109)', () => {

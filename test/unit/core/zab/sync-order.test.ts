@@ -1,7 +1,7 @@
 /** A session waits for the answer to its sync before that to the write behind it. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { PeerDriver } from '../../../helpers/zab-driver.ts';
+import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 it('answers a sync before what was proposed behind it, if both are committed at once', () => {
   const driver = new PeerDriver({ log: '1.1-6' });

@@ -8,8 +8,8 @@ import { Prng } from '../../../../node/core/prng.ts';
 import { History } from '../../../../node/core/zab/history.ts';
 import { planSync } from '../../../../node/core/zab/leader/sync-plan.ts';
 import { counterOf, makeZxid, type Zxid } from '../../../../node/core/zxid.ts';
-import { stateOf } from '../../../helpers/zab-driver.ts';
-import { entry, parseZxid, zxidText } from '../../../helpers/zab-text.ts';
+import { stateOf } from '../../../helpers/zab/zab-driver.ts';
+import { entry, parseZxid, zxidText } from '../../../helpers/zab/zab-text.ts';
 
 interface Grown {
   list: Zxid[];

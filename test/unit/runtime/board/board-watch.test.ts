@@ -4,9 +4,9 @@ import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { Finding } from '../../../../firmware-host/signals/signal.ts';
 import { BoardWatch } from '../../../../node/runtime/board/board-watch.ts';
-import { RecordingLog } from '../../../helpers/ports.ts';
-import { findingOf, SetBoard } from '../../../helpers/set-board.ts';
-import { VirtualClock } from '../../../helpers/virtual-time.ts';
+import { findingOf, SetBoard } from '../../../helpers/boards/set-board.ts';
+import { RecordingLog } from '../../../helpers/net/ports.ts';
+import { VirtualClock } from '../../../helpers/sim/virtual-time.ts';
 
 class Watched {
   readonly clock = new VirtualClock();

@@ -1,7 +1,7 @@
 /** The dialog that changes an ACL. The peer makes the hash of a new user's password. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { Perms } from '../../../../core/tree/acl.ts';
+import { Perms } from '../../../../core/tree/acl/acl.ts';
 import type { AclEntry, ZnodeAnswer } from '../../answers.ts';
 import { me, put } from '../api.ts';
 import { PERMISSIONS, whoText } from '../data/acl-words.ts';

@@ -1,7 +1,7 @@
 /** An access control list in words. */
 
 import { printable } from '../../../../core/printable.ts';
-import { Perms } from '../../../../core/tree/acl.ts';
+import { Perms } from '../../../../core/tree/acl/acl.ts';
 import type { AclEntry } from '../../answers.ts';
 
 export const PERMISSIONS: readonly (readonly [bit: number, words: string])[] = [

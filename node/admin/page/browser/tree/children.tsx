@@ -1,6 +1,6 @@
 /** The children of a znode in the order of their names, a page at a time. */
 import type { VNode } from 'preact';
-import { Perms } from '../../../../core/tree/acl.ts';
+import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
 import type { Children, ZnodeAnswer } from '../../answers.ts';
 import { AddChild } from '../changing/add-child.tsx';

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../../core/printable.ts';
-import { Perms } from '../../../../core/tree/acl.ts';
+import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';
 import type { ZnodeAnswer } from '../../answers.ts';
 import { textOf } from '../../content.ts';

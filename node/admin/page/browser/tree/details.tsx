@@ -1,7 +1,7 @@
 /** Who may do what with a znode, its kind and times, and what can be done with its subtree. */
 import type { VNode } from 'preact';
 import { durationText } from '../../../../core/boards/board-words.ts';
-import { Perms } from '../../../../core/tree/acl.ts';
+import { Perms } from '../../../../core/tree/acl/acl.ts';
 import type { ZnodeAnswer } from '../../answers.ts';
 import { me } from '../api.ts';
 import { DeleteSubtree } from '../changing/delete.tsx';

@@ -1,0 +1,75 @@
+/**
+ * `picket board`: says how the board is on which it runs, also without a peer and on a machine
+ * without sensors. Its exit code tells a script the same. It changes nothing, but for `--clear`.
+ */
+import process from 'node:process';
+import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
+import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
+import { USUAL_RULES } from '../../../firmware-host/signals/fault-rules.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { loadConfigFile } from '../../config/load-config.ts';
+import type { Health } from '../../core/boards/board-report.ts';
+import { printable } from '../../core/printable.ts';
+import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
+import { overrideText } from '../../runtime/board/way-back.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { asTyped } from '../invocation.ts';
+import { askBoard } from './board-look.ts';
+import { boardLines } from './board-text.ts';
+
+export interface BoardOptions {
+  readonly json: boolean;
+  /** Forget why peers of this board have stopped. */
+  readonly clear: boolean;
+}
+
+const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
+  sound: ExitCode.ok,
+  degraded: ExitCode.boardDegraded,
+  failed: ExitCode.boardFailed,
+};
+
+/** Resolves to the exit code. `file` is a zoo.cfg, for its rules and the place of its journal. */
+export async function runBoard(
+  file: string | undefined,
+  { json, clear }: BoardOptions,
+): Promise<number> {
+  if (clear) return clearFaults();
+  try {
+    const config = file === undefined ? undefined : loadConfigFile(file).config;
+    const report = await askBoard({
+      rules: config?.faults ?? USUAL_RULES,
+      directory: config?.dataLogDir ?? '/',
+      run: runProgram,
+      readFacts,
+      ...(config === undefined ? {} : { supplies: config.supplies }),
+    });
+    const text = json ? JSON.stringify(report, null, 2) : boardLines(report).join('\n');
+    process.stdout.write(`${text}\n`);
+    return EXIT_CODES[report.health];
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    process.stderr.write(`${asTyped(error.message)}\n`);
+    return ExitCode.invalidInvocation;
+  }
+}
+
+function clearFaults(): number {
+  let faults: readonly Fault[];
+  try {
+    faults = clearFaultsOfBoard();
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    process.stderr.write(`the record of a fault cannot be removed: ${reason}; try it with sudo\n`);
+    return ExitCode.unexpected;
+  }
+  const lines = faults.map(({ reason }) => printable(`forgotten: ${reason}`));
+  if (faults.length === 0) lines.push('no peer of this board has stopped for a fault');
+  else lines.push('no peer of this board waits for that any more');
+  for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
+    lines.push('if the reading is still critical, the server stays out; to override it,');
+    lines.push(overrideText(cause));
+  }
+  process.stdout.write(`${lines.join('\n')}\n`);
+  return ExitCode.ok;
+}

@@ -1,0 +1,20 @@
+/** The first steps of `picket server` and `picket host`. */
+import type { Log } from '../../core/log-sink.ts';
+import { errorMessage } from '../../core/system-error.ts';
+import { moveLookupsToChild } from '../../net/resolver-process.ts';
+import { createLogger } from '../../runtime/logger.ts';
+import { surviveSignals } from '../../server/signals.ts';
+
+/** Returns the log, or null after reporting that its settings are invalid. */
+export function setUpDaemon(): Log | null {
+  let log: Log;
+  try {
+    log = createLogger();
+  } catch (error) {
+    createLogger({ level: 'error' }).error(errorMessage(error));
+    return null;
+  }
+  surviveSignals(log);
+  moveLookupsToChild();
+  return log;
+}

@@ -1,0 +1,38 @@
+/** `picket server FILE`: one peer in the foreground. */
+
+import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { loadConfigFile } from '../../config/load-config.ts';
+import { ServiceManager } from '../../net/local/service-manager.ts';
+import { systemClock } from '../../net/system-clock.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { exitCodeOf } from '../../runtime/halt.ts';
+import { reportFailedStart } from '../../server/failed-start.ts';
+import { serve } from '../../server/serve.ts';
+import { asTyped } from '../invocation.ts';
+import { packageVersion } from '../package-files.ts';
+import { setUpDaemon } from './daemon.ts';
+import { keepHeapSmall } from './small-heap.ts';
+
+/** Resolves to the exit code when the peer has ended. */
+export async function runServer(file: string): Promise<number> {
+  keepHeapSmall();
+  const log = setUpDaemon();
+  if (log === null) return ExitCode.invalidInvocation;
+  const manager = ServiceManager.open(log);
+  try {
+    const { config, warnings, note } = loadConfigFile(file);
+    const words = unknownWordsWarning(config.fourLetterWhitelist);
+    for (const warning of words === undefined ? warnings : [...warnings, words]) log.warn(warning);
+    if (note !== undefined) log.info(note);
+    return await serve(config, log, packageVersion(), systemClock, manager);
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    for (const line of asTyped(message).split('\n')) log.error(line);
+    if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
+    const exitCode = exitCodeOf(error);
+    if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));
+    await reportFailedStart(manager, exitCode, error);
+    return exitCode;
+  }
+}

@@ -1,0 +1,166 @@
+/** `picket lab`: lists, shows and runs scenarios, and cleans up after runs that were killed. */
+import { randomInt } from 'node:crypto';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { WrittenFileError } from '../../config/written-text.ts';
+import { printableLines } from '../../core/printable.ts';
+import { type Ask, BoardsError } from '../../lab/boards/boards.ts';
+import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
+import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
+import { askOnTerminal } from '../../lab/boards/real/ask-on-terminal.ts';
+import type { RunRecord } from '../../lab/record.ts';
+import { liveView } from '../../lab/report/live-view.ts';
+import { duration } from '../../lab/report/words.ts';
+import { runScenario } from '../../lab/run/run-scenario.ts';
+import { findScenario, namesIn } from '../../lab/scenario/bundled.ts';
+import { ScenarioError } from '../../lab/scenario/read-scenario.ts';
+import type { Scenario } from '../../lab/scenario/scenario.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { tableLines } from '../board/table-lines.ts';
+import { ownCommand } from '../invocation.ts';
+import { PACKAGE_DIR, packageVersion } from '../package-files.ts';
+import { prepareReports, ReportError, writeReport } from './report-file.ts';
+import {
+  type LabRunOptions,
+  patienceMsOf,
+  problemOf,
+  realOptionsOf,
+  repeatCommand,
+} from './run-options.ts';
+
+const BUNDLED = path.join(PACKAGE_DIR, 'deploy/lab');
+/** A drawn seed is short enough to be read out to a class. */
+const SEEDS = 100_000;
+const REFUSALS = [ScenarioError, WrittenFileError, BoardsError, ReportError];
+
+export function runList({ json }: { json: boolean }): Promise<number> {
+  return refusing(() => {
+    const all = namesIn(BUNDLED).map((name) => findScenario(BUNDLED, name));
+    if (json)
+      say(
+        process.stdout,
+        JSON.stringify(all.map(({ name, title, lesson }) => ({ name, title, lesson }))),
+      );
+    else
+      say(
+        process.stdout,
+        ...tableLines(all.map(({ name, title }) => [name, title])),
+        '',
+        `Begin with: ${ownCommand()} lab run leader-unplugged`,
+      );
+    return ExitCode.ok;
+  });
+}
+
+export function runShow(name: string): Promise<number> {
+  return refusing(() => {
+    say(process.stdout, findScenario(BUNDLED, name).text.trimEnd());
+    return ExitCode.ok;
+  });
+}
+
+export function runClean(): Promise<number> {
+  return refusing(async () => {
+    const { done, left } = await cleanUp();
+    for (const line of done) say(process.stdout, line);
+    for (const thing of left) say(process.stderr, `Left: ${thing}`);
+    if (done.length + left.length === 0) say(process.stdout, 'Nothing was left behind.');
+    return left.length === 0 ? ExitCode.ok : ExitCode.unexpected;
+  });
+}
+
+export function runLab(names: readonly string[], options: LabRunOptions): Promise<number> {
+  return refusing(async () => {
+    const problem = problemOf(names, options);
+    if (problem !== undefined) throw new ScenarioError(problem);
+    const asked = (options.all ? namesIn(BUNDLED) : names).map((name) => ({
+      name,
+      scenario: findScenario(BUNDLED, name),
+    }));
+    prepareReports(options.reports);
+    // A wrong --other would otherwise end a set minutes later, and Ctrl-C would wait for npm.
+    if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
+      await checkOther(options.other, (line) => say(viewOf(options), line));
+    }
+    const signal = interruption();
+    const outcomes: RunRecord['outcome'][] = [];
+    const rows: string[][] = [];
+    for (const { name, scenario } of asked) {
+      if (rows.length > 0) say(viewOf(options), '');
+      const { outcome, durationMs, summary } = await runOne(name, scenario, options, signal);
+      if (signal.aborted) return signal.reason;
+      outcomes.push(outcome);
+      rows.push([name, outcome, duration(durationMs), summary]);
+      // Real boards that are in trouble get no further faults.
+      if (options.boards === 'real' && (outcome === 'broken' || outcome === 'aborted')) break;
+    }
+    if (asked.length > 1) say(viewOf(options), '', ...tableLines(rows));
+    if (outcomes.includes('broken')) return ExitCode.promiseBroken;
+    // The whole set always has scenarios that need another kind of board, or another program.
+    const isUntried =
+      outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
+    return isUntried ? ExitCode.notTried : ExitCode.ok;
+  }).finally(() => {
+    // A pipe from which Enter was read would keep the process alive until its writer closes it.
+    if (options.boards === 'real') process.stdin.destroy();
+  });
+}
+
+async function runOne(
+  name: string,
+  scenario: Scenario,
+  options: LabRunOptions,
+  signal: AbortSignal,
+): Promise<RunRecord> {
+  const seed = options.seed ?? randomInt(SEEDS);
+  const listener = liveView(viewOf(options));
+  const ask: Ask = async (request, done) => {
+    listener.asks(request);
+    await askOnTerminal('', done).finally(() => listener.asks(null));
+  };
+  const record = await runScenario({
+    scenario,
+    seed,
+    version: packageVersion(),
+    command: repeatCommand(name, seed, options),
+    boards: { kind: options.boards, other: options.other, real: realOptionsOf(options, ask) },
+    patienceMs: patienceMsOf(options),
+    listener,
+    signal,
+  });
+  let report: string | null = null;
+  try {
+    report = writeReport(options.reports, record);
+    say(viewOf(options), `Report: ${report}`);
+  } finally {
+    if (options.json) process.stdout.write(`${JSON.stringify({ report, ...record })}\n`);
+  }
+  return record;
+}
+
+/** The reason is the exit code. A second signal ends the process, and the guardian cleans up. */
+function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.once(name, () => controller.abort(128 + os.constants.signals[name]));
+  return controller.signal;
+}
+
+function viewOf({ json }: LabRunOptions): NodeJS.WriteStream {
+  return json ? process.stderr : process.stdout;
+}
+
+async function refusing(command: () => number | Promise<number>): Promise<number> {
+  try {
+    return await command();
+  } catch (error) {
+    if (!(error instanceof Error && REFUSALS.some((kind) => error instanceof kind))) throw error;
+    say(process.stderr, error.message);
+    return ExitCode.invalidInvocation;
+  }
+}
+
+function say(stream: NodeJS.WriteStream, ...lines: string[]): void {
+  stream.write(`${printableLines(lines.join('\n'))}\n`);
+}

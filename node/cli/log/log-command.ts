@@ -1,0 +1,171 @@
+/**
+ * `picket log`: prints what the files of a peer hold, whether they are whole, and how much they
+ * wear the card. It only reads, so the peer may run meanwhile; the command then says so.
+ */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { flashDeviceOf } from '../../../firmware-host/signals/flash-device.ts';
+import { estimateWear } from '../../../firmware-host/signals/flash-wear.ts';
+import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
+import { loadConfigFile } from '../../config/load-config.ts';
+import { quoted } from '../../config/shell-word.ts';
+import { printable, printableLines } from '../../core/printable.ts';
+import { lockOwner } from '../../log/lock/lock-file.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { journalDirectoryOf, NotPicketDataError } from '../storage/picket-data.ts';
+import { Progress } from '../storage/progress.ts';
+import { runTool } from '../storage/tool-errors.ts';
+import { dumpFile, dumpJournal, isDumpable } from './dump.ts';
+import { type Fields, lineOf } from './fields.ts';
+import { settledReport } from './settled-report.ts';
+import { type DataReport, type FileReport, verifyData, verifyFile } from './verify.ts';
+import { journalCost, wearLines } from './wear.ts';
+
+export interface LogOptions {
+  readonly json?: boolean;
+  readonly logDir?: string;
+  /** Of `dump`: only transactions with a higher zxid are printed. */
+  readonly after?: number;
+}
+
+/** Verifying gives up after this time when a running peer changes its files too fast. */
+const PATIENCE_MS = 60_000;
+
+const TOO_BUSY =
+  'the peer uses its files again faster than they can be read, so nobody can say whether they ' +
+  'are whole. Try again when it writes less';
+
+/** Resolves to the exit code, as do the next two functions. */
+export function runDump(target: string, options: LogOptions): Promise<number> {
+  const emit = (place: string, fields: Fields): void => {
+    const { session, zxid } = fields;
+    const isTxn = session !== undefined && zxid !== undefined;
+    if (options.after !== undefined && !(isTxn && Number(zxid) > options.after)) return;
+    const line = options.json ? JSON.stringify({ place, ...fields }) : `${place} ${lineOf(fields)}`;
+    process.stdout.write(`${printable(line)}\n`);
+  };
+  return runTool(new Progress(), async () => {
+    if (isFile(target)) {
+      await dumpFile(target, emit);
+      return ExitCode.ok;
+    }
+    const directories = directoriesOf(target, options);
+    if (options.json !== true) noteOwner(lockOwner(directories.dataLogDir));
+    dumpJournal(journalDirectoryOf(directories), emit);
+    return ExitCode.ok;
+  });
+}
+
+export function runVerify(target: string, options: LogOptions): Promise<number> {
+  return runTool(new Progress(), async () => {
+    const print = (report: object, lines: Iterable<string>): void => {
+      const text = options.json ? JSON.stringify(report, null, 2) : [...lines].join('\n');
+      process.stdout.write(`${printableLines(text)}\n`);
+    };
+    if (isFile(target)) {
+      const report = await verifyFile(target);
+      print(report, [fileLine(report)]);
+      return report.state === 'damaged' ? ExitCode.journalDamaged : ExitCode.ok;
+    }
+    const directories = directoriesOf(target, options);
+    const owner = lockOwner(directories.dataLogDir);
+    if (options.json !== true) noteOwner(owner);
+    const until = performance.now() + PATIENCE_MS;
+    const report = settledReport(
+      () => verifyData(directories),
+      () => performance.now() > until,
+    );
+    if (report === null) {
+      process.stderr.write(`${TOO_BUSY}\n`);
+      return ExitCode.dataDirInUse;
+    }
+    print({ ...report, isInUse: owner !== undefined }, linesOf(report));
+    if (report.state !== 'damaged') return ExitCode.ok;
+    return report.canStart ? ExitCode.snapshotIo : ExitCode.journalDamaged;
+  });
+}
+
+/** `target` is a zoo.cfg, which may state the rated life of the card, or a dataDir. */
+export function runWear(target: string, options: LogOptions): Promise<number> {
+  return runTool(new Progress(), async () => {
+    const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+    const config = isConfig ? loadConfigFile(target).config : undefined;
+    const journal = journalDirectoryOf(config ?? directoriesOf(target, options));
+    const device = flashDeviceOf(journal);
+    const rules = config?.flash ?? { ratedTerabytes: undefined, dailyBudgetMb: undefined };
+    const estimate = device === null ? null : estimateWear(device, rules, os.uptime());
+    const report = { device, estimate, journal: journalCost(journal) };
+    const text = options.json ? JSON.stringify(report, null, 2) : [...wearLines(report)].join('\n');
+    process.stdout.write(`${text}\n`);
+    return ExitCode.ok;
+  });
+}
+
+/** `owner` is a result of `lockOwner`. */
+function noteOwner(owner: number | null | undefined): void {
+  if (owner === undefined) return;
+  const who = owner === null ? 'a process of another container or board' : `process ${owner}`;
+  process.stderr.write(`${who} uses this directory: what it is writing may look torn\n`);
+}
+
+function* linesOf({ files, state, canStart, problem }: DataReport): Generator<string> {
+  for (const report of files) yield fileLine(report);
+  if (problem !== null) yield `damaged: ${problem}`;
+  else if (state === 'damaged' && canStart) yield 'a snapshot is damaged; a peer starts without it';
+  else if (state === 'torn') yield 'whole, but for an unacknowledged write that a crash cut off';
+  else yield 'whole';
+}
+
+function fileLine({ file, state, problem, ...facts }: FileReport): string {
+  const what = problem === undefined ? lineOf({ type: '', ...facts }) : ` ${problem}`;
+  return `${state.padEnd(8)}${path.basename(file)}${what}`;
+}
+
+function isFile(target: string): boolean {
+  const stat = fs.statSync(target, { throwIfNoEntry: false });
+  if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, NAME_ONE);
+  if (stat.isFile() && !isDumpable(path.basename(target))) {
+    throw new NotPicketDataError(`${target} has no name that Picket or ZooKeeper gives`, NAME_ONE);
+  }
+  return stat.isFile();
+}
+
+const NAME_ONE =
+  "Name a peer's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
+
+function directoriesOf(
+  dataDir: string,
+  { logDir }: LogOptions,
+): { readonly dataDir: string; readonly dataLogDir: string } {
+  const directories = { dataDir, dataLogDir: logDir ?? dataDir };
+  const journal = journalDirectoryOf(directories);
+  if (fs.existsSync(journal)) return directories;
+  refuseApacheDirectory(dataDir);
+  const above = path.dirname(path.resolve(dataDir));
+  if (
+    logDir === undefined &&
+    fs.existsSync(journalDirectoryOf({ dataDir: above, dataLogDir: above }))
+  ) {
+    throw new NotPicketDataError(`${dataDir} is no dataDir`, `Name the folder above it: ${above}`);
+  }
+  throw new NotPicketDataError(
+    `${journal} does not exist`,
+    "Name the peer's dataDir, and with --log-dir its dataLogDir where that is another one",
+  );
+}
+
+function refuseApacheDirectory(directory: string): void {
+  const home = homeOf(directory);
+  for (const folder of [path.join(home, VERSION_DIRECTORY), home]) {
+    const names = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
+    const name = names.find((it) => isApacheLog(it) || isApacheSnapshot(it));
+    if (name === undefined) continue;
+    throw new NotPicketDataError(
+      `${directory} holds the files of Apache ZooKeeper, not a journal of Picket`,
+      `Name one of them, as in: picket log verify ${quoted(path.join(folder, name))}. This reads ` +
+        `all of them and changes none: picket import ${quoted(home)} --to NEW-DIRECTORY`,
+    );
+  }
+}

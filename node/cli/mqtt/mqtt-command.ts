@@ -1,0 +1,84 @@
+/**
+ * `picket mqtt status` and `picket mqtt take-over`: compare the ensemble that the cursor at the
+ * broker names with that of a peer, and give the topic to the latter. `picket mqtt resync` makes
+ * the leader publish all retained state again.
+ */
+import process from 'node:process';
+import { ZooKeeperError } from '../../client/client-error.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import { SecretFileError } from '../../config/secret-file.ts';
+import { BrokerError } from '../../mqtt/cursor-client.ts';
+import { isEnsembleId } from '../../mqtt/ensemble-id.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { loadOwnConfig, NotAllowedError } from '../power/own-config.ts';
+import { askEnsembleId, openCursor, takeOverCommand } from './topic-questions.ts';
+
+export interface MqttOptions {
+  readonly ensemble?: string;
+}
+
+type Action = 'status' | 'take-over' | 'resync';
+
+/** Resolves to the exit code. */
+export async function runMqtt(action: Action, file: string, options: MqttOptions): Promise<number> {
+  try {
+    return await act(action, file, options);
+  } catch (error) {
+    if (error instanceof BrokerError) return fail(error.message, ExitCode.unexpected);
+    if (error instanceof ZooKeeperError) {
+      const remedy = 'start it, or give the id from its log with --ensemble';
+      const problem = `the peer of ${file} does not tell its ensemble (${error.message})`;
+      return fail(`${problem}; ${remedy}`, ExitCode.unexpected);
+    }
+    const isOfFile =
+      error instanceof ConfigError ||
+      error instanceof NotAllowedError ||
+      error instanceof SecretFileError;
+    if (!isOfFile) throw error;
+    return fail(error.message);
+  }
+}
+
+async function act(action: Action, file: string, { ensemble }: MqttOptions): Promise<number> {
+  if (ensemble !== undefined && !isEnsembleId(ensemble)) {
+    return fail("--ensemble must be 16 hexadecimal digits, the field `ensemble` in the peer's log");
+  }
+  const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadOwnConfig(file);
+  if (mqtt === undefined) return fail(`${file} names no broker: set picket.mqtt.url`);
+  const own = ensemble ?? (await askEnsembleId({ host: clientPortAddress, port: clientPort }));
+  if (own === undefined) {
+    const remedy = 'it gets one when a peer of this version with picket.mqtt.url leads';
+    return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
+  }
+  const client = await openCursor(mqtt);
+  try {
+    const owner = client.cursor?.ensemble;
+    const topic = `The topic ${mqtt.topic} at ${mqtt.url}`;
+    if (action === 'resync' && (owner ?? own) === own) {
+      if (await client.resync(own)) return say(`${topic} has been published again.`);
+      return say(`${topic} is being published again; picket status shows when that is complete.`);
+    }
+    if (owner === own) return say(`${topic} belongs to this ensemble (${own}).`);
+    if (action === 'take-over') {
+      await client.giveTo(own);
+      return say(`${topic} now belongs to this ensemble (${own}).`);
+    }
+    if (owner === undefined) return say(`${topic} belongs to no ensemble yet.`);
+    say(`${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`);
+    say('To keep both, set another picket.mqtt.topic.');
+    say(`To replace the retained znodes of the other: ${takeOverCommand(file)}`);
+    return ExitCode.invalidInvocation;
+  } finally {
+    await client.close();
+  }
+}
+
+function say(line: string): ExitCode {
+  process.stdout.write(`${line}\n`);
+  return ExitCode.ok;
+}
+
+function fail(message: string, exitCode: ExitCode = ExitCode.invalidInvocation): ExitCode {
+  process.stderr.write(`${message}\n`);
+  return exitCode;
+}

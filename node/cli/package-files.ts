@@ -1,0 +1,17 @@
+/** Locates the files of the installed package. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+/** Every bundle that contains this module is three levels below the package, as the module is. */
+export const PACKAGE_DIR = fileURLToPath(new URL('../../..', import.meta.url));
+export const MAIN_FILE = fileURLToPath(new URL('../cli/main.js', import.meta.url));
+
+export function packageVersion(): string {
+  const text = fs.readFileSync(path.join(PACKAGE_DIR, 'package.json'), 'utf8');
+  const manifest: unknown = JSON.parse(text);
+  if (typeof manifest === 'object' && manifest !== null && 'version' in manifest) {
+    return String(manifest.version);
+  }
+  throw new Error('package.json has no version: the installation is incomplete, install again');
+}

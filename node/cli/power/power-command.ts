@@ -1,0 +1,131 @@
+/**
+ * `picket power`: gives an order to the host of this board, which carries it out or passes it on
+ * to the host that reaches the relay. It switches nothing itself.
+ */
+import process from 'node:process';
+import {
+  type End,
+  type Order,
+  type Outcome,
+  plainOrder,
+} from '../../../firmware-host/host/power/orders.ts';
+import { NUMBER_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { boardNamed } from '../../core/boards/board-name.ts';
+import { printableLines } from '../../core/printable.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { asTyped } from '../invocation.ts';
+import { askOwnHost } from './ask-own-host.ts';
+import { loadOwnConfig, NotAllowedError } from './own-config.ts';
+import { powerLines } from './power-text.ts';
+import { isUnderSudo, repeatCommand } from './repeat-line.ts';
+
+export type Action = 'status' | 'off' | 'on' | 'cycle';
+
+export interface PowerOptions {
+  readonly config: string;
+  /** In milliseconds. */
+  readonly for?: number;
+  readonly now: boolean;
+  readonly anyway?: number;
+  readonly json: boolean;
+}
+
+/** Where its words go: standard output and standard error. */
+export interface Printer {
+  readonly print: (text: string) => void;
+  readonly printError: (text: string) => void;
+}
+
+const STANDARD: Printer = {
+  print: (text) => void process.stdout.write(printableLines(text)),
+  printError: (text) => void process.stderr.write(printableLines(text)),
+};
+
+export const CONFIG_DEFAULT = '/etc/picket/zoo.cfg';
+const OFF_MS_DEFAULT = 600_000;
+const CYCLE_MS_DEFAULT = 5000;
+
+const EXIT_CODES: Readonly<Record<End, ExitCode>> = {
+  done: ExitCode.ok,
+  needed: ExitCode.boardNeeded,
+  failed: ExitCode.notSwitched,
+  notHere: ExitCode.notSwitched,
+};
+
+/** Resolves to the exit code. */
+export async function runPower(
+  action: Action,
+  board: string | undefined,
+  options: PowerOptions,
+  { print, printError } = STANDARD,
+): Promise<number> {
+  const fail = (message: string, code: ExitCode): number => {
+    printError(`picket power: ${asTyped(message)}\n`);
+    return code;
+  };
+  let config: PeerConfig;
+  try {
+    config = loadOwnConfig(options.config);
+  } catch (error) {
+    if (error instanceof NotAllowedError) return fail(error.message, ExitCode.notSwitched);
+    if (!(error instanceof ConfigError)) throw error;
+    return fail(error.message, ExitCode.invalidInvocation);
+  }
+  const order = orderOf(action, board, options, config);
+  if (typeof order === 'string') return fail(order, ExitCode.invalidInvocation);
+  let outcome: Outcome;
+  try {
+    outcome = await askOwnHost(config, order, (text, isProgress) => {
+      // With --json, programs take the last line of standard error for the last step.
+      if (!(isProgress && options.json)) printError(`${text}\n`);
+    });
+  } catch (error) {
+    return fail(error instanceof Error ? error.message : String(error), ExitCode.notSwitched);
+  }
+  const lines = linesOf(outcome, order, config, board === undefined);
+  const text = options.json ? JSON.stringify(outcome, null, 2) : asTyped(lines.join('\n'));
+  print(`${text}\n`);
+  return EXIT_CODES[outcome.end];
+}
+
+/** Or what is wrong with the arguments. */
+function orderOf(
+  action: Action,
+  name: string | undefined,
+  options: PowerOptions,
+  { servers }: PeerConfig,
+): Order | string {
+  if (name === undefined) {
+    if (action === 'status') return plainOrder(action);
+    return `say which board: picket power ${action} BOARD`;
+  }
+  const board = boardNamed(name, servers);
+  if (typeof board === 'string') return board;
+  if (action === 'on' || action === 'status') return plainOrder(action, board.sid);
+  return {
+    deed: action,
+    sid: board.sid,
+    forMs: options.for ?? (action === 'off' ? OFF_MS_DEFAULT : CYCLE_MS_DEFAULT),
+    isNow: options.now,
+    anyway: options.anyway ?? null,
+  };
+}
+
+function linesOf(
+  { end, text, number, boards }: Outcome,
+  order: Order,
+  { servers, file }: PeerConfig,
+  isAboutAll: boolean,
+): string[] {
+  const { deed, sid } = order;
+  if (deed === 'status' && end === 'done') {
+    const shown = servers.filter((server) => isAboutAll || server.sid === sid);
+    return powerLines(shown, boards);
+  }
+  if (number === null) return [text];
+  const typed = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
+  const how = `If you want it all the same, say so within ${NUMBER_MINUTES} minutes:`;
+  return [text, how, `  ${repeatCommand(order, number, typed)}`];
+}

@@ -1,0 +1,300 @@
+/**
+ * The entry to the shell of `picket cli`. Lines come in from a prompt, a pipe or the arguments of
+ * the process, results and errors go out through `CliOutput`, in zkCli's words. Never does a
+ * command print past that, and never is a text changed that scripts for zkCli wait for.
+ *
+ * This file runs one command a line. It has the numbered history, and the client that `connect` and
+ * `close` replace.
+ */
+
+import { hasCode } from '../../client/client-error.ts';
+import type { SessionEvent } from '../../client/client-session.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
+import type { WatchEventType } from '../../client/watch-registry.ts';
+import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
+import { ErrorCode } from '../../core/request/error-code.ts';
+import { packageVersion } from '../package-files.ts';
+import { refusalReason } from '../refusal-reason.ts';
+import { CliError, EXIT_NOT_FOUND, errorText, NotConnectedError } from './cli-error.ts';
+import { type CliOutput, type Command, runCommand } from './command.ts';
+import { ENSEMBLE_COMMANDS } from './ensemble-commands.ts';
+import { parseFlags } from './flags.ts';
+import { CLI_USAGE, type CliOptions } from './options.ts';
+import { QUOTA_COMMANDS } from './quota-commands.ts';
+import { READ_COMMANDS } from './read-commands.ts';
+import { ROOM, reasonOfRefusal } from './room.ts';
+import { WATCH_COMMANDS } from './watch-commands.ts';
+import { splitWords } from './words.ts';
+import { WRITE_COMMANDS } from './write-commands.ts';
+
+/** `history` shows this many before the present one. */
+const HISTORY_SHOWN = 10;
+/** Older lines can no longer be redone. */
+const HISTORY_MAX = 10_000;
+
+const COMMANDS = new Map(
+  [
+    ...READ_COMMANDS,
+    ...WRITE_COMMANDS,
+    ...WATCH_COMMANDS,
+    ...QUOTA_COMMANDS,
+    ...ENSEMBLE_COMMANDS,
+    ROOM,
+  ].map((command) => [command.name, command]),
+);
+
+type BuiltIn = (shell: Shell, words: readonly string[]) => Promise<void> | void;
+
+/** The commands about the shell itself: name, usage, action. */
+const BUILT_INS = new Map<string, readonly [string, BuiltIn]>([
+  ['close', ['', (shell) => shell.close()]],
+  ['connect', ['host:port', (shell, words) => shell.connect(words[0])]],
+  ['exit', ['', (shell) => shell.quit()]],
+  ['help', ['', (shell) => shell.help()]],
+  ['history', ['', (shell) => shell.showHistory()]],
+  ['printwatches', ['on|off', (shell, words) => shell.printWatches(words[0])]],
+  ['quit', ['', (shell) => shell.quit()]],
+  ['redo', ['cmdno', (shell, words) => shell.redo(words[0])]],
+  ['version', ['', (shell, words) => shell.showVersion(words)]],
+]);
+
+export class Shell {
+  private readonly options: CliOptions;
+  private readonly output: CliOutput;
+  private readonly history = new Map<number, string>();
+  private client: ZooKeeperClient;
+  private host: string;
+  private count = 0;
+  private showsWatches = true;
+  private isSilent = false;
+  private status = 0;
+  private hasQuit = false;
+  private readonly failuresTold = new Set<string>();
+  private readonly beingAsked = new Set<string>();
+  private readonly disposal = new AbortController();
+
+  /** Begins to connect. Throws an Error on an invalid connect string. */
+  constructor(options: CliOptions, output: CliOutput) {
+    this.options = options;
+    this.output = output;
+    this.host = options.server;
+    this.client = this.open(options.server);
+  }
+
+  /** `[zk: localhost:2181(CONNECTED) 0] `, exactly as zkCli. */
+  get prompt(): string {
+    return `[zk: ${this.host}(${this.client.state}) ${this.count}] `;
+  }
+
+  /** The exit code of the last command, which becomes that of the process. */
+  get exitCode(): number {
+    return this.status;
+  }
+
+  /** True after `quit`: no further line is to be run. */
+  get isOver(): boolean {
+    return this.hasQuit;
+  }
+
+  /** The names of all commands, sorted. */
+  static commandNames(): string[] {
+    return [...COMMANDS.keys(), ...BUILT_INS.keys()].sort();
+  }
+
+  /** The options of a command, each with its dash. */
+  static optionsOf(name: string): string[] {
+    const command = COMMANDS.get(name);
+    if (command === undefined) return [];
+    const letters = [...command.letters.replaceAll(':', '')];
+    return [...letters, ...(command.names ?? [])].map((option) => `-${option}`);
+  }
+
+  /** The usage of every command, sorted by name. */
+  static usageLines(): string[] {
+    return Shell.commandNames().map((name) => {
+      const usage = COMMANDS.get(name)?.usage ?? BUILT_INS.get(name)?.[0] ?? '';
+      return `\t${name} ${usage}`;
+    });
+  }
+
+  /** Runs one line and counts it; a blank one does nothing. Never rejects. */
+  async runLine(line: string): Promise<void> {
+    const words = splitWords(line);
+    if (words.length === 0) return;
+    this.history.set(this.count, line);
+    this.history.delete(this.count - HISTORY_MAX);
+    await this.runWords(words);
+    this.count += 1;
+  }
+
+  /** Runs a command that is already split into words, and keeps its exit code. Never rejects. */
+  async runWords(words: readonly string[]): Promise<void> {
+    try {
+      await this.dispatch(words);
+      // `quit` keeps the exit code of the command before it.
+      if (!this.hasQuit) this.status = 0;
+    } catch (error) {
+      const isFailure = !(error instanceof NotConnectedError);
+      if (isFailure) this.output.err(errorText(error));
+      else this.output.out(error.message);
+      await this.explain(error, words);
+      const code = error instanceof CliError ? error.exitCode : 1;
+      this.status = isFailure ? code : 0;
+    }
+  }
+
+  /** Resolves when the client is connected, or after `limitMs`. */
+  async connected(limitMs: number): Promise<void> {
+    const { client } = this;
+    let timer: NodeJS.Timeout | undefined;
+    const limit = new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, limitMs);
+    });
+    await Promise.race([client.connect().catch(() => undefined), limit]);
+    clearTimeout(timer);
+  }
+
+  /** The children of a path, for completion; empty when there are none or the server is away. */
+  async childrenOf(path: string): Promise<string[]> {
+    if (!this.client.state.startsWith('CONNECTED')) return [];
+    return await this.client.getChildren(path).catch(() => []);
+  }
+
+  /** Ends the session without a message, because the input is over. */
+  async dispose(): Promise<void> {
+    this.isSilent = true;
+    this.disposal.abort();
+    await this.client.close();
+  }
+
+  // The built-in commands.
+
+  async close(): Promise<void> {
+    refuseOver(this.client);
+    await this.client.close();
+  }
+
+  async connect(host = this.host): Promise<void> {
+    const previous = this.client;
+    this.client = this.open(host);
+    this.host = host;
+    await previous.close();
+  }
+
+  async quit(): Promise<void> {
+    this.hasQuit = true;
+    await this.client.close();
+  }
+
+  help(): void {
+    this.output.out(CLI_USAGE);
+    for (const line of Shell.usageLines()) this.output.out(line);
+  }
+
+  showHistory(): void {
+    for (let i = Math.max(0, this.count - HISTORY_SHOWN); i <= this.count; i += 1) {
+      this.output.out(`${i} - ${this.history.get(i) ?? 'null'}`);
+    }
+  }
+
+  printWatches(value: string | undefined): void {
+    if (value === undefined) {
+      this.output.out(`printwatches is ${this.showsWatches ? 'on' : 'off'}`);
+    } else {
+      this.showsWatches = value === 'on';
+    }
+  }
+
+  async redo(number: string | undefined): Promise<void> {
+    if (number === undefined || !/^\d+$/.test(number)) {
+      throw new CliError('redo takes the number of a command: see history');
+    }
+    const line = Number(number) < this.count ? this.history.get(Number(number)) : undefined;
+    if (line === undefined) throw new CliError('Command index out of range');
+    const words = splitWords(line);
+    if (words[0] === 'redo') throw new CliError('No redoing redos');
+    this.history.set(this.count, line);
+    await this.dispatch(words);
+  }
+
+  showVersion(words: readonly string[]): void {
+    if (parseFlags('', words).operands.length > 0) throw new CliError('version ');
+    this.output.out(`Picket CLI version: ${packageVersion()}`);
+  }
+
+  /** After a SystemError, prints what is full on the server. */
+  private async explain(error: unknown, [name]: readonly string[]): Promise<void> {
+    if (!hasCode(error, ErrorCode.systemError)) return;
+    // A full tree refuses writes only; of the other commands, watches may find no room.
+    const isWrite = [...WRITE_COMMANDS, ...QUOTA_COMMANDS].some((command) => command.name === name);
+    const reason = await reasonOfRefusal(this.client.server, !isWrite);
+    if (reason !== null) this.output.err(reason);
+  }
+
+  private async dispatch(words: readonly string[]): Promise<void> {
+    const [name = '', ...rest] = words;
+    const builtIn = BUILT_INS.get(name)?.[1];
+    if (builtIn !== undefined) {
+      await builtIn(this, rest);
+      return;
+    }
+    const command: Command | undefined = COMMANDS.get(name);
+    if (command === undefined) {
+      this.output.err(CLI_USAGE);
+      for (const line of Shell.usageLines()) this.output.err(line);
+      throw new CliError(`Command not found: Command not found ${name}`, EXIT_NOT_FOUND);
+    }
+    const { client, output } = this;
+    // Wrong arguments are reported before the wait for a server, and without one.
+    await runCommand(
+      command,
+      {
+        out: (line) => output.out(line),
+        err: (line) => output.err(line),
+        get client() {
+          refuseOver(client);
+          return client;
+        },
+      },
+      rest,
+    );
+  }
+
+  private open(host: string): ZooKeeperClient {
+    const client = new ZooKeeperClient({
+      connectString: host,
+      sessionTimeoutMs: this.options.timeoutMs,
+      canBeReadOnly: this.options.readOnly,
+      onState: (event) => this.show(event, 'None', null),
+      onWatch: ({ type, path }) => this.show('SyncConnected', type, path),
+      onConnectFailure: (server, reason) => void this.tellFailure(server, reason),
+    });
+    // Each command waits for the connection itself and reports a failure.
+    client.connect().catch(() => undefined);
+    return client;
+  }
+
+  private show(state: SessionEvent, type: WatchEventType, path: string | null): void {
+    if (this.isSilent || !this.showsWatches) return;
+    // Printed in one piece, because a terminal shows it above the line that is being edited.
+    const event = `WatchedEvent state:${state} type:${type} path:${path}`;
+    this.output.out(`\nWATCHER::\n\n${event}`);
+  }
+
+  /** Prints each failure once for each server and reason, because the client goes on trying. */
+  private async tellFailure(server: string, failure: Error): Promise<void> {
+    const [address] = parseConnectString(server).hosts;
+    if (this.isSilent || address === undefined || this.beingAsked.has(server)) return;
+    this.beingAsked.add(server);
+    const reason = await refusalReason(address, failure, this.disposal.signal);
+    this.beingAsked.delete(server);
+    const line = `Cannot connect to ${server}: ${reason}; still trying`;
+    if (this.failuresTold.has(line)) return;
+    this.failuresTold.add(line);
+    this.output.err(line);
+  }
+}
+
+function refuseOver({ state }: ZooKeeperClient): void {
+  if (state === 'CLOSED' || state === 'AUTH_FAILED') throw new NotConnectedError();
+}

@@ -1,0 +1,56 @@
+/**
+ * `picket status`: says how an ensemble is, asked of any one of its servers, from any machine, also
+ * while nobody leads. Its exit code tells a script the same.
+ */
+import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { askAny, silenceText } from './ask-any.ts';
+import { type EnsembleStatus, ensembleStatus } from './ensemble-status.ts';
+import { plainLines } from './plain-answer.ts';
+import { statusLines } from './status-text.ts';
+
+export interface StatusOptions {
+  /** One server is enough; of several, the first that has a leader counts. */
+  readonly server: string;
+  readonly json: boolean;
+  /** Say also what each board is. */
+  readonly facts: boolean;
+}
+
+const EXIT_CODES: Readonly<Record<EnsembleStatus['state'], ExitCode>> = {
+  well: ExitCode.ok,
+  impaired: ExitCode.impaired,
+  noQuorum: ExitCode.noQuorum,
+};
+
+/** Resolves to the exit code. */
+export async function runStatus({ server, json, facts }: StatusOptions): Promise<number> {
+  let hosts: readonly HostPort[];
+  try {
+    ({ hosts } = parseConnectString(server));
+  } catch (error) {
+    process.stderr.write(`picket status: ${error instanceof Error ? error.message : error}\n`);
+    return ExitCode.invalidInvocation;
+  }
+  const { server: asked, answer } = await askAny(hosts);
+  const name = formatHostPort(asked);
+  const print = (report: object, lines: readonly string[]): void => {
+    process.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`);
+  };
+  switch (answer.kind) {
+    case 'silent':
+      process.stderr.write(`picket status: ${silenceText(hosts)}\n`);
+      return ExitCode.notAsked;
+    case 'plain':
+      print({ server: name, srvr: answer.lines }, plainLines(name, answer.lines));
+      return ExitCode.notAsked;
+    case 'boards': {
+      const { boards } = answer;
+      const status = await ensembleStatus(boards, asked.port);
+      const { version, askedSid } = boards;
+      const lines = statusLines(status, askedSid, facts);
+      print({ server: name, version, askedSid, ...status }, lines);
+      return EXIT_CODES[status.state];
+    }
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * `picket export SOURCE --to PLACE`: writes the tree of a stopped Picket peer as a data directory
+ * that Apache ZooKeeper starts from.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { isApacheLog, VERSION_DIRECTORY } from '../../apache/files.ts';
+import { readApacheSnapshot } from '../../apache/snapshot-file.ts';
+import { writeApacheSnapshot } from '../../apache/write-snapshot.ts';
+import type { DataTree } from '../../core/tree/data-tree.ts';
+import { ownerKind } from '../../core/tree/owner.ts';
+import { epochOf, formatZxid } from '../../core/zxid.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { picketDirectoriesOf } from './config-directories.ts';
+import { readPicketData } from './picket-data.ts';
+import { Progress } from './progress.ts';
+import { publishWhole, TargetExistsError, unfinishedIn } from './staging.ts';
+import { runTool } from './tool-errors.ts';
+import { TreeCheck } from './tree-check.ts';
+import type { Epochs } from './write-picket-data.ts';
+
+export interface ExportOptions {
+  readonly to: string;
+  readonly logDir?: string;
+}
+
+/** `place` is the peer's zoo.cfg or its dataDir. Resolves to the exit code. */
+export function runExport(place: string, options: ExportOptions): Promise<number> {
+  const progress = new Progress();
+  return runTool(progress, async () => {
+    const { tree, history } = readPicketData(picketDirectoriesOf(place, options.logDir));
+    for (const damage of history.damagedSnapshots) process.stderr.write(`warning: ${damage}\n`);
+    const { dataDir: target, dataLogDir } = picketDirectoriesOf(options.to, undefined);
+    refuseOldLog(dataLogDir);
+    const currentEpoch = Math.max(history.currentEpoch, epochOf(tree.lastZxid));
+    const epochs = {
+      currentEpoch,
+      acceptedEpoch: Math.max(history.promisedEpoch, currentEpoch),
+    };
+    const idFile = path.join(target, 'myid');
+    const paths = [path.join(target, VERSION_DIRECTORY)];
+    if (!fs.existsSync(idFile)) paths.unshift(idFile);
+    await publishWhole(paths, async () => {
+      const directory = unfinishedIn(target);
+      await write(path.join(directory, VERSION_DIRECTORY), tree, epochs, progress);
+      fs.writeFileSync(path.join(directory, 'myid'), `${history.sid}\n`, { flush: true });
+    });
+    process.stdout.write(`${report(tree, currentEpoch, target)}\n`);
+    return ExitCode.ok;
+  });
+}
+
+/** Refuses a target with logs: ZooKeeper would apply them to the exported tree. */
+function refuseOldLog(dataLogDir: string): void {
+  const directory = path.join(dataLogDir, VERSION_DIRECTORY);
+  const names = fs.existsSync(directory) ? fs.readdirSync(directory) : [];
+  const log = names.find(isApacheLog);
+  if (log !== undefined) throw new TargetExistsError(path.join(directory, log));
+}
+
+async function write(
+  directory: string,
+  tree: DataTree,
+  epochs: Epochs,
+  progress: Progress,
+): Promise<void> {
+  fs.mkdirSync(directory);
+  const snapshot = path.join(directory, `snapshot.${tree.lastZxid.toString(16)}`);
+  let written = 0;
+  const onBytes = (count: number): void => {
+    written += count;
+    progress.show('writing', written / Math.max(written, estimatedBytes(tree)));
+  };
+  writeApacheSnapshot(snapshot, tree, onBytes, epochs.currentEpoch);
+  const check = new TreeCheck(tree, snapshot);
+  let read = 0;
+  await readApacheSnapshot(snapshot, check, (count) => {
+    read += count;
+    progress.show('reading it back', read / written);
+  });
+  check.finish();
+  for (const [name, epoch] of Object.entries(epochs)) {
+    fs.writeFileSync(path.join(directory, name), String(epoch), { flush: true });
+  }
+}
+
+/** The expected size of the file: paths and data, and the fields between them. */
+function estimatedBytes(tree: DataTree): number {
+  return tree.approximateDataSize + 76 * tree.nodeCount;
+}
+
+function report(tree: DataTree, epoch: number, target: string): string {
+  const lines = [
+    `tree      ${tree.nodeCount} znodes, ${tree.ephemeralsCount} of them ephemeral, ` +
+      `${tree.sessions.size} sessions`,
+    `state     epoch ${epoch}, zxid ${formatZxid(tree.lastZxid)}`,
+    `digest    ${tree.digest.text}`,
+    `wrote     ${target}; read back and compared`,
+    '',
+    'A standalone server can start now. For an ensemble, copy the directory to every server, each',
+    'with its own myid, before the first one starts. Take the peer with the highest epoch, and',
+    'among those the highest zxid: it alone has all that was acknowledged.',
+  ];
+  const withTtl = [...tree.transientNodes()].filter(
+    ({ ephemeralOwner }) => ownerKind(ephemeralOwner) === 'ttl',
+  ).length;
+  if (withTtl > 0) {
+    lines.push(
+      `There are ${withTtl} TTL znodes: without -Dzookeeper.extendedTypesEnabled=true ZooKeeper`,
+      'takes them for ephemerals without a session and deletes them when it starts.',
+    );
+  }
+  return lines.join('\n');
+}

@@ -1,0 +1,157 @@
+/**
+ * `picket import SOURCE --to PLACE`: turns the data of an Apache ZooKeeper server, or a backup from
+ * the AdminServer, into those of a Picket peer. The source is only read.
+ */
+
+import path from 'node:path';
+import process from 'node:process';
+import { isBackupFile, restoreBackup } from '../../apache/backup-file.ts';
+import { ApacheDataMissingError, ServerRunsError } from '../../apache/errors.ts';
+import { type RestoredTree, type RestoreOptions, restoreApacheTree } from '../../apache/restore.ts';
+import { readMyId } from '../../config/my-id.ts';
+import { SID_RANGE } from '../../config/sid.ts';
+import { readTextIfThere } from '../../config/written-text.ts';
+import { printable } from '../../core/printable.ts';
+import { SID_MAX } from '../../core/tree/sessions/session-id-generator.ts';
+import { formatZxid } from '../../core/zxid.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import {
+  type ApacheSource,
+  apacheSourceOf,
+  expectNoLogElsewhere,
+  withWhereabouts,
+} from './apache-source.ts';
+import { isFile, listsServers, picketDirectoriesOf } from './config-directories.ts';
+import type { PicketDirectories } from './picket-data.ts';
+import { Progress } from './progress.ts';
+import { serverOn } from './running-server.ts';
+import { runTool } from './tool-errors.ts';
+import { writePicketData } from './write-picket-data.ts';
+
+export interface ImportOptions {
+  readonly to?: string;
+  readonly logDir?: string;
+  readonly toLogDir?: string;
+  readonly sid?: number;
+  readonly logIsComplete?: boolean;
+  readonly ignoreDigests?: boolean;
+}
+
+/** `place` is a zoo.cfg, a dataDir or a backup. Resolves to the exit code. */
+export function runImport(place: string, options: ImportOptions): Promise<number> {
+  const progress = new Progress();
+  return runTool(progress, async () => {
+    const isBackup = isFile(place) && isBackupFile(place);
+    if (options.to === undefined && (isBackup || !isFile(place))) {
+      process.stderr.write('--to is missing: only with a zoo.cfg as source may it be left out\n');
+      return ExitCode.invalidInvocation;
+    }
+    const reading: Reading = {
+      mustMatchDigests: options.ignoreDigests !== true,
+      onProgress: (file, part) => progress.show(`reading ${path.basename(file)}`, part),
+    };
+    const restored = isBackup
+      ? await restoreBackup(place, reading)
+      : await restore(apacheSourceOf(place, options.logDir), options, reading);
+    const directories = targetOf(place, options);
+    // A backup names no server, and a guess would make every board of an ensemble server 1.
+    const usual = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
+    const sid = sidOf(directories.dataDir, options.sid, usual);
+    progress.clear();
+    if (typeof sid === 'string') {
+      process.stderr.write(`${printable(sid)}\n`);
+      return ExitCode.invalidInvocation;
+    }
+    for (const warning of restored.warnings) process.stderr.write(`warning: ${warning}\n`);
+    await writePicketData(directories, sid, restored.tree, restored);
+    process.stdout.write(`${report(restored, directories, sid, isBackup)}\n`);
+    return ExitCode.ok;
+  });
+}
+
+type Reading = Pick<RestoreOptions, 'mustMatchDigests' | 'onProgress'>;
+
+async function restore(
+  source: ApacheSource,
+  options: ImportOptions,
+  reading: Reading,
+): Promise<RestoredTree> {
+  const isLogComplete = options.logIsComplete === true;
+  const server = serverOn(source.dataDir);
+  if (server !== null) throw new ServerRunsError(source.dataDir, server);
+  try {
+    const restored = await restoreApacheTree({ ...source, ...reading, isLogComplete });
+    if (source.dataLogDir === undefined && !isLogComplete) {
+      expectNoLogElsewhere(source.dataDir, restored.tree.lastZxid);
+    }
+    return restored;
+  } catch (error) {
+    throw error instanceof ApacheDataMissingError ? withWhereabouts(error, source) : error;
+  }
+}
+
+/**
+ * Without --to, the peer will start with the server's zoo.cfg, so its data go into the directories
+ * of that file.
+ */
+function targetOf(place: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
+  if (to !== undefined) return picketDirectoriesOf(to, toLogDir);
+  const source = apacheSourceOf(place, logDir);
+  return picketDirectoriesOf(source.dataDir, toLogDir ?? source.dataLogDir);
+}
+
+/** The sid in `myid` of the target counts. A string says what is wrong. */
+function sidOf(dataDir: string, asked: number | undefined, usual: number | null): number | string {
+  const file = path.join(dataDir, 'myid');
+  const sid = readMyId(file, readTextIfThere) ?? asked ?? usual;
+  if (sid === null)
+    return `${file} is missing: give --sid N, with the N of this board's server line`;
+  if (typeof sid === 'string') return sid;
+  if (sid > SID_MAX) return `the server has the id ${sid}: give the peer a --sid ${SID_RANGE}`;
+  if (asked === undefined || asked === sid) return sid;
+  return `${file} says ${sid}: correct it, or leave --sid out`;
+}
+
+const AFTER_DIRECTORY = [
+  'A standalone peer can start now. For an ensemble, import the same directory on every board,',
+  'each with its own --sid, before the first peer starts. Take the directory of the server with',
+  'the highest epoch, and among those the highest zxid: it alone has all that was acknowledged.',
+];
+const AFTER_BACKUP = [
+  'A standalone peer can start now. For an ensemble, import the same file on every board, each',
+  'with its own --sid, before the first peer starts.',
+];
+
+function report(
+  restored: RestoredTree,
+  { dataDir, dataLogDir }: PicketDirectories,
+  sid: number,
+  isBackup: boolean,
+): string {
+  const { tree, currentEpoch, transactions, snapshot } = restored;
+  const places = [...new Set([dataDir, dataLogDir])].join(' and ');
+  const read =
+    snapshot === null
+      ? `a complete log of ${transactions} transactions, without a snapshot`
+      : `${snapshot} and ${transactions} transactions after it`;
+  return [
+    `read      ${isBackup ? snapshot : read}`,
+    `tree      ${tree.nodeCount} znodes, ${tree.ephemeralsCount} of them ephemeral, ` +
+      `${tree.sessions.size} sessions`,
+    `state     epoch ${currentEpoch}, zxid ${formatZxid(tree.lastZxid)}`,
+    `digest    ${tree.digest.text}, ${comparison(restored, isBackup)}`,
+    `wrote     ${places}, for server ${sid}; read back and compared`,
+    '',
+    ...(isBackup ? AFTER_BACKUP : AFTER_DIRECTORY),
+  ].join('\n');
+}
+
+function comparison(restored: RestoredTree, isBackup: boolean): string {
+  const { tree, hasDifference, comparedUntil } = restored;
+  const theirs = isBackup ? "the backup's" : "ZooKeeper's";
+  if (comparedUntil === 0 && isBackup) return 'not compared: the backup has no digest';
+  if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (it does so since 3.6)';
+  if (hasDifference) return `not equal to ${theirs}, ignored as asked`;
+  if (comparedUntil === tree.lastZxid) return `equal to ${theirs}`;
+  return `equal to ${theirs} until ${formatZxid(comparedUntil)}, its last digest`;
+}

@@ -1,0 +1,120 @@
+/**
+ * `picket set-aside FILE`: moves a stopped server's data into a numbered directory beside it, so
+ * that the server can join its ensemble empty. Nothing is deleted or copied, and `myid` stays.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import { loadConfigFile } from '../../config/load-config.ts';
+import type { PeerConfig } from '../../config/peer-config.ts';
+import { quoted } from '../../config/shell-word.ts';
+import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
+import { JournalElsewhereError, StorageError } from '../../log/errors.ts';
+import { lockDirectories } from '../../log/lock/lock-file.ts';
+import { OsDisk } from '../../log/os-disk.ts';
+import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
+import { VOTERS_NAME } from '../../replica/voters-file.ts';
+import { BOOTSTRAP_MARKER } from '../../replica/vouching.ts';
+import { ExitCode } from '../../runtime/exit-codes.ts';
+import { asTyped } from '../invocation.ts';
+import { Progress } from './progress.ts';
+import { runTool } from './tool-errors.ts';
+
+/** The playbooks use the same name. */
+const PREFIX = 'set-aside.';
+
+/** Resolves to the exit code. */
+export function runSetAside(file: string): Promise<number> {
+  return runTool(new Progress(), async () => {
+    const { config } = loadConfigFile(file);
+    const directories = [...new Set([config.dataDir, config.dataLogDir])].filter(fs.existsSync);
+    const lock = lockDirectories(directories);
+    try {
+      process.stdout.write(`${printableLines(setAside(config).join('\n'))}\n`);
+    } finally {
+      lock.release();
+    }
+    return ExitCode.ok;
+  });
+}
+
+function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
+  const inData = (name: string): string => path.resolve(dataDir, name);
+  const journal = path.resolve(dataLogDir, 'journal');
+  const snapshots = inData('snapshots');
+  // A journal on an unmounted disk would return without its ensemble id, and pass for a member's.
+  if (holdsData(snapshots) && !holdsData(journal) && !wasSetAside(journal)) {
+    throw new JournalElsewhereError(journal, snapshots);
+  }
+  // An interruption must not let the server vote with part of its data. It refuses to start on
+  // snapshots without their journal, and the marker would give an empty server a vote.
+  const sources = [
+    inData(BOOTSTRAP_MARKER),
+    journal,
+    ...[ENSEMBLE_NAME, VOTERS_NAME, 'diverged', 'snapshots'].map(inData),
+  ].filter(holdsData);
+  if (sources.length === 0) return [`There is no data to set aside in ${dataDir}.`];
+  const moves = sources.map((source) => ({ source, isInPlace: mustStay(source) }));
+  const parents = moves.map(({ source, isInPlace }) => (isInPlace ? source : path.dirname(source)));
+  const name = unusedName(parents);
+  for (const { source, isInPlace } of moves) {
+    const entries = isInPlace ? dataFilesIn(source) : [source];
+    for (const entry of entries) moveInto(path.join(path.dirname(entry), name), entry);
+  }
+  const targets = [...new Set(parents)].map((parent) => path.join(parent, name));
+  const isWhole = targets.length === 1 && sources.includes(journal);
+  return [
+    `Moved the data to ${targets.join(' and ')}. Nothing was deleted.`,
+    ...(isWhole ? [asTyped(`To read it: picket log dump ${quoted(targets[0] ?? '')}`)] : []),
+    mode === 'standalone'
+      ? 'This server is standalone, so it starts with an empty tree.'
+      : 'Start the server. It copies the tree from the leader of its ensemble.',
+  ];
+}
+
+function holdsData(source: string): boolean {
+  const stat = fs.statSync(source, { throwIfNoEntry: false });
+  return stat !== undefined && (!stat.isDirectory() || dataFilesIn(source).length > 0);
+}
+
+/** Whether an interrupted run may have moved the journal already. */
+function wasSetAside(journal: string): boolean {
+  const place = fs.lstatSync(journal, { throwIfNoEntry: false }) ? journal : path.dirname(journal);
+  return fs.existsSync(place) && fs.readdirSync(place).some((name) => name.startsWith(PREFIX));
+}
+
+/** A link or a mount point puts its directory on another disk, where the new data belongs too. */
+function mustStay(source: string): boolean {
+  const stat = fs.statSync(source);
+  const isElsewhere = stat.dev !== fs.statSync(path.dirname(source)).dev;
+  return stat.isDirectory() && (isElsewhere || fs.lstatSync(source).isSymbolicLink());
+}
+
+/** The newest segments stay longest: the server refuses a journal that lacks its beginning. */
+function dataFilesIn(directory: string): string[] {
+  const names = new OsDisk().listSync(directory).filter((name) => !name.startsWith('picket.'));
+  return names.map((name) => path.join(directory, name));
+}
+
+function unusedName(parents: readonly string[]): string {
+  for (let number = 1; ; number += 1) {
+    const name = `${PREFIX}${number}`;
+    if (!parents.some((parent) => fs.existsSync(path.join(parent, name)))) return name;
+  }
+}
+
+function moveInto(directory: string, entry: string): void {
+  const disk = new OsDisk();
+  try {
+    disk.makeDirectorySync(directory);
+    disk.renameSync(entry, path.join(directory, path.basename(entry)));
+    disk.syncDirectorySync(directory);
+    disk.syncDirectorySync(path.dirname(entry));
+  } catch (error) {
+    const problem = `cannot move ${entry} into ${directory}: ${errorMessage(error)}`;
+    const remedy =
+      'Nothing was deleted. Remove the cause and run this again, as the owner of the data';
+    throw new StorageError('SetAsideError', problem, remedy);
+  }
+}

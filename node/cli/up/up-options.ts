@@ -1,0 +1,31 @@
+/** The options of `picket up`. */
+import type { Command } from 'commander';
+import { DEFAULT_BASE } from '../../config/keys/mqtt-base.ts';
+import { wholeNumber } from '../whole-number.ts';
+import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX, PORT_MAX } from './plan.ts';
+import type { UpArguments } from './up-command.ts';
+
+export function addUpCommand(program: Command, end: (exitCode: number) => void): void {
+  program
+    .command('up')
+    .description('run a local ensemble with an MQTT broker')
+    .option(
+      '--peers <n>',
+      `number of peers (default: as many as the directory holds, else ${PEERS_DEFAULT})`,
+      wholeNumber(1, PEERS_MAX),
+    )
+    .option('--dir <directory>', 'where the peers keep their data', DIR_DEFAULT)
+    .option(
+      '--base-port <port>',
+      `the first peer's client port (default: ${BASE_PORT_DEFAULT}, or a free one)`,
+      wholeNumber(1, PORT_MAX),
+    )
+    .option('--mqtt <url>', 'publish to this broker, and start none')
+    .option('--mqtt-topic <topic>', `base of all topics (default: ${DEFAULT_BASE})`)
+    .option('--mqtt-username <name>', 'user name at that broker')
+    .option('--mqtt-password-file <file>', 'file whose first line is the password')
+    .action(async (options: UpArguments) => {
+      const { runUp } = await import('./up-command.ts');
+      end(await runUp(options));
+    });
+}

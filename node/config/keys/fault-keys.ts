@@ -1,0 +1,49 @@
+/**
+ * The keys about the signals of a board: `picket.fault.SIGNAL` says what may follow from a signal,
+ * `picket.fault.SIGNAL.limit` from where on. They can only make a peer milder: what a signal may do
+ * at most stands in `fault-table.ts`.
+ */
+import { ACTIONS, type FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
+import { gravestOf, LIMITS } from '../../../firmware-host/signals/fault-table.ts';
+import {
+  type FaultAction,
+  SIGNALS,
+  type SignalName,
+} from '../../../firmware-host/signals/signal.ts';
+import type { Settings } from '../settings.ts';
+
+export function readFaults(settings: Settings): FaultRules {
+  const most = new Map<SignalName, FaultAction | 'off'>();
+  const limits = new Map<SignalName, number>();
+  for (const signal of SIGNALS) {
+    const action = readMost(settings, signal);
+    if (action !== undefined) most.set(signal, action);
+    const limit = readLimit(settings, signal);
+    if (limit !== undefined) limits.set(signal, limit);
+  }
+  // What is neither yes nor no is reported where the key is read for the directories.
+  const isTrial = /^(?:true|yes)$/i.test(settings.text('picket.trial') ?? '');
+  return { isTrial, most, limits };
+}
+
+function readMost(settings: Settings, signal: SignalName): FaultAction | 'off' | undefined {
+  const key = `picket.fault.${signal}`;
+  const text = settings.text(key)?.toLowerCase();
+  if (text === undefined) return undefined;
+  const allowed = ACTIONS.slice(0, ACTIONS.indexOf(gravestOf(signal)) + 1);
+  const action = text === 'off' ? text : allowed.find((it) => it === text);
+  if (action !== undefined) return action;
+  const isTooMuch = ACTIONS.some((it) => it === text);
+  const words = ['off', ...allowed];
+  const choice = `must be ${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  settings.problem(key, isTooMuch ? `${choice}: this signal is no reason for more` : choice);
+  return undefined;
+}
+
+function readLimit(settings: Settings, signal: SignalName): number | undefined {
+  const key = `picket.fault.${signal}.limit`;
+  const { range, limit } = LIMITS[signal];
+  if (range === null || settings.text(key) === undefined) return undefined;
+  const [min, max] = range;
+  return settings.decimal(key, { fallback: limit, min, max });
+}

@@ -1,0 +1,207 @@
+/**
+ * Every key ZooKeeper 3.9 reads from zoo.cfg or from a system property, and what Picket does with
+ * it. Nothing in a file is dropped in silence: a key that is known but has no effect here is named
+ * with the reason. Keys that decide who may do what are judged in `access-keys.ts`.
+ */
+
+import { LIMITS } from '../../../firmware-host/signals/fault-table.ts';
+import { SIGNALS } from '../../../firmware-host/signals/signal.ts';
+import { likelyMeant } from '../spelling.ts';
+
+/** notYet: Picket may support it later. notApplicable: Picket has nothing that it could act on. */
+export type KeyStatus = 'supported' | 'notYet' | 'notApplicable';
+
+export interface KnownKey {
+  /** Without the `zookeeper.` prefix. Ends in `.` for a family of keys. */
+  readonly name: string;
+  readonly status: KeyStatus;
+  /** Why it has no effect; empty for a supported key. */
+  readonly note: string;
+  /** Values that ask for what Picket does anyway; they cause no warning. */
+  readonly sameAs: readonly string[];
+}
+
+const SUPPORTED = `
+  tickTime dataDir dataLogDir clientPort clientPortAddress clientPortListenBacklog initLimit
+  syncLimit server. group. weight. peerType minSessionTimeout maxSessionTimeout maxClientCnxns
+  maxCnxns 4lw.commands.whitelist leaderServes globalOutstandingLimit jute.maxbuffer
+  cnxTimeout connectToLearnerMasterLimit electionAlg quorumListenOnAllIPs electionPortBindRetry
+  fastleader.minNotificationInterval fastleader.maxNotificationInterval
+  extendedTypesEnabled standaloneEnabled dynamicConfigFile fsync.warningthresholdms
+  db.autocreate forceSync enforceQuota znode.container.checkIntervalMs znode.container.maxPerMinute
+  znode.container.maxNeverUsedIntervalMs localSessionsEnabled localSessionsUpgradingEnabled
+  metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort
+  metricsProvider.exportJvmInfo readonlymode.enabled
+  nio.sessionlessCnxnTimeout largeRequestMaxBytes largeRequestThreshold throttled_op_wait_time
+  connection_throttle_tokens connection_throttle_fill_time connection_throttle_fill_count
+  connection_throttle_freeze_time connection_throttle_drop_increase
+  connection_throttle_drop_decrease connection_throttle_decrease_ratio
+  connection_throttle_weight_enabled connection_throttle_global_session_weight
+  connection_throttle_local_session_weight connection_throttle_renew_session_weight
+  request_throttle_max_requests request_throttle_stall_time request_throttle_drop_stale
+  request_stale_latency_check request_stale_connection_check
+  admin.enableServer admin.serverAddress admin.serverPort admin.commandURL admin.idleTimeout
+  admin.snapshot.enabled admin.rateLimiterIntervalInMS picket.page picket.http.names
+  picket.isos.port
+  picket.mqtt.url picket.mqtt.topic picket.mqtt.username picket.mqtt.passwordFile
+  picket.mqtt.publish
+  picket.journal.segmentBytes picket.journal.packing picket.journal.flushIntervalMs
+  picket.tree.bytesMax picket.watches.bytesMax
+  picket.heartbeat.intervalMs picket.heartbeat.limitMs picket.leader.stallLimitMs
+  picket.cluster.keyFile picket.clients.electionPatienceMs picket.trial
+  picket.flash.ratedTerabytes picket.flash.dailyBudgetMb picket.domain.
+  picket.ups picket.mainsLost picket.supervisor.port picket.power.
+  picket.host.port picket.host.poweroff`;
+
+/** What may follow from a signal of the board and, where that is a matter of degree, its limit. */
+const FAULTS = SIGNALS.flatMap((signal) => {
+  const key = `picket.fault.${signal}`;
+  return LIMITS[signal].range === null ? key : [key, `${key}.limit`];
+}).join(' ');
+
+/** Some of these keys work; others refuse the start or cause a warning of their own. */
+const ACCESS = `
+  skipACL DigestAuthenticationProvider.superDigest DigestAuthenticationProvider.digestAlg
+  DigestAuthenticationProvider.enabled authProvider. sslQuorum quorum.auth.learnerRequireSasl
+  quorum.auth.serverRequireSasl sessionRequireClientSASLAuth enforce.auth.enabled
+  enforce.auth.schemes admin.forceHttps admin.needClientAuth admin.portUnification`;
+
+const SNAPSHOTS = "Picket's snapshots follow the bytes of the journal";
+const JOURNAL = "Picket's journal has segments of its own, recycled and flushed in groups";
+const PURGE = 'Picket recycles segments and removes old snapshots by itself';
+const JVM = 'there is no Java virtual machine and no thread pool here';
+const TLS = 'Picket has no TLS yet';
+const SASL = 'Picket has no SASL yet';
+const RECONFIG = 'Picket cannot change its membership while running yet';
+const ADMIN = "Picket's AdminServer has no such setting";
+const METRICS = 'Picket serves metrics over plain HTTP and needs no threads for them';
+const LATER = 'not in this version';
+const ENSEMBLE = 'clients that name their ensemble are refused';
+const NOBODY =
+  'ZooKeeper does not read it either; sessionRequireClientSASLAuth is what demands SASL';
+const LEARNERS = 'Picket does not limit how learners synchronise yet';
+const KEEPALIVE = 'Picket always lets the kernel find out about connections that are dead';
+const FIXED = 'Picket always behaves as by default here';
+const DEBUG = 'a debugging aid of the Java server';
+
+/** Keys by reason; `name=value` means that this value asks for what happens anyway. */
+const NOT_YET: ReadonlyArray<readonly [note: string, keys: string]> = [
+  [RECONFIG, 'reconfigEnabled=false'],
+  [ADMIN, 'admin.restore.enabled=false admin.httpVersion=11 admin.'],
+  [METRICS, 'metricsProvider.'],
+  [
+    TLS,
+    `secureClientPort secureClientPortAddress portUnification=false client.portUnification=false
+     sslQuorumReloadCertFiles=false client.certReload=false fips-mode ssl. client.secure
+     netty.server.outstandingHandshake.limit netty.server.earlyDropSecureConnectionHandshakes
+     X509AuthenticationProvider.superUser`,
+  ],
+  [
+    SASL,
+    `quorum.auth.enableSasl=false quorum.auth.kerberos.servicePrincipal kerberos.
+     quorum.auth.learner.saslLoginContext quorum.auth.server.saslLoginContext sasl.
+     quorum.auth.learner.loginContext quorum.auth.server.loginContext allowSaslFailedClients=false
+     maintain_connection_despite_sasl_failure jaasLoginRenew letAnySaslUserDoX superUser
+     superUser.`,
+  ],
+  [
+    LATER,
+    `observerMasterPort=0 observerMaster.sizeLimit oraclePath audit.enable=false
+     audit.impl.class IPAuthenticationProvider.usexforwardedfor=false
+     enableEagerACLCheck=false multiAddress.enabled=false multiAddress.
+     pathStats. digest.enabled observer. emulate353TTLNodes=false`,
+  ],
+  [ENSEMBLE, 'ensembleAuthName'],
+  [NOBODY, 'requireClientAuthScheme'],
+  [LEARNERS, 'leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs'],
+  [
+    LEARNERS,
+    'leader.maxTimeToWaitForEpoch=-1 leaderConnectDelayDuringRetryMs quorumCnxnTimeoutMs=-1',
+  ],
+];
+
+const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
+  [SNAPSHOTS, 'snapCount snapSizeLimitInKb snapshot. serializeLastProcessedZxid.enabled'],
+  [PURGE, 'autopurge.'],
+  [
+    JOURNAL,
+    `preAllocSize txnLogSizeLimitInKb=-1 commitLogCount snapshotSizeFactor flushDelay=0
+     maxWriteQueuePollTime maxBatchSize`,
+  ],
+  [
+    FIXED,
+    `datadir.autocreate=true closeSessionTxn.enabled=true leader.nodelay=true
+     follower.nodelay=true syncEnabled=true observer.syncEnabled=true learner.asyncSending
+     leader.closeSocketAsync learner.closeSocketAsync
+     forward_learner_requests_to_commit_processor_disabled=false jute.maxbuffer.extrasize
+     follower.skipLearnerRequestToNextProcessor=false`,
+  ],
+  [
+    JVM,
+    `serverCnxnFactory nio. commitProcessor. maxReadBatchSize maxCommitBatchSize netty.
+     quorum.cnxn.threads.size jvm.pause. maxResponseCacheSize maxGetChildrenResponseCacheSize
+     watchManagerName watcherCleanThreadsNum watcherCleanIntervalInSeconds
+     watcherCleanThreshold maxInProcessingDeadWatchers bitHashCacheSize intBufferStartingSizeBytes
+     shutdownTimeout jmx. log4j. log.dir root.logger console.threshold`,
+  ],
+  [KEEPALIVE, 'clientTcpKeepAlive=true tcpKeepAlive=true'],
+  [DEBUG, 'messageTracker. test. server.realm'],
+  ['a key of ZooKeeper clients', 'request.timeout disableAutoWatchReset clientCnxnSocket'],
+];
+
+export const KNOWN_KEYS: readonly KnownKey[] = [
+  ...words(`${SUPPORTED} ${FAULTS} ${ACCESS}`).map((name) => ({
+    name,
+    status: 'supported' as const,
+    note: '',
+    sameAs: [],
+  })),
+  ...group('notYet', NOT_YET),
+  ...group('notApplicable', NOT_APPLICABLE),
+];
+
+const KEY_LENGTH_MAX = 100;
+const EXACT = new Map(
+  KNOWN_KEYS.filter(({ name }) => !isFamily(name)).map((key) => [key.name, key]),
+);
+const FAMILIES = KNOWN_KEYS.filter(({ name }) => isFamily(name));
+
+/** What is known of `key`, by its own name or its family; undefined for an unknown key. */
+export function findKnownKey(key: string): KnownKey | undefined {
+  return EXACT.get(key) ?? FAMILIES.find(({ name }) => key.startsWith(name));
+}
+
+/** Turns `zookeeper.X`, the name of the system property, into X where X is a known key. */
+export function canonicalKey(key: string): string {
+  const short = key.startsWith('zookeeper.') ? key.slice('zookeeper.'.length) : key;
+  if (short === 'superDigest') return 'DigestAuthenticationProvider.superDigest';
+  return findKnownKey(short) === undefined ? key : short;
+}
+
+/** The known key that `key` was probably meant to be, or undefined when none is close. */
+export function nearestKnownKey(key: string): string | undefined {
+  if (key.length > KEY_LENGTH_MAX) return undefined;
+  const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];
+  const family = likelyMeant(
+    stem,
+    FAMILIES.map(({ name }) => name),
+  );
+  return family === undefined ? likelyMeant(key, [...EXACT.keys()]) : `${family}${number}`;
+}
+
+function isFamily(name: string): boolean {
+  return name.endsWith('.') || name.endsWith('_');
+}
+
+function words(text: string): string[] {
+  return text.trim().split(/\s+/);
+}
+
+function group(status: KeyStatus, rows: ReadonlyArray<readonly [string, string]>): KnownKey[] {
+  return rows.flatMap(([note, keys]) =>
+    words(keys).map((word) => {
+      const [name = '', same] = word.split('=');
+      return { name, status, note, sameAs: same === undefined ? [] : [same] };
+    }),
+  );
+}

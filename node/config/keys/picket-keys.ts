@@ -1,0 +1,138 @@
+/**
+ * The keys that are Picket's own: the MQTT bridge, the shape of the journal, heartbeats, patience.
+ */
+
+import { LIMITS } from '../../core/limits.ts';
+import { bufferBytes, defaultTreeBytes, usableBytes } from '../../core/memory-budget.ts';
+import type { HeartbeatConfig, JournalConfig, MqttConfig, PeerConfig } from '../peer-config.ts';
+import type { Settings } from '../settings.ts';
+import { BASE_RULE, DEFAULT_BASE, isUsableBase } from './mqtt-base.ts';
+
+export const SEGMENT_BYTES_MIN = 65_536;
+/** A start holds whole segments in memory, and has to fit a board of 1 GB. */
+export const SEGMENT_BYTES_MAX = 64 * 1024 * 1024;
+export const SEGMENT_BYTES_DEFAULT = 4_194_304;
+const TREE_BYTES_MIN = 1_048_576;
+/** Segments are written in whole blocks of the medium. */
+const BLOCK_BYTES = 4096;
+
+const PROTOCOLS = new Set(['mqtt:', 'mqtts:', 'ws:', 'wss:']);
+
+export function readJournalShape(settings: Settings): JournalConfig {
+  const segmentBytes = readSegmentBytes(settings);
+  const isPacked = settings.boolean('picket.journal.packing', false);
+  const interval = { fallback: 0, min: 0, max: 1000 };
+  const key = 'picket.journal.flushIntervalMs';
+  return {
+    segmentBytes,
+    isPacked,
+    flushIntervalMs: settings.integer(key, interval, 'milliseconds'),
+  };
+}
+
+function readSegmentBytes(settings: Settings): number {
+  const key = 'picket.journal.segmentBytes';
+  const range = { fallback: SEGMENT_BYTES_DEFAULT, min: SEGMENT_BYTES_MIN, max: SEGMENT_BYTES_MAX };
+  const bytes = settings.integer(key, range, `a multiple of ${BLOCK_BYTES}`);
+  if (bytes % BLOCK_BYTES === 0) return bytes;
+  settings.problem(key, `must be a multiple of ${BLOCK_BYTES}, the block of the medium`);
+  return SEGMENT_BYTES_DEFAULT;
+}
+
+/** The limits of the tree and of all watches. Their defaults follow from the memory. */
+export function readMemoryLimits(
+  settings: Settings,
+  memoryBytes: number,
+): Pick<PeerConfig, 'memoryBytes' | 'treeBytesMax' | 'watchBytesMax'> {
+  const usable = usableBytes(memoryBytes);
+  const read = (key: string, fallback: number, min: number): number => {
+    const bytes = settings.integer(key, { fallback, min, max: Number.MAX_SAFE_INTEGER }, 'bytes');
+    if (bytes > usable) {
+      const problem = `exceeds the ${usable} bytes that this machine has for data`;
+      settings.warn(key, `${problem}, so the server may run out of memory; lower or remove it`);
+    }
+    return bytes;
+  };
+  const watchBytes = bufferBytes(LIMITS.watchBytesMax, memoryBytes);
+  return {
+    memoryBytes,
+    treeBytesMax: read('picket.tree.bytesMax', defaultTreeBytes(memoryBytes), TREE_BYTES_MIN),
+    watchBytesMax: read('picket.watches.bytesMax', watchBytes, 65_536),
+  };
+}
+
+export function readHeartbeats(settings: Settings): HeartbeatConfig {
+  const ms = { min: 0, max: 60_000 };
+  const key = 'picket.heartbeat.intervalMs';
+  const intervalMs = settings.integer(
+    key,
+    { ...ms, fallback: 100 },
+    'milliseconds, or 0 for none,',
+  );
+  const limitKey = 'picket.heartbeat.limitMs';
+  const limitMs = settings.integer(limitKey, { ...ms, min: 1, fallback: 600 }, 'milliseconds');
+  if (intervalMs > 0 && limitMs < 3 * intervalMs) {
+    settings.problem(limitKey, `must be at least three heartbeats, ${3 * intervalMs} ms`);
+  }
+  const stallKey = 'picket.leader.stallLimitMs';
+  const stall = { ...ms, fallback: 2000 };
+  const stallLimitMs = settings.integer(stallKey, stall, 'milliseconds, or 0 for no limit,');
+  return { intervalMs, limitMs, stallLimitMs };
+}
+
+/** How long clients are kept without a leader. */
+export function readElectionPatience(settings: Settings): number {
+  const key = 'picket.clients.electionPatienceMs';
+  const range = { fallback: 3000, min: 0, max: 60_000 };
+  return settings.integer(key, range, 'milliseconds, or 0 to close connections at once,');
+}
+
+/** Undefined when no broker is configured. */
+export function readMqtt(settings: Settings): MqttConfig | undefined {
+  const url = settings.text('picket.mqtt.url');
+  if (url === undefined) {
+    for (const name of ['topic', 'username', 'passwordFile', 'publish']) {
+      const key = `picket.mqtt.${name}`;
+      if (settings.get(key) !== undefined)
+        settings.warn(key, 'has no effect without picket.mqtt.url');
+    }
+    return undefined;
+  }
+  checkUrl(settings, url);
+  const passwordFile = settings.text('picket.mqtt.passwordFile');
+  const username = settings.text('picket.mqtt.username');
+  if (passwordFile !== undefined && username === undefined) {
+    settings.problemBehind('picket.mqtt.passwordFile', 'needs picket.mqtt.username beside it');
+  }
+  return { url, topic: readTopic(settings), username, passwordFile, ...readPublish(settings) };
+}
+
+function readPublish(settings: Settings): Pick<MqttConfig, 'publishesAll'> {
+  const key = 'picket.mqtt.publish';
+  const text = settings.text(key) ?? 'public';
+  if (text === 'all') return { publishesAll: true };
+  if (text !== 'public') {
+    settings.problem(key, 'must be public (only data that world:anyone may read) or all');
+  }
+  return {};
+}
+
+function checkUrl(settings: Settings, text: string): void {
+  const key = 'picket.mqtt.url';
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !PROTOCOLS.has(url.protocol) || url.hostname === '') {
+    settings.problem(key, 'must be a broker like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
+  } else if (url.username !== '' || url.password !== '') {
+    settings.problemWithoutValue(
+      key,
+      'must not hold credentials; use picket.mqtt.username and picket.mqtt.passwordFile',
+    );
+  }
+}
+
+function readTopic(settings: Settings): string {
+  const key = 'picket.mqtt.topic';
+  const topic = settings.text(key) ?? DEFAULT_BASE;
+  if (!isUsableBase(topic)) settings.problem(key, BASE_RULE);
+  return topic;
+}

@@ -1,0 +1,210 @@
+/**
+ * The keys about the power of boards: `picket.supervisor.port` is the line to the supervisor, and
+ * `picket.power.N=DRIVER,name=value,…` the device that switches server N. A mistake here cuts the
+ * power of the wrong board, so nothing is guessed that the wiring decides.
+ */
+import { type ReadMembership, serverOfKey } from '../membership.ts';
+import type { MqttConfig } from '../peer-config.ts';
+import type { Settings } from '../settings.ts';
+import type { Contact, NetworkAccess, PowerLine } from './power-line.ts';
+import { PowerOptions } from './power-options.ts';
+
+const PREFIX = 'picket.power.';
+const PORT_KEY = 'picket.supervisor.port';
+const WIRED = ['port', 'relay', 'contact'];
+const NETWORKED = ['url', 'topic', 'broker', 'username', 'passwordFile', 'relay', 'contact'];
+
+const DRIVERS = ['supervisor', 'lcus', 'numato', 'devantech', 'tasmota', 'shelly'] as const;
+const OPTIONS: Readonly<Record<PowerLine['driver'], readonly string[]>> = {
+  supervisor: ['board'],
+  lcus: WIRED,
+  numato: WIRED,
+  devantech: WIRED,
+  tasmota: NETWORKED,
+  shelly: [...NETWORKED, 'generation'],
+};
+
+export interface PowerSurroundings {
+  readonly membership: ReadMembership;
+  /** The broker for devices that name none. */
+  readonly mqtt: MqttConfig | undefined;
+}
+
+/** The serial port of the supervisor; undefined where there is none. */
+export function readSupervisorPort(settings: Settings): string | undefined {
+  const port = settings.text(PORT_KEY);
+  if (port === undefined || port.startsWith('/')) return port;
+  settings.problem(PORT_KEY, 'must be the path of a serial port, like /dev/serial0');
+  return undefined;
+}
+
+/** What switches the power of each server, by its number. */
+export function readPower(
+  settings: Settings,
+  surroundings: PowerSurroundings,
+): ReadonlyMap<number, PowerLine> {
+  const power = new Map<number, PowerLine>();
+  for (const [key, { value }] of settings.entries()) {
+    if (!key.startsWith(PREFIX)) continue;
+    if (/password\s*=|:\/\/[^/,]*@/i.test(value)) {
+      const remedy = 'write it into the first line of a file, and name that with passwordFile=…';
+      settings.problemWithoutValue(key, `must not hold a password; ${remedy}`);
+      continue;
+    }
+    const sid = serverOfKey(settings, key, PREFIX, surroundings.membership);
+    if (sid === undefined) continue;
+    const line = readLine(settings, value, surroundings);
+    const other = typeof line === 'string' ? undefined : sharing(power, line);
+    if (typeof line === 'string') settings.problem(key, line);
+    else if (other !== undefined) {
+      settings.problem(key, `is the same switch as ${PREFIX}${other}; each board needs its own`);
+    } else {
+      nameUnsteadyPort(settings, key, line);
+      power.set(sid, line);
+    }
+  }
+  return power;
+}
+
+/** The line, or a string that says what is wrong with it. */
+function readLine(
+  settings: Settings,
+  text: string,
+  surroundings: PowerSurroundings,
+): PowerLine | string {
+  const [name = '', ...parts] = text.split(',');
+  const driver = DRIVERS.find((it) => it === name.trim().toLowerCase());
+  if (driver === undefined) {
+    return `must begin with a device that Picket knows: ${DRIVERS.join(', ')}`;
+  }
+  const options = new PowerOptions(parts);
+  const [unknown] = options.unknown(OPTIONS[driver]);
+  if (unknown !== undefined) {
+    options.wrong(`${driver} has no option ${unknown}; it has ${OPTIONS[driver].join(', ')}`);
+  }
+  const line = readOptions(driver, options, surroundings);
+  if (driver === 'supervisor' && settings.get(PORT_KEY) === undefined) {
+    options.wrong(`needs ${PORT_KEY}, like ${PORT_KEY}=/dev/serial0`);
+  }
+  return options.problem ?? line;
+}
+
+function readOptions(
+  driver: PowerLine['driver'],
+  options: PowerOptions,
+  surroundings: PowerSurroundings,
+): PowerLine {
+  switch (driver) {
+    case 'supervisor':
+      return { driver, board: options.whole('board', [1, 6]) };
+    case 'lcus':
+    case 'devantech': {
+      const relay = options.whole('relay', [1, 8]);
+      return { driver, port: readPort(options), relay, contact: readContact(options) };
+    }
+    case 'numato': {
+      const relay = options.needed('relay', '0');
+      if (!/^(?:[0-9A-V]|[0-5]\d|6[0-3])$/.test(relay)) {
+        options.wrong('relay must be as the device calls it, like 0, A or (of 64) 07 to 63');
+      }
+      return { driver, port: readPort(options), relay, contact: readContact(options) };
+    }
+    case 'tasmota': {
+      const relay = options.whole('relay', [1, 32], 1);
+      const access = readAccess(options, surroundings);
+      return { driver, access, relay, contact: readContact(options, 'no') };
+    }
+    case 'shelly': {
+      const generation = options.whole('generation', [1, 4], 2);
+      const relay = options.whole('relay', [0, 15], 0);
+      const access = readAccess(options, surroundings);
+      if (generation === 1 && access.topic !== undefined) {
+        options.wrong('needs url=…: over MQTT a Shelly of generation 1 has no timer');
+      }
+      return { driver, access, relay, contact: readContact(options, 'no'), generation };
+    }
+  }
+}
+
+function readPort(options: PowerOptions): string {
+  const example = '/dev/serial/by-id/NAME';
+  const port = options.needed('port', example);
+  if (!port.startsWith('/')) options.wrong(`port must be a path like ${example}`);
+  return port;
+}
+
+function readContact(options: PowerOptions, fallback?: Contact): Contact {
+  const text = options.text('contact') ?? fallback;
+  if (text === 'nc' || text === 'no') return text;
+  options.wrong(
+    'must say contact=nc if the board hangs on the contact that is closed while the relay rests, ' +
+      'or contact=no for the other one; wrong, on and off are exchanged',
+  );
+  return 'nc';
+}
+
+/** A device has either a topic at a broker or an address of its own. */
+function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): NetworkAccess {
+  const topic = options.text('topic');
+  const address = options.text('url');
+  if ((topic === undefined) === (address === undefined)) {
+    options.wrong('must say either topic=… (over MQTT) or url=http://…');
+  }
+  const username = options.text('username');
+  const passwordFile = options.text('passwordFile');
+  if (topic === undefined) {
+    if (options.has('broker')) options.wrong('broker belongs to topic=…, not to url=…');
+    const url = readUrl(options, 'url', address ?? 'http://device', ['http:', 'https:']);
+    return { url, topic, username, passwordFile };
+  }
+  checkTopic(options, topic);
+  const broker = options.text('broker');
+  if (broker !== undefined) {
+    const url = readUrl(options, 'broker', broker, ['mqtt:', 'mqtts:', 'ws:', 'wss:']);
+    return { url, topic, username, passwordFile };
+  }
+  if (mqtt === undefined) options.wrong('needs picket.mqtt.url, or broker=mqtt://…');
+  if (username !== undefined || passwordFile !== undefined) {
+    options.wrong('has the credentials of picket.mqtt; with others, say broker=…, too');
+  }
+  const { url = '', username: user, passwordFile: file } = mqtt ?? {};
+  return { url, topic, username: user, passwordFile: file };
+}
+
+function readUrl(
+  options: PowerOptions,
+  name: string,
+  text: string,
+  protocols: readonly string[],
+): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const isUsable = url !== undefined && url.hostname !== '' && protocols.includes(url.protocol);
+  if (!isUsable) options.wrong(`${name} must be like ${protocols[0]}//10.0.0.15`);
+  return text.replace(/\/+$/, '');
+}
+
+function checkTopic(options: PowerOptions, topic: string): void {
+  if (/[+#\p{C}]|^[/$]|\/$/u.test(topic)) {
+    options.wrong('topic must be without + and #, not beginning with / or $ or ending in /');
+  }
+  if (topic === 'tasmotas') {
+    options.wrong('topic tasmotas switches every device at once; say the one of this device');
+  }
+}
+
+/** The server that has this very switch already. */
+function sharing(power: ReadonlyMap<number, PowerLine>, line: PowerLine): number | undefined {
+  return [...power].find(([, other]) => switchOf(other) === switchOf(line))?.[0];
+}
+
+function switchOf(line: PowerLine): string {
+  if (line.driver === 'supervisor') return `supervisor ${line.board}`;
+  if ('port' in line) return `${line.port} ${line.relay}`;
+  return `${line.access.url} ${line.access.topic ?? ''} ${line.relay}`;
+}
+
+function nameUnsteadyPort(settings: Settings, key: string, line: PowerLine): void {
+  if (!('port' in line) || !/^\/dev\/tty(?:USB|ACM)\d+$/.test(line.port)) return;
+  const remedy = `take its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
+  settings.warn(key, `${line.port} may be another device after a restart; ${remedy}`);
+}

@@ -1,0 +1,255 @@
+/**
+ * The keys of ZooKeeper that are plain values: times, the client listener and its limits, election.
+ * Defaults are ZooKeeper's.
+ */
+import { isIP } from 'node:net';
+import type { PeerConfig, ServerSpec } from '../peer-config.ts';
+import { isHost } from '../server-line.ts';
+import type { Settings } from '../settings.ts';
+import { plainPunctuation } from '../written-text.ts';
+
+const INT_MAX = 2 ** 31 - 1;
+/** ZooKeeper takes every negative number for "none". */
+const ANY_INT = { min: -INT_MAX - 1, max: INT_MAX };
+const PORT = { fallback: 0, min: 0, max: 65_535 };
+const TICKS = { min: 1, max: 1_000_000 };
+const DEFAULT_INIT_LIMIT = 10;
+const DEFAULT_SYNC_LIMIT = 5;
+
+type Times = Pick<
+  PeerConfig,
+  | 'tickTimeMs'
+  | 'minSessionTimeoutMs'
+  | 'maxSessionTimeoutMs'
+  | 'initLimitTicks'
+  | 'syncLimitTicks'
+  | 'connectToLearnerMasterLimitTicks'
+>;
+
+export function readTimes(settings: Settings, isReplicated: boolean): Times {
+  const tickTimeMs = settings.integer(
+    'tickTime',
+    { fallback: 3000, min: 1, max: Math.floor(INT_MAX / 20) },
+    'milliseconds',
+  );
+  const timeout = { fallback: -1, min: -1, max: INT_MAX };
+  const min = settings.integer('minSessionTimeout', timeout, 'milliseconds, or -1 for 2 ticks,');
+  const max = settings.integer('maxSessionTimeout', timeout, 'milliseconds, or -1 for 20 ticks,');
+  const minSessionTimeoutMs = min === -1 ? tickTimeMs * 2 : min;
+  const maxSessionTimeoutMs = max === -1 ? tickTimeMs * 20 : max;
+  if (minSessionTimeoutMs > maxSessionTimeoutMs) {
+    const key = min === -1 ? 'maxSessionTimeout' : 'minSessionTimeout';
+    const both = `${minSessionTimeoutMs} > ${maxSessionTimeoutMs} ms`;
+    settings.problem(key, `minSessionTimeout must not be larger than maxSessionTimeout (${both})`);
+  }
+  const limit = (key: string, fallback: number): number => {
+    // A standalone ZooKeeper does not look at these limits.
+    if (!isReplicated) return settings.lenientInteger(key, { ...TICKS, fallback }, 'ticks');
+    if (settings.get(key) === undefined) {
+      settings.warn(key, `is not set; ${fallback} ticks are assumed`);
+    }
+    return settings.integer(key, { ...TICKS, fallback }, 'ticks');
+  };
+  const initLimitTicks = limit('initLimit', DEFAULT_INIT_LIMIT);
+  const syncLimitTicks = limit('syncLimit', DEFAULT_SYNC_LIMIT);
+  const connect = settings.lenientInteger(
+    'connectToLearnerMasterLimit',
+    { fallback: 0, min: 0, max: TICKS.max },
+    'ticks, or 0 for initLimit,',
+  );
+  const connectToLearnerMasterLimitTicks = connect === 0 ? initLimitTicks : connect;
+  return {
+    tickTimeMs,
+    minSessionTimeoutMs,
+    maxSessionTimeoutMs,
+    initLimitTicks,
+    syncLimitTicks,
+    connectToLearnerMasterLimitTicks,
+  };
+}
+
+/** As in ZooKeeper, a standalone server has no local sessions: there is no ensemble to relieve. */
+export function readLocalSessions(
+  settings: Settings,
+  isReplicated: boolean,
+): PeerConfig['localSessions'] {
+  const isEnabled = settings.boolean('localSessionsEnabled', false);
+  const isUpgrading = settings.boolean('localSessionsUpgradingEnabled', false);
+  if (isUpgrading && !isEnabled) {
+    settings.warn('localSessionsUpgradingEnabled', 'has no effect without localSessionsEnabled');
+  }
+  if (!isEnabled) return 'off';
+  if (isReplicated) return isUpgrading ? 'upgrading' : 'on';
+  settings.warn('localSessionsEnabled', 'has no effect on a standalone server');
+  return 'off';
+}
+
+/** A standalone server is never without its leader. */
+export function readReadOnlyMode(settings: Settings, isReplicated: boolean): boolean {
+  const isEnabled = settings.flag('readonlymode.enabled', false);
+  if (isEnabled && !isReplicated) {
+    settings.warn('readonlymode.enabled', 'has no effect on a standalone server');
+  }
+  return isEnabled && isReplicated;
+}
+
+type ClientListener = Pick<
+  PeerConfig,
+  'clientPort' | 'clientPortAddress' | 'clientPortListenBacklog'
+>;
+
+/** A client address in this server's line counts; clientPort may stand beside it if it agrees. */
+export function readClientListener(
+  settings: Settings,
+  self: ServerSpec | undefined,
+  isOwnLineInDoubt: boolean,
+): ClientListener {
+  const port = settings.integer('clientPort', PORT, 'a port (0 for none)');
+  const address = readListenHost(settings, 'clientPortAddress');
+  const backlog = { fallback: -1, min: -1, max: INT_MAX };
+  const clientPortListenBacklog = settings.lenientInteger('clientPortListenBacklog', backlog);
+  const isPortInDoubt = isOwnLineInDoubt || settings.isRefused('clientPort');
+  const inLine = self?.clientPort;
+  if (inLine !== undefined) {
+    const line = `server.${self?.sid} says ${self?.clientHost}:${inLine}`;
+    if (port !== 0 && port !== inLine) settings.problem('clientPort', `${line}; they must agree`);
+    if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
+      // ZooKeeper compares addresses, and a name may lead to the same one.
+      const inHost = self?.clientHost ?? '';
+      const mayAgree = !isAnyAddress(inHost) && (isIP(address) === 0 || isIP(inHost) === 0);
+      if (mayAgree) settings.warn('clientPortAddress', `${line}, which counts`);
+      else settings.problem('clientPortAddress', `${line}; they must agree`);
+    }
+  } else if (port === 0 && address !== undefined && !isPortInDoubt) {
+    settings.problem('clientPortAddress', 'is set but clientPort is not');
+  }
+  const clientPort = inLine ?? port;
+  if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortInDoubt) {
+    const isSecureOnly = settings.get('secureClientPort') !== undefined;
+    const why = isSecureOnly ? ': secureClientPort needs TLS, which Picket lacks' : '';
+    settings.warn('clientPort', `is not set; no client can connect to this server${why}`);
+  }
+  if (self !== undefined && (clientPort === self.quorumPort || clientPort === self.electionPort)) {
+    settings.problem('clientPort', `is a quorum or election port of server.${self.sid} too`);
+  }
+  const host = inLine === undefined ? address : self?.clientHost;
+  const isAny = host === undefined || isAnyAddress(host);
+  return { clientPort, clientPortAddress: isAny ? undefined : host, clientPortListenBacklog };
+}
+
+/** The host on which a port is to listen. As in Java, an IPv6 address may stand in brackets. */
+export function readListenHost(settings: Settings, key: string): string | undefined {
+  const text = settings.text(key);
+  if (text === undefined) return undefined;
+  const host = plainPunctuation(text).replace(/^\[(.*)\]$/, '$1');
+  if (host === '') {
+    settings.warn(key, 'is empty, which means 127.0.0.1 as in ZooKeeper; 0.0.0.0 is every address');
+    return '127.0.0.1';
+  }
+  if (!isHost(host) || (host.includes(':') && isIP(host) === 0)) {
+    settings.problem(key, 'must be an address or a name of this machine, without a port');
+  }
+  return host;
+}
+
+export function isAnyAddress(address: string): boolean {
+  return address === '0.0.0.0' || address === '::';
+}
+
+type ClientLimits = Pick<
+  PeerConfig,
+  | 'maxClientCnxns'
+  | 'maxCnxns'
+  | 'fourLetterWhitelist'
+  | 'leaderServes'
+  | 'globalOutstandingLimit'
+  | 'juteMaxBufferBytes'
+>;
+
+export function readClientLimits(settings: Settings): ClientLimits {
+  const maxClientCnxns = Math.max(
+    0,
+    settings.integer('maxClientCnxns', { ...ANY_INT, fallback: 60 }),
+  );
+  const maxCnxns = Math.max(0, settings.lenientInteger('maxCnxns', { ...ANY_INT, fallback: 0 }));
+  const words = (settings.text('4lw.commands.whitelist') ?? '').split(',').map((it) => it.trim());
+  const fourLetterWhitelist = [...new Set(['srvr', ...words.filter((word) => word !== '')])];
+  const isLeaderBusy = settings.isExactly(
+    'leaderServes',
+    'no',
+    ['yes', 'true'],
+    'the leader serves clients',
+  );
+  const requests = { fallback: 1000, min: 1, max: INT_MAX };
+  const globalOutstandingLimit = settings.lenientInteger('globalOutstandingLimit', requests);
+  const buffer = { fallback: 0xfffff, min: 1024, max: 2 ** 28 };
+  const juteMaxBufferBytes = settings.lenientInteger('jute.maxbuffer', buffer, 'bytes');
+  return {
+    maxClientCnxns,
+    maxCnxns,
+    fourLetterWhitelist,
+    leaderServes: !isLeaderBusy,
+    globalOutstandingLimit,
+    juteMaxBufferBytes,
+  };
+}
+
+type Election = Pick<
+  PeerConfig,
+  | 'quorumListenOnAllIps'
+  | 'electionPortBindRetry'
+  | 'cnxTimeoutMs'
+  | 'minNotificationIntervalMs'
+  | 'maxNotificationIntervalMs'
+>;
+
+export function readElection(settings: Settings): Election {
+  const electionAlg = settings.text('electionAlg');
+  if (electionAlg !== undefined && electionAlg !== '3') {
+    settings.problem('electionAlg', 'must be 3, fast leader election');
+  }
+  const milliseconds = (key: string, fallback: number): number =>
+    settings.lenientInteger(key, { fallback, min: 1, max: INT_MAX }, 'milliseconds');
+  const minNotificationIntervalMs = milliseconds('fastleader.minNotificationInterval', 200);
+  const maxNotificationIntervalMs = milliseconds('fastleader.maxNotificationInterval', 60_000);
+  if (minNotificationIntervalMs > maxNotificationIntervalMs) {
+    const key = 'fastleader.minNotificationInterval';
+    settings.problem(key, `must not be larger than the maximum, ${maxNotificationIntervalMs}`);
+  }
+  const attempts = { fallback: -1, min: -1, max: INT_MAX };
+  const bindRetry = settings.lenientInteger('electionPortBindRetry', attempts);
+  return {
+    electionPortBindRetry: bindRetry < 0 ? undefined : bindRetry,
+    quorumListenOnAllIps: settings.boolean('quorumListenOnAllIPs', false),
+    cnxTimeoutMs: milliseconds('cnxTimeout', 5000),
+    minNotificationIntervalMs,
+    maxNotificationIntervalMs,
+  };
+}
+
+type DataRules = Pick<PeerConfig, 'extendedTypesEnabled' | 'enforceQuota' | 'fsyncWarningMs'>;
+
+export function readDataRules(settings: Settings): DataRules {
+  if (!['yes', 'true', undefined].includes(settings.text('forceSync'))) {
+    settings.warn(
+      'forceSync',
+      'has no effect: Picket acknowledges nothing that is not on the medium',
+    );
+  }
+  const extendedTypesEnabled = settings.flag('extendedTypesEnabled', true);
+  const enforceQuota = settings.flag('enforceQuota', true);
+  const slow = { fallback: 1000, min: 0, max: INT_MAX };
+  const fsyncWarningMs = settings.lenientInteger('fsync.warningthresholdms', slow, 'milliseconds');
+  return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
+}
+
+/** How the leader deletes containers and TTL znodes; it checks far more often than ZooKeeper. */
+export function readContainers(settings: Settings): PeerConfig['containers'] {
+  const integer = (key: string, fallback: number, min: number): number =>
+    settings.lenientInteger(`znode.container.${key}`, { fallback, min, max: INT_MAX });
+  return {
+    checkIntervalMs: integer('checkIntervalMs', 1000, 1),
+    maxPerMinute: integer('maxPerMinute', 10_000, 1),
+    neverUsedMs: integer('maxNeverUsedIntervalMs', 0, 0),
+  };
+}

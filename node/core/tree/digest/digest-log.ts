@@ -1,0 +1,59 @@
+/**
+ * The digests that a peer remembers: of every one of its last transactions, for a comparison at
+ * whatever zxid another peer stands, and of every 128th one for longer, as ZooKeeper does.
+ */
+import type { Zxid } from '../../zxid.ts';
+import { digestText, type RunningDigest } from './running-digest.ts';
+
+export interface DigestAt {
+  readonly zxid: Zxid;
+  /** Sixteen hexadecimal digits. */
+  readonly digest: string;
+}
+
+/** ZooKeeper's (DataTree.DIGEST_LOG_INTERVAL and DIGEST_LOG_LIMIT). */
+const CHECKPOINT_EVERY = 128;
+export const CHECKPOINTS_MAX = 1024;
+export const RECENT_MAX = 1024;
+
+export function isCheckpoint(zxid: Zxid): boolean {
+  // The counter alone: CHECKPOINT_EVERY divides 2^32, and a remainder of doubles is slow.
+  return zxid > 0 && (zxid >>> 0) % CHECKPOINT_EVERY === 0;
+}
+
+export class DigestLog {
+  /** Oldest first. */
+  private readonly kept: DigestAt[] = [];
+  /** A ring of (zxid, high, low): every transaction writes one, so it is numbers only. */
+  private readonly recent = new Float64Array(3 * RECENT_MAX).fill(-1);
+  private place = 0;
+
+  note(zxid: Zxid, { high, low }: RunningDigest): void {
+    this.recent[this.place] = zxid;
+    this.recent[this.place + 1] = high;
+    this.recent[this.place + 2] = low;
+    this.place = (this.place + 3) % this.recent.length;
+    if (!isCheckpoint(zxid)) return;
+    this.kept.push({ zxid, digest: digestText(high, low) });
+    if (this.kept.length > CHECKPOINTS_MAX) this.kept.shift();
+  }
+
+  /** The tree was replaced: the digests of the old tree say nothing about the new one. */
+  clear(): void {
+    this.kept.length = 0;
+    this.recent.fill(-1);
+  }
+
+  get checkpoints(): readonly DigestAt[] {
+    return this.kept;
+  }
+
+  /** Undefined when `zxid` is too old, or not applied yet. */
+  at(zxid: Zxid): string | undefined {
+    for (let at = 0; at < this.recent.length; at += 3) {
+      if (this.recent[at] !== zxid) continue;
+      return digestText(this.recent[at + 1] ?? 0, this.recent[at + 2] ?? 0);
+    }
+    return this.kept.find((entry) => entry.zxid === zxid)?.digest;
+  }
+}

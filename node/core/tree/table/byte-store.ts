@@ -1,0 +1,215 @@
+/**
+ * Bytes of many owners, packed into chunks: a million byte arrays would take more memory than they
+ * hold, and the garbage collector would look at each. Entries are appended to the current chunk. A
+ * freed entry leaves a gap; when gaps make up a fifth, the entries of a chunk with many gaps are
+ * moved together. A large entry has a chunk to itself and never moves.
+ */
+import { invariant } from '../../invariant.ts';
+
+const CHUNK_BYTES = 64 * 1024;
+/** Larger entries would leave too much of a chunk's end unused. */
+const SHARED_BYTES_MAX = 4 * 1024;
+/** Positions count units of 8 bytes: 13 bits within a chunk, 19 bits for the chunk. */
+const UNIT_BITS = 3;
+const POSITION_BITS = 13;
+const POSITION_MASK = (1 << POSITION_BITS) - 1;
+const CHUNKS_MAX = 1 << 19;
+/** Owner and length. */
+const HEADER_BYTES = 8;
+const NOBODY = -1;
+/** Entries are moved when gaps exceed this and a quarter of what is in use. */
+const GAPS_MIN_BYTES = 4 * CHUNK_BYTES;
+const SPARE_CHUNKS_MAX = 4;
+
+interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly words: Int32Array;
+  /** Where the next entry goes. */
+  end: number;
+  /** Bytes of entries in use, headers included. */
+  used: number;
+  readonly isShared: boolean;
+  keptEnd: Uint8Array | null;
+}
+
+/** Tells an owner where its entry is now. */
+export type OnMoved = (owner: number, at: number) => void;
+
+export class ByteStore {
+  private readonly onMoved: OnMoved;
+  private readonly chunks: (Chunk | null)[] = [];
+  private readonly freeChunks: number[] = [];
+  private readonly spare: Chunk[] = [];
+  private current = -1;
+  /** The chunk that is looked at next for its gaps. */
+  private cursor = 0;
+  private sharedChunks = 0;
+  private sharedUsed = 0;
+  private aloneUsed = 0;
+
+  constructor(onMoved: OnMoved) {
+    this.onMoved = onMoved;
+  }
+
+  /** Bytes of the entries in use, headers included. */
+  get usedBytes(): number {
+    return this.sharedUsed + this.aloneUsed;
+  }
+
+  /** Room for `length` bytes; what is in it is undefined. Moves nothing. */
+  allocate(owner: number, length: number): number {
+    const size = sizeOf(length);
+    if (size > SHARED_BYTES_MAX) {
+      const index = this.addChunk(newChunk(size, false));
+      this.aloneUsed += size;
+      return this.place(index, owner, length, size);
+    }
+    let chunk = this.chunks[this.current];
+    if (chunk === undefined || chunk === null || chunk.end + size > CHUNK_BYTES) {
+      this.current = this.addChunk(this.spare.pop() ?? newChunk(CHUNK_BYTES, true));
+      this.sharedChunks += 1;
+      chunk = this.chunks[this.current];
+    }
+    this.sharedUsed += size;
+    return this.place(this.current, owner, length, size);
+  }
+
+  /** Gives an entry back. Others may move. */
+  free(at: number): void {
+    const index = at >>> POSITION_BITS;
+    const chunk = this.chunkAt(at);
+    const header = (at & POSITION_MASK) << 1;
+    const size = sizeOf(chunk.words[header + 1] ?? 0);
+    invariant(chunk.words[header] !== NOBODY, 'an entry is freed once', { at });
+    chunk.words[header] = NOBODY;
+    chunk.used -= size;
+    if (size > SHARED_BYTES_MAX) {
+      this.aloneUsed -= size;
+      return this.dropChunk(index);
+    }
+    this.sharedUsed -= size;
+    if (chunk.used === 0 && index !== this.current) this.recycle(index, chunk);
+    this.compact();
+  }
+
+  /**
+   * Makes an entry `length` bytes long where it is; what is in it stays. False when that needs
+   * another place, or when somebody may have kept its bytes.
+   */
+  resize(at: number, length: number): boolean {
+    const { isShared, words } = this.chunkAt(at);
+    const index = ((at & POSITION_MASK) << 1) + 1;
+    if (!isShared || sizeOf(words[index] ?? 0) !== sizeOf(length)) return false;
+    words[index] = length;
+    return true;
+  }
+
+  /** The array that an entry is in; `offsetOf` says where. Good until the next `free`. */
+  arrayOf(at: number): Uint8Array {
+    return this.chunkAt(at).bytes;
+  }
+
+  offsetOf(at: number): number {
+    return ((at & POSITION_MASK) << UNIT_BITS) + HEADER_BYTES;
+  }
+
+  /**
+   * The last `length` bytes of an entry that has a chunk to itself, always as the same array: they
+   * are never written again, whatever happens to the owner. Null for an entry that may move.
+   */
+  keptEnd(at: number, length: number): Uint8Array | null {
+    const chunk = this.chunkAt(at);
+    if (chunk.isShared) return null;
+    const end = HEADER_BYTES + (chunk.words[1] ?? 0);
+    chunk.keptEnd ??= chunk.bytes.subarray(end - length, end);
+    return chunk.keptEnd;
+  }
+
+  private chunkAt(at: number): Chunk {
+    const chunk = this.chunks[at >>> POSITION_BITS];
+    invariant(chunk !== undefined && chunk !== null, 'an entry is in a chunk');
+    return chunk;
+  }
+
+  private place(index: number, owner: number, length: number, size: number): number {
+    const chunk = this.chunks[index];
+    invariant(chunk !== undefined && chunk !== null, 'an entry gets a chunk');
+    const { end, words } = chunk;
+    words[end >> 2] = owner;
+    words[(end >> 2) + 1] = length;
+    chunk.end = end + size;
+    chunk.used += size;
+    return (index << POSITION_BITS) | (end >> UNIT_BITS);
+  }
+
+  private addChunk(chunk: Chunk): number {
+    const index = this.freeChunks.pop() ?? this.chunks.length;
+    invariant(index < CHUNKS_MAX, 'the data of all znodes have a position', { index });
+    this.chunks[index] = chunk;
+    return index;
+  }
+
+  private dropChunk(index: number): void {
+    this.chunks[index] = null;
+    this.freeChunks.push(index);
+  }
+
+  private recycle(index: number, chunk: Chunk): void {
+    this.dropChunk(index);
+    this.sharedChunks -= 1;
+    if (this.spare.length >= SPARE_CHUNKS_MAX) return;
+    chunk.end = 0;
+    this.spare.push(chunk);
+  }
+
+  /**
+   * When there are too many gaps: moves the entries of the next chunk that has at least as many as
+   * the average (there always is one). That pays for itself before it is due again.
+   */
+  private compact(): void {
+    const closed = this.sharedChunks - 1;
+    const used = this.sharedUsed - (this.chunks[this.current]?.used ?? 0);
+    const gaps = closed * CHUNK_BYTES - used;
+    if (gaps <= GAPS_MIN_BYTES + used / 4) return;
+    const usedMax = used / closed;
+    for (let looked = 0; looked < this.chunks.length; looked += 1) {
+      const index = this.cursor;
+      this.cursor = (index + 1) % this.chunks.length;
+      const chunk = this.chunks[index];
+      if (chunk === undefined || chunk === null || index === this.current) continue;
+      if (!chunk.isShared || chunk.used > usedMax) continue;
+      this.moveEntries(chunk);
+      this.recycle(index, chunk);
+      return;
+    }
+  }
+
+  private moveEntries(chunk: Chunk): void {
+    const { words } = chunk;
+    for (let from = 0; from < chunk.end; ) {
+      const owner = words[from >> 2] ?? NOBODY;
+      const length = words[(from >> 2) + 1] ?? 0;
+      const size = sizeOf(length);
+      if (owner !== NOBODY) {
+        const at = this.allocate(owner, length);
+        const target = this.chunkAt(at).words;
+        const to = ((at & POSITION_MASK) << 1) + 2;
+        for (let i = 2; i < size >> 2; i += 1) target[to + i - 2] = words[(from >> 2) + i] ?? 0;
+        this.onMoved(owner, at);
+      }
+      from += size;
+    }
+    this.sharedUsed -= chunk.used;
+    chunk.used = 0;
+  }
+}
+
+function sizeOf(length: number): number {
+  return (HEADER_BYTES + length + 7) & ~7;
+}
+
+function newChunk(size: number, isShared: boolean): Chunk {
+  const bytes = new Uint8Array(size);
+  const words = new Int32Array(bytes.buffer);
+  return { bytes, words, end: 0, used: 0, isShared, keptEnd: null };
+}

@@ -1,0 +1,336 @@
+/**
+ * The znodes of a tree in little memory: rows of numbers, and names and data packed together. A row
+ * has its own name only; its path is put together from the names of its ancestors. What a
+ * transaction means is known to `DataTree` alone.
+ */
+import type { AclList } from '../acl/acl.ts';
+import { AclTable } from '../acl/acl-table.ts';
+import type { Data } from '../txn.ts';
+import { ByteStore } from './byte-store.ts';
+import { type HashKey, hashName } from './path-hash.ts';
+import { PathIndex } from './path-index.ts';
+import type { ZnodeRecord } from './znode.ts';
+import { Field, NO_ROW, ROW_BYTES, Wide, ZnodeRows } from './znode-rows.ts';
+
+const SLASH = 0x2f;
+/** Code units that are decoded at once: each is an argument of one call. */
+const DECODED_AT_ONCE = 4096;
+const COPIES_BYTES = 8 * 1024;
+
+/** Takes names as they are stored: making a text of each costs more than the rest of a list. */
+export interface NameSink {
+  /** One character a byte. */
+  latin1(bytes: Uint8Array, start: number, length: number): void;
+  string(name: string): void;
+}
+
+export class ZnodeTable {
+  readonly rows = new ZnodeRows();
+  readonly acls = new AclTable();
+  /** How many znodes there are. */
+  size = 0;
+  private readonly key: HashKey;
+  private readonly index = new PathIndex(this.rows);
+  private readonly bytes = new ByteStore((row, at) => this.rows.set(row, Field.at, at));
+  /** Many copies that `dataOf` hands out: an array for each would cost more than most data. */
+  private copies = new Uint8Array(0);
+  private copiesEnd = 0;
+
+  constructor(key: HashKey) {
+    this.key = key;
+  }
+
+  /** The memory of the znodes, without the gaps that deleted ones have left. */
+  get memoryBytes(): number {
+    return this.size * ROW_BYTES + this.bytes.usedBytes;
+  }
+
+  /** The row of a path, or NO_ROW. */
+  find(path: string): number {
+    if (path.charCodeAt(0) !== SLASH || this.size === 0) return NO_ROW;
+    if (path.length === 1) return 0;
+    let hash = 0;
+    for (let start = 1; start <= path.length; ) {
+      const slash = path.indexOf('/', start);
+      const end = slash === -1 ? path.length : slash;
+      hash = hashName(this.key, hash, path, start, end);
+      start = end + 1;
+    }
+    for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
+      if (this.isAt(row, path)) return row;
+    }
+    return NO_ROW;
+  }
+
+  /**
+   * Adds a znode as the last child of the row `parent`; the root comes first. `record.path` must
+   * lie directly below the parent's path. NO_ROW when the parent has a child of that name.
+   */
+  add(parent: number, record: ZnodeRecord): number {
+    const { rows } = this;
+    const { path, ephemeralOwner } = record;
+    const isRoot = path.length === 1;
+    const start = isRoot ? 1 : path.lastIndexOf('/') + 1;
+    const parentHash = parent === 0 ? 0 : rows.get(parent, Field.hash);
+    const hash = hashName(this.key, parentHash, path, start, path.length);
+    if (isRoot ? this.size > 0 : this.hasChild(parent, hash, path, start)) return NO_ROW;
+    const row = rows.allocate();
+    const { words, doubles } = rows.pageOf(row);
+    const base = rows.baseOf(row);
+    doubles[(base >> 1) + Wide.czxid] = record.czxid;
+    doubles[(base >> 1) + Wide.mzxid] = record.mzxid;
+    doubles[(base >> 1) + Wide.pzxid] = record.pzxid;
+    doubles[(base >> 1) + Wide.ctime] = record.ctime;
+    doubles[(base >> 1) + Wide.mtime] = record.mtime;
+    words[base + Field.version] = record.version;
+    words[base + Field.cversion] = record.cversion;
+    words[base + Field.aversion] = record.aversion;
+    words[base + Field.ownerHi] = ephemeralOwner.hi;
+    words[base + Field.ownerLo] = ephemeralOwner.lo;
+    words[base + Field.acl] = this.acls.acquire(record.acl);
+    words[base + Field.digest] = 0;
+    words[base + Field.contentDigest] = 0;
+    words[base + Field.parent] = parent;
+    words[base + Field.firstChild] = 0;
+    words[base + Field.numChildren] = 0;
+    words[base + Field.descendants] = 0;
+    doubles[(base >> 1) + Wide.descendantBytes] = 0;
+    words[base + Field.hash] = hash;
+    this.writeBytes(row, path, start, record.data);
+    this.size += 1;
+    if (isRoot) return row;
+    this.index.add(row);
+    this.link(parent, row);
+    this.changedBelow(parent, 1, record.data?.length ?? 0);
+    return row;
+  }
+
+  /** Takes a znode without children out of the tree; what it holds stays until `release`. */
+  remove(row: number): void {
+    this.index.remove(row);
+    const { rows } = this;
+    const parent = rows.get(row, Field.parent);
+    const next = rows.get(row, Field.next);
+    const previous = rows.get(row, Field.previous);
+    rows.set(previous, Field.next, next);
+    rows.set(next, Field.previous, previous);
+    if (rows.get(parent, Field.firstChild) === row) {
+      rows.set(parent, Field.firstChild, next === row ? 0 : next);
+    }
+    rows.set(parent, Field.numChildren, rows.get(parent, Field.numChildren) - 1);
+    this.changedBelow(parent, -1, -Math.max(0, rows.get(row, Field.dataLength)));
+    this.size -= 1;
+  }
+
+  release(row: number): void {
+    this.acls.release(this.rows.get(row, Field.acl));
+    this.bytes.free(this.rows.get(row, Field.at));
+    this.rows.release(row);
+  }
+
+  nameOf(row: number): string {
+    const name = this.rows.get(row, Field.name);
+    const at = this.rows.get(row, Field.at);
+    const bytes = this.bytes.arrayOf(at);
+    const step = 1 + (name & 1);
+    const codes: number[] = [];
+    let text = '';
+    for (let i = 0, from = this.bytes.offsetOf(at); i < name >> 1; i += 1, from += step) {
+      codes.push((bytes[from] ?? 0) | (step === 2 ? (bytes[from + 1] ?? 0) << 8 : 0));
+      if (codes.length < DECODED_AT_ONCE) continue;
+      text += String.fromCharCode(...codes);
+      codes.length = 0;
+    }
+    return text + String.fromCharCode(...codes);
+  }
+
+  writeName(row: number, sink: NameSink): void {
+    const { words } = this.rows.pageOf(row);
+    const base = this.rows.baseOf(row);
+    const name = words[base + Field.name] ?? 0;
+    const at = words[base + Field.at] ?? 0;
+    if ((name & 1) === 1) sink.string(this.nameOf(row));
+    else sink.latin1(this.bytes.arrayOf(at), this.bytes.offsetOf(at), name >> 1);
+  }
+
+  /** The names of the children, in order of creation. */
+  writeChildNames(row: number, sink: NameSink): void {
+    const { rows } = this;
+    const first = rows.get(row, Field.firstChild);
+    for (let child = first; child !== 0; ) {
+      this.writeName(child, sink);
+      const next = rows.get(child, Field.next);
+      child = next === first ? 0 : next;
+    }
+  }
+
+  /** Code units of the names of the children. */
+  childNamesLength(row: number): number {
+    const { rows } = this;
+    const first = rows.get(row, Field.firstChild);
+    let length = 0;
+    for (let child = first; child !== 0; ) {
+      length += rows.get(child, Field.name) >> 1;
+      const next = rows.get(child, Field.next);
+      child = next === first ? 0 : next;
+    }
+    return length;
+  }
+
+  pathOf(row: number): string {
+    if (row === 0) return '/';
+    let path = `/${this.nameOf(row)}`;
+    for (
+      let at = this.rows.get(row, Field.parent);
+      at !== 0;
+      at = this.rows.get(at, Field.parent)
+    ) {
+      path = `/${this.nameOf(at)}${path}`;
+    }
+    return path;
+  }
+
+  /** The data as they are now: what is handed out never changes. */
+  dataOf(row: number): Data {
+    const view = this.viewOf(row);
+    if (view === null) return null;
+    return this.bytes.keptEnd(this.rows.get(row, Field.at), view.length) ?? this.copyOf(view);
+  }
+
+  /** The data in place, without a copy: valid until the tree changes. */
+  viewOf(row: number): Data {
+    const length = this.rows.get(row, Field.dataLength);
+    if (length < 0) return null;
+    const at = this.rows.get(row, Field.at);
+    const start = this.bytes.offsetOf(at) + nameBytes(this.rows.get(row, Field.name));
+    return this.bytes.arrayOf(at).subarray(start, start + length);
+  }
+
+  setAcl(row: number, acl: AclList): void {
+    const before = this.rows.get(row, Field.acl);
+    this.rows.set(row, Field.acl, this.acls.acquire(acl));
+    this.acls.release(before);
+  }
+
+  setData(row: number, data: Data): void {
+    const bytesDiff = (data?.length ?? 0) - Math.max(0, this.rows.get(row, Field.dataLength));
+    if (row !== 0 && bytesDiff !== 0) {
+      this.changedBelow(this.rows.get(row, Field.parent), 0, bytesDiff);
+    }
+    const before = this.rows.get(row, Field.at);
+    const length = nameBytes(this.rows.get(row, Field.name));
+    const size = length + (data?.length ?? 0);
+    if (this.bytes.resize(before, size)) return this.putData(row, before, length, data);
+    const bytes = this.bytes.arrayOf(before);
+    const start = this.bytes.offsetOf(before);
+    const at = this.bytes.allocate(row, size);
+    const target = this.bytes.arrayOf(at);
+    const to = this.bytes.offsetOf(at);
+    for (let i = 0; i < length; i += 1) target[to + i] = bytes[start + i] ?? 0;
+    this.putData(row, at, length, data);
+    this.bytes.free(before);
+  }
+
+  /**
+   * Keeps the counts of `row` and its ancestors up with each change. If they were counted on
+   * request, a short request could hold a peer up for as long as the tree is large.
+   */
+  private changedBelow(row: number, count: number, bytes: number): void {
+    const { rows } = this;
+    for (let at = row; ; at = rows.get(at, Field.parent)) {
+      const { words, doubles } = rows.pageOf(at);
+      const base = rows.baseOf(at);
+      const below = (base >> 1) + Wide.descendantBytes;
+      words[base + Field.descendants] = (words[base + Field.descendants] ?? 0) + count;
+      doubles[below] = (doubles[below] ?? 0) + bytes;
+      if (at === 0) return;
+    }
+  }
+
+  private writeBytes(row: number, path: string, start: number, data: Data): void {
+    const units = path.length - start;
+    let isWide = 0;
+    for (let i = start; i < path.length; i += 1) if (path.charCodeAt(i) > 0xff) isWide = 1;
+    const name = units * 2 + isWide;
+    const length = nameBytes(name);
+    const at = this.bytes.allocate(row, length + (data?.length ?? 0));
+    const target = this.bytes.arrayOf(at);
+    let to = this.bytes.offsetOf(at);
+    for (let i = start; i < path.length; i += 1) {
+      const unit = path.charCodeAt(i);
+      target[to++] = unit;
+      if (isWide === 1) target[to++] = unit >> 8;
+    }
+    this.rows.set(row, Field.name, name);
+    this.putData(row, at, length, data);
+  }
+
+  private putData(row: number, at: number, nameLength: number, data: Data): void {
+    this.rows.set(row, Field.at, at);
+    this.rows.set(row, Field.dataLength, data === null ? -1 : data.length);
+    if (data === null || data.length === 0) return;
+    this.bytes.arrayOf(at).set(data, this.bytes.offsetOf(at) + nameLength);
+  }
+
+  private link(parent: number, row: number): void {
+    const { rows } = this;
+    const first = rows.get(parent, Field.firstChild);
+    const last = first === 0 ? row : rows.get(first, Field.previous);
+    if (first === 0) rows.set(parent, Field.firstChild, row);
+    rows.set(row, Field.previous, last);
+    rows.set(row, Field.next, first === 0 ? row : first);
+    rows.set(last, Field.next, row);
+    if (first !== 0) rows.set(first, Field.previous, row);
+    rows.set(parent, Field.numChildren, rows.get(parent, Field.numChildren) + 1);
+  }
+
+  /** Whether the path of the row is `path`: name after name, from the last. */
+  private isAt(row: number, path: string): boolean {
+    const { rows } = this;
+    let end = path.length;
+    for (let at = row; at !== 0; at = rows.get(at, Field.parent)) {
+      const start = end - (rows.get(at, Field.name) >> 1);
+      if (start < 1 || path.charCodeAt(start - 1) !== SLASH) return false;
+      if (!this.isNamed(at, path, start, end)) return false;
+      end = start - 1;
+    }
+    return end === 0;
+  }
+
+  private hasChild(parent: number, hash: number, path: string, start: number): boolean {
+    const { rows } = this;
+    for (let row = this.index.first(hash); row !== 0; row = this.index.next()) {
+      if (rows.get(row, Field.parent) !== parent) continue;
+      const isAsLong = rows.get(row, Field.name) >> 1 === path.length - start;
+      if (isAsLong && this.isNamed(row, path, start, path.length)) return true;
+    }
+    return false;
+  }
+
+  private isNamed(row: number, path: string, start: number, end: number): boolean {
+    const at = this.rows.get(row, Field.at);
+    const bytes = this.bytes.arrayOf(at);
+    const step = 1 + (this.rows.get(row, Field.name) & 1);
+    for (let i = start, from = this.bytes.offsetOf(at); i < end; i += 1, from += step) {
+      const unit = (bytes[from] ?? 0) | (step === 2 ? (bytes[from + 1] ?? 0) << 8 : 0);
+      if (unit !== path.charCodeAt(i)) return false;
+    }
+    return true;
+  }
+
+  private copyOf(view: Uint8Array): Uint8Array {
+    const { length } = view;
+    if (this.copiesEnd + length > this.copies.length) {
+      this.copies = new Uint8Array(COPIES_BYTES);
+      this.copiesEnd = 0;
+    }
+    const start = this.copiesEnd;
+    this.copies.set(view, start);
+    this.copiesEnd += length;
+    return new Uint8Array(this.copies.buffer, start, length);
+  }
+}
+
+function nameBytes(name: number): number {
+  return (name >> 1) * (1 + (name & 1));
+}

@@ -1,0 +1,280 @@
+/**
+ * A node of the tree, as a view of its row in `ZnodeTable`: valid until the next transaction, and
+ * never to be kept. Only `DataTree` changes a znode. The lists and byte arrays that a znode gives
+ * out are never changed in place, so readers, watches and snapshot walks may keep those.
+ */
+import { NO_SESSION, SessionId } from '../../session-id.ts';
+import type { Zxid } from '../../zxid.ts';
+import type { AclList } from '../acl/acl.ts';
+import { ownerKind } from '../owner.ts';
+import type { Stat } from '../stat.ts';
+import type { Data, TxnHeader } from '../txn.ts';
+import { Field, Wide } from './znode-rows.ts';
+import type { NameSink, ZnodeTable } from './znode-table.ts';
+
+/** What a znode persists: what a snapshot holds and a digest covers. */
+export interface ZnodeRecord {
+  readonly path: string;
+  readonly data: Data;
+  readonly acl: AclList;
+  readonly czxid: Zxid;
+  readonly mzxid: Zxid;
+  readonly pzxid: Zxid;
+  readonly ctime: number;
+  readonly mtime: number;
+  readonly version: number;
+  /** As stored: it counts the children ever created. */
+  readonly cversion: number;
+  readonly aversion: number;
+  /** A session or a marker, see `owner.ts`. */
+  readonly ephemeralOwner: SessionId;
+}
+
+/** The names of a znode's children, written straight into a reply. */
+export interface ChildNames {
+  readonly numChildren: number;
+  /** In order of creation. */
+  writeChildNames(sink: NameSink): void;
+}
+
+export class Znode implements ZnodeRecord, ChildNames {
+  readonly row: number;
+  private readonly table: ZnodeTable;
+  private readonly words: Int32Array;
+  private readonly doubles: Float64Array;
+  private readonly base: number;
+  private knownPath: string | null;
+
+  /** `path`, where it is known, need not be put together from the names. */
+  constructor(table: ZnodeTable, row: number, path: string | null) {
+    const { words, doubles } = table.rows.pageOf(row);
+    this.table = table;
+    this.row = row;
+    this.words = words;
+    this.doubles = doubles;
+    this.base = table.rows.baseOf(row);
+    this.knownPath = path;
+  }
+
+  get path(): string {
+    this.knownPath ??= this.table.pathOf(this.row);
+    return this.knownPath;
+  }
+
+  /** The last segment of the path. */
+  get name(): string {
+    return this.table.nameOf(this.row);
+  }
+
+  writeName(sink: NameSink): void {
+    this.table.writeName(this.row, sink);
+  }
+
+  /** The root is its own parent. */
+  get parent(): Znode {
+    return new Znode(this.table, this.parentRow, null);
+  }
+  get parentRow(): number {
+    return this.int(Field.parent);
+  }
+
+  /** The data of many znodes may share the memory of one array: copy what is kept for long. */
+  get data(): Data {
+    return this.table.dataOf(this.row);
+  }
+  set data(data: Data) {
+    this.table.setData(this.row, data);
+  }
+
+  /** The data without a copy: valid until the next transaction, like the znode itself. */
+  get dataView(): Data {
+    return this.table.viewOf(this.row);
+  }
+
+  get dataLength(): number {
+    return Math.max(0, this.int(Field.dataLength));
+  }
+
+  get acl(): AclList {
+    return this.table.acls.get(this.int(Field.acl));
+  }
+
+  get czxid(): Zxid {
+    return this.wide(Wide.czxid);
+  }
+  get mzxid(): Zxid {
+    return this.wide(Wide.mzxid);
+  }
+  set mzxid(zxid: Zxid) {
+    this.setWide(Wide.mzxid, zxid);
+  }
+  get pzxid(): Zxid {
+    return this.wide(Wide.pzxid);
+  }
+  set pzxid(zxid: Zxid) {
+    this.setWide(Wide.pzxid, zxid);
+  }
+  get ctime(): number {
+    return this.wide(Wide.ctime);
+  }
+  get mtime(): number {
+    return this.wide(Wide.mtime);
+  }
+  set mtime(timeMs: number) {
+    this.setWide(Wide.mtime, timeMs);
+  }
+
+  get version(): number {
+    return this.int(Field.version);
+  }
+  set version(version: number) {
+    this.setInt(Field.version, version);
+  }
+  get cversion(): number {
+    return this.int(Field.cversion);
+  }
+  set cversion(cversion: number) {
+    this.setInt(Field.cversion, cversion);
+  }
+  get aversion(): number {
+    return this.int(Field.aversion);
+  }
+  set aversion(aversion: number) {
+    this.setInt(Field.aversion, aversion);
+  }
+
+  get ephemeralOwner(): SessionId {
+    const hi = this.int(Field.ownerHi);
+    const lo = this.int(Field.ownerLo);
+    return hi === 0 && lo === 0 ? NO_SESSION : new SessionId(hi, lo);
+  }
+
+  get isEphemeral(): boolean {
+    return ownerKind(this.ephemeralOwner) === 'session';
+  }
+
+  get numChildren(): number {
+    return this.int(Field.numChildren);
+  }
+
+  /** Znodes below this one, at any depth. */
+  get descendants(): number {
+    return this.int(Field.descendants);
+  }
+
+  /** The size of the data of all znodes below this one. */
+  get descendantBytes(): number {
+    return this.wide(Wide.descendantBytes);
+  }
+
+  /** In order of creation. The tree must not change meanwhile. */
+  *children(): IterableIterator<Znode> {
+    const { rows } = this.table;
+    const first = this.int(Field.firstChild);
+    for (let row = first; row !== 0; ) {
+      yield new Znode(this.table, row, null);
+      const next = rows.get(row, Field.next);
+      row = next === first ? 0 : next;
+    }
+  }
+
+  writeChildNames(sink: NameSink): void {
+    this.table.writeChildNames(this.row, sink);
+  }
+
+  /** Code units of the names of the children. */
+  get childNamesLength(): number {
+    return this.table.childNamesLength(this.row);
+  }
+
+  /** For `RunningDigest`; signed. */
+  get digest(): number {
+    return this.int(Field.digest);
+  }
+  set digest(digest: number) {
+    this.setInt(Field.digest, digest);
+  }
+  get contentDigest(): number {
+    return this.int(Field.contentDigest);
+  }
+  set contentDigest(digest: number) {
+    this.setInt(Field.contentDigest, digest);
+  }
+
+  private int(field: number): number {
+    return this.words[this.base + field] ?? 0;
+  }
+  private setInt(field: number, value: number): void {
+    this.words[this.base + field] = value;
+  }
+  private wide(field: number): number {
+    return this.doubles[(this.base >> 1) + field] ?? 0;
+  }
+  private setWide(field: number, value: number): void {
+    this.doubles[(this.base >> 1) + field] = value;
+  }
+}
+
+/**
+ * The Stat that a client sees. Its cversion also counts the deleted children, and the markers of
+ * containers and TTL znodes are not shown.
+ */
+export function statOf(node: Znode): Stat {
+  const numChildren = node.numChildren;
+  return {
+    czxid: node.czxid,
+    mzxid: node.mzxid,
+    ctime: node.ctime,
+    mtime: node.mtime,
+    version: node.version,
+    cversion: (Math.imul(node.cversion, 2) - numChildren) | 0,
+    aversion: node.aversion,
+    ephemeralOwner: node.isEphemeral ? node.ephemeralOwner : NO_SESSION,
+    dataLength: node.dataLength,
+    numChildren,
+    pzxid: node.pzxid,
+  };
+}
+
+/** The values of a znode at this moment, independent of what happens to it later. */
+export function recordOf(node: Znode): ZnodeRecord {
+  return {
+    path: node.path,
+    data: node.data,
+    acl: node.acl,
+    czxid: node.czxid,
+    mzxid: node.mzxid,
+    pzxid: node.pzxid,
+    ctime: node.ctime,
+    mtime: node.mtime,
+    version: node.version,
+    cversion: node.cversion,
+    aversion: node.aversion,
+    ephemeralOwner: node.ephemeralOwner,
+  };
+}
+
+/**
+ * The values of a new znode. One literal: V8 takes longer to spread a few objects into one than the
+ * tree takes for the rest of a create.
+ */
+export function newRecord(
+  { zxid, timeMs }: TxnHeader,
+  { path, data, acl }: Pick<ZnodeRecord, 'path' | 'data' | 'acl'>,
+  ephemeralOwner: SessionId,
+): ZnodeRecord {
+  return {
+    path,
+    data,
+    acl,
+    czxid: zxid,
+    mzxid: zxid,
+    pzxid: zxid,
+    ctime: timeMs,
+    mtime: timeMs,
+    version: 0,
+    cversion: 0,
+    aversion: 0,
+    ephemeralOwner,
+  };
+}

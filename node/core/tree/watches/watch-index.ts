@@ -1,0 +1,199 @@
+/**
+ * One of the two watch tables of a peer: who watches which path, in which mode. Both directions are
+ * kept, so a trigger costs the watchers of a path (and of its ancestors while there are recursive
+ * watches), and a closed connection costs its own watches.
+ *
+ * Most paths are watched by one connection in the standard mode. For such a path the table holds
+ * that watcher itself: a map for each path would take more memory than all the rest.
+ */
+import { invariant } from '../../invariant.ts';
+import { PathTrie } from './path-trie.ts';
+import type { WatchBudget } from './watch-budget.ts';
+
+/** Bits: one watcher may watch a path in several modes and still hears of a change once. */
+export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
+export type WatchMode = (typeof WatchMode)[keyof typeof WatchMode];
+
+/** The watchers of a path, unless there is only one, in the standard mode. */
+class Watchers<W> {
+  /** The text of the path, which all of them share. */
+  readonly path: string;
+  readonly modes = new Map<W, number>();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+}
+
+export class WatchIndex<W> {
+  private readonly byPath = new Map<string, W | Watchers<W>>();
+  private readonly byWatcher = new Map<W, Set<string>>();
+  private total = 0;
+  /** The paths that are watched recursively, and by how many. */
+  private readonly recursives = new PathTrie();
+  private readonly recursiveCounts = new Map<string, number>();
+  private readonly budget: WatchBudget<W>;
+
+  constructor(budget: WatchBudget<W>) {
+    this.budget = budget;
+  }
+
+  /** Pairs of path and watcher. */
+  get count(): number {
+    return this.total;
+  }
+
+  get pathCount(): number {
+    return this.byPath.size;
+  }
+
+  get watcherCount(): number {
+    return this.byWatcher.size;
+  }
+
+  countOf(watcher: W): number {
+    return this.byWatcher.get(watcher)?.size ?? 0;
+  }
+
+  /** False when there is no room for it: then nothing has changed. */
+  add(path: string, watcher: W, mode: WatchMode): boolean {
+    const before = this.modesOf(path, watcher);
+    if (before === 0) {
+      if (!this.budget.take(watcher, path, !this.byPath.has(path))) return false;
+      this.total += 1;
+    }
+    if (mode === WatchMode.recursive && !has(before, mode)) this.countRecursive(path, 1);
+    if ((before | mode) === before) return true;
+    const known = this.setModes(path, watcher, before | mode);
+    let paths = this.byWatcher.get(watcher);
+    if (paths === undefined) {
+      paths = new Set();
+      this.byWatcher.set(watcher, paths);
+    }
+    paths.add(known);
+    return true;
+  }
+
+  /** For reports: every path with those who watch it in whatever mode, oldest path first. */
+  *entriesByPath(): IterableIterator<readonly [string, Iterable<W>]> {
+    for (const [path, watching] of this.byPath) {
+      yield [path, watching instanceof Watchers ? watching.modes.keys() : [watching]];
+    }
+  }
+
+  /** For reports: every watcher with its paths. */
+  entriesByWatcher(): IterableIterator<readonly [W, Iterable<string>]> {
+    return this.byWatcher.entries();
+  }
+
+  /** Something happened at `path`: who is to hear of it. Standard watches are used up by it. */
+  trigger(path: string): ReadonlySet<W> {
+    const hit = new Set<W>();
+    for (const [watcher, mode] of this.watching(path)) {
+      hit.add(watcher);
+      if (has(mode, WatchMode.standard)) this.drop(path, watcher, mode & ~WatchMode.standard);
+    }
+    if (this.recursives.size > 0) this.addRecursives(path, hit);
+    return hit;
+  }
+
+  /** True when `watcher` watches `path` in one of `modes` (bits). */
+  has(path: string, watcher: W, modes: number): boolean {
+    return (this.modesOf(path, watcher) & modes) !== 0;
+  }
+
+  /** Forgets the watches of `watcher` on `path` in `modes` (bits). False when there are none. */
+  removeModes(path: string, watcher: W, modes: number): boolean {
+    const before = this.modesOf(path, watcher);
+    if ((before & modes) === 0) return false;
+    this.drop(path, watcher, before & ~modes);
+    return true;
+  }
+
+  /** Forgets up to `limit` watches of `watcher`, whose connection is gone; returns how many. */
+  remove(watcher: W, limit: number): number {
+    let removed = 0;
+    for (const path of this.byWatcher.get(watcher) ?? []) {
+      if (removed >= limit) break;
+      this.drop(path, watcher, 0);
+      removed += 1;
+    }
+    return removed;
+  }
+
+  private addRecursives(path: string, hit: Set<W>): void {
+    for (const watched of this.recursives.above(path)) {
+      for (const [watcher, mode] of this.watching(watched)) {
+        if (has(mode, WatchMode.recursive)) hit.add(watcher);
+      }
+    }
+  }
+
+  private countRecursive(path: string, diff: number): void {
+    const count = (this.recursiveCounts.get(path) ?? 0) + diff;
+    if (count === 0) {
+      this.recursiveCounts.delete(path);
+      this.recursives.delete(path);
+      return;
+    }
+    this.recursiveCounts.set(path, count);
+    if (count === diff) this.recursives.add(path);
+  }
+
+  private watching(path: string): Iterable<readonly [W, number]> {
+    const watching = this.byPath.get(path);
+    if (watching === undefined) return [];
+    return watching instanceof Watchers ? watching.modes : [[watching, WatchMode.standard]];
+  }
+
+  /** 0 for none. */
+  private modesOf(path: string, watcher: W): number {
+    const watching = this.byPath.get(path);
+    if (watching instanceof Watchers) return watching.modes.get(watcher) ?? 0;
+    return watching === watcher ? WatchMode.standard : 0;
+  }
+
+  /** Returns the text of the path that is to be kept. */
+  private setModes(path: string, watcher: W, modes: number): string {
+    const watching = this.byPath.get(path);
+    if (watching instanceof Watchers) {
+      watching.modes.set(watcher, modes);
+      return watching.path;
+    }
+    if (watching === undefined && modes === WatchMode.standard) {
+      this.byPath.set(path, watcher);
+      return path;
+    }
+    const watchers = new Watchers<W>(path);
+    if (watching !== undefined) watchers.modes.set(watching, WatchMode.standard);
+    watchers.modes.set(watcher, modes);
+    this.byPath.set(path, watchers);
+    return path;
+  }
+
+  /** Leaves `rest` of the modes in which `watcher` watches `path`. */
+  private drop(path: string, watcher: W, rest: number): void {
+    const paths = this.byWatcher.get(watcher);
+    const mode = this.modesOf(path, watcher);
+    invariant(paths !== undefined && mode !== 0, 'the two directions of a watch table agree', {
+      path,
+    });
+    if (has(mode & ~rest, WatchMode.recursive)) this.countRecursive(path, -1);
+    if (rest !== 0) {
+      this.setModes(path, watcher, rest);
+      return;
+    }
+    const watching = this.byPath.get(path);
+    const isLast = !(watching instanceof Watchers) || watching.modes.size === 1;
+    if (isLast) this.byPath.delete(path);
+    else watching.modes.delete(watcher);
+    paths.delete(path);
+    if (paths.size === 0) this.byWatcher.delete(watcher);
+    this.total -= 1;
+    this.budget.give(watcher, path, isLast);
+  }
+}
+
+function has(modes: number, mode: WatchMode): boolean {
+  return (modes & mode) !== 0;
+}

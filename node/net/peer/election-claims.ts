@@ -1,0 +1,86 @@
+/**
+ * Election connections from an unexpected address, until it is known whose they are. Such a
+ * connection replaces nothing and delivers nothing before its first vote has been checked
+ * (election-identity.ts), so a copy of a server cannot displace the real one.
+ */
+import type { Cancel, Timers } from '../../core/clock.ts';
+import type { Notification } from '../../core/zab/election/vote.ts';
+import type { Socket } from '../network.ts';
+import type { HostPort } from '../sockets.ts';
+import type { Claim, ElectionIdentity, Verdict } from './election-identity.ts';
+import { ElectionLink } from './election-link.ts';
+
+export interface Claimant extends Omit<Claim, 'boot'> {
+  readonly socket: Socket;
+  readonly rest: Buffer;
+  /** Where zoo.cfg has the server. */
+  readonly address: HostPort;
+  /** It has the smaller sid, and hangs up after its vote. */
+  readonly asksToBeDialled: boolean;
+  /** This peer's last vote for that server, if any. */
+  lastVote(): Buffer | null;
+  /** The link may have ended by now. */
+  onChecked(link: ElectionLink, vote: Notification, verdict: Verdict): void;
+  /** The connection has ended without a vote. */
+  onEnded(): void;
+}
+
+/** A peer that dials back on request may have no vote to send until it has heard this peer's. */
+const PROMPT_MS = 100;
+const CLAIMS_MAX = 64;
+
+export class ElectionClaims {
+  private readonly identity: ElectionIdentity;
+  private readonly timers: Timers;
+  private readonly deadlineMs: number;
+  /** What gives each pending claim up, oldest first. */
+  private readonly pending = new Set<Cancel>();
+
+  constructor(identity: ElectionIdentity, timers: Timers, deadlineMs: number) {
+    this.identity = identity;
+    this.timers = timers;
+    this.deadlineMs = deadlineMs;
+  }
+
+  add(claimant: Claimant): void {
+    const { sid, from, address } = claimant;
+    const [oldest] = this.pending;
+    if (this.pending.size >= CLAIMS_MAX) oldest?.();
+    let latest: Notification | null = null;
+    let cancelStep = this.timers.after(PROMPT_MS, () => {
+      cancelStep = this.timers.after(this.deadlineMs, giveUp);
+      const vote = claimant.lastVote();
+      if (vote !== null && !claimant.asksToBeDialled) link.send(vote);
+    });
+    const giveUp = (): void => {
+      if (!this.pending.delete(giveUp)) return;
+      cancelStep();
+      link.close();
+    };
+    const link = new ElectionLink(sid, claimant.socket, {
+      onNotification: (_, vote) => {
+        const isFirst = latest === null;
+        latest = vote;
+        if (!isFirst) return;
+        cancelStep();
+        // Lets the claimant ping back, so that it does not give up while the probe is under way.
+        if (!claimant.asksToBeDialled) link.ping();
+        cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
+          this.pending.delete(giveUp);
+          claimant.onChecked(link, latest ?? vote, verdict);
+        });
+      },
+      onDown: () => {
+        if (latest !== null) return;
+        giveUp();
+        claimant.onEnded();
+      },
+    });
+    this.pending.add(giveUp);
+    link.start(claimant.rest);
+  }
+
+  close(): void {
+    for (const giveUp of this.pending) giveUp();
+  }
+}

@@ -1,0 +1,246 @@
+/**
+ * One connection of the quorum port, either way round. What is sent in one turn of the event loop
+ * leaves in one write; a snapshot is streamed in slices, and what is sent meanwhile waits behind
+ * it. What waits has a limit: a peer that does not read loses its link and does not fill the
+ * memory.
+ */
+import { InvariantError, invariant } from '../../core/invariant.ts';
+import { type TxnRecord, txnOf } from '../../core/zab/journal-record.ts';
+import type { ZabMessage } from '../../core/zab/messages.ts';
+import type { Zxid } from '../../core/zxid.ts';
+import { encodeMessage } from '../../jute/quorum-packet.ts';
+import { QuorumStream, type QuorumStreamOptions } from '../../jute/quorum-stream.ts';
+import { type SnapshotSource, snapshotChunks } from '../../jute/snapshot-stream.ts';
+import { JuteWriter } from '../../jute/writer.ts';
+import { formatJavaAddress } from '../java-address.ts';
+import type { Socket } from '../network.ts';
+import { LinkCounts, type LinkStats } from './link-stats.ts';
+
+export interface QuorumLinkHandlers {
+  onMessage(link: QuorumLink, message: ZabMessage): void;
+  /** This side ends the link, for this reason; `onDown` follows. */
+  onFail(link: QuorumLink, reason: string): void;
+  /** Once, unless `close` was called. */
+  onDown(link: QuorumLink, reason: string): void;
+  /**
+   * A part of a snapshot was sent or received, or a part of a large packet was received: the other
+   * side is alive, even if it sends no message.
+   */
+  onActive(link: QuorumLink): void;
+  /** The link has something to flush at the end of this turn. */
+  onDirty(link: QuorumLink): void;
+  /** A link that this side has ended has closed its socket, after `closingMs`. */
+  onClosed(closingMs: number): void;
+  /** Runs the action in a later turn. */
+  afterTurn(action: () => void): void;
+  nowMs(): number;
+}
+
+export interface QuorumLinkLimits {
+  /** The most bytes that may wait for the other side to read them. */
+  readonly outboundBytesMax: number;
+  /**
+   * A larger packet comes from an old journal and cannot be refused, so it does not count as
+   * waiting.
+   */
+  readonly packetBytesMax: number;
+}
+
+/** A writer that has grown past this is not kept. */
+const WRITER_BYTES_KEPT = 256 * 1024;
+
+export class QuorumLink {
+  readonly id: number;
+  private readonly socket: Socket;
+  private readonly limits: QuorumLinkLimits;
+  private readonly handlers: QuorumLinkHandlers;
+  private readonly stream: QuorumStream;
+  private readonly counts = new LinkCounts();
+  private readonly sinceMs: number;
+  private writer = new JuteWriter();
+  private snapshot: Generator<Buffer, void> | null = null;
+  private isDirty = false;
+  /** A first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
+  private isIntroduced = false;
+  private oversizeBytes = 0;
+  private isOpen = true;
+  private downReason = 'the peer closed the connection';
+  private closingSinceMs: number | null = null;
+
+  constructor(
+    id: number,
+    socket: Socket,
+    stream: QuorumStreamOptions,
+    limits: QuorumLinkLimits,
+    handlers: QuorumLinkHandlers,
+  ) {
+    this.id = id;
+    this.socket = socket;
+    this.limits = limits;
+    this.handlers = handlers;
+    this.sinceMs = handlers.nowMs();
+    this.stream = new QuorumStream(stream);
+    socket.on('error', (error) => {
+      this.downReason = error.message;
+    });
+    socket.on('close', () => {
+      if (this.closingSinceMs !== null) handlers.onClosed(handlers.nowMs() - this.closingSinceMs);
+      this.goDown(this.downReason);
+    });
+    socket.on('data', (chunk) => this.read(chunk));
+  }
+
+  /** False as soon as the end of the link is certain, which is before `onDown`. */
+  private get isUsable(): boolean {
+    return this.isOpen && !this.socket.destroyed;
+  }
+
+  /** Bytes that have been sent and that the kernel has not taken yet. */
+  get outboundBytes(): number {
+    return this.socket.writableLength + this.writer.length;
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.socket.remoteAddress;
+  }
+
+  get stats(): LinkStats {
+    return {
+      remote: formatJavaAddress(this.socket.remoteAddress ?? '', this.socket.remotePort ?? 0),
+      ageMs: this.handlers.nowMs() - this.sinceMs,
+      queuedBytes: this.outboundBytes,
+      counts: this.counts,
+    };
+  }
+
+  send(message: ZabMessage): void {
+    if (!this.isUsable) return;
+    invariant(message.type !== 'snap', 'a snapshot is sent with its tree');
+    this.counts.noteSent(message);
+    const before = this.writer.length;
+    encodeMessage(this.writer, message);
+    const { outboundBytesMax, packetBytesMax } = this.limits;
+    const bytes = this.writer.length - before;
+    if (bytes > packetBytesMax) this.oversizeBytes += bytes;
+    if (this.outboundBytes - this.oversizeBytes > outboundBytesMax) {
+      this.fail(`more than ${outboundBytesMax} bytes wait for the peer to read`);
+      return;
+    }
+    if (this.isDirty) return;
+    this.isDirty = true;
+    this.handlers.onDirty(this);
+  }
+
+  sendSnapshot(zxid: Zxid, source: SnapshotSource): void {
+    if (!this.isUsable) {
+      source.close();
+      return;
+    }
+    invariant(this.snapshot === null, 'one snapshot at a time goes over a link', { link: this.id });
+    encodeMessage(this.writer, { type: 'snap', zxid, image: null });
+    this.flush();
+    this.snapshot = snapshotChunks(source);
+    this.pump();
+  }
+
+  /** Hands what was sent to the socket. */
+  flush(): void {
+    this.isDirty = false;
+    if (!this.isUsable || this.snapshot !== null || this.writer.length === 0) return;
+    const bytes = this.writer.take();
+    if (this.writer.capacity > WRITER_BYTES_KEPT) this.writer = new JuteWriter();
+    this.socket.write(bytes);
+  }
+
+  /** Nothing is sent or delivered and no handler is called any more. */
+  close(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    this.writer = new JuteWriter(0);
+    this.snapshot?.return();
+    this.snapshot = null;
+    this.destroy();
+  }
+
+  /** Destroys the connection; `onDown` follows in a later turn, as with any other end. */
+  fail(reason: string): void {
+    if (!this.isUsable) return;
+    this.downReason = reason;
+    this.handlers.onFail(this, reason);
+    this.destroy();
+  }
+
+  private destroy(): void {
+    if (!this.socket.destroyed) this.closingSinceMs = this.handlers.nowMs();
+    this.socket.destroy();
+  }
+
+  /** Writes one chunk a turn for as long as the peer takes them. */
+  private readonly pump = (): void => {
+    const { snapshot } = this;
+    if (!this.isUsable || snapshot === null) return;
+    this.handlers.onActive(this);
+    const step = snapshot.next();
+    if (step.done === true) {
+      this.snapshot = null;
+      this.flush();
+    } else if (this.socket.write(step.value)) {
+      this.handlers.afterTurn(this.pump);
+    } else {
+      this.socket.once('drain', this.pump);
+    }
+  };
+
+  private read(chunk: Buffer): void {
+    if (!this.isUsable) return;
+    this.stream.push(chunk);
+    let run: TxnRecord[] = [];
+    for (let isFirst = true; this.isUsable; isFirst = false) {
+      const message = this.parse();
+      if (message !== null) this.isIntroduced = true;
+      const isPartial = message === null && isFirst && this.isUsable;
+      if (isPartial && (this.isIntroduced || this.stream.isInSnapshot))
+        this.handlers.onActive(this);
+      if (message?.type === 'proposal') {
+        run.push(txnOf(message));
+        continue;
+      }
+      if (run.length > 0) this.deliver(run);
+      if (message === null || !this.isUsable) return;
+      run = [];
+      this.counts.noteReceived(message);
+      this.handlers.onMessage(this, message);
+    }
+  }
+
+  /**
+   * Proposals that arrived together are delivered together: they are most of a follower's traffic.
+   */
+  private deliver(run: readonly TxnRecord[]): void {
+    const [first] = run;
+    if (first === undefined || !this.isOpen) return;
+    const { zxid, txn } = first;
+    const message = { type: 'proposal', zxid, txn } as const;
+    this.handlers.onMessage(this, run.length === 1 ? message : { ...message, run });
+  }
+
+  /**
+   * An error in the stream, or in the tree within it, ends this link; only a bug of Picket ends the
+   * process.
+   */
+  private parse(): ZabMessage | null {
+    try {
+      return this.stream.next();
+    } catch (error) {
+      if (error instanceof InvariantError || !(error instanceof Error)) throw error;
+      this.fail(`malformed stream: ${error.message}`);
+      return null;
+    }
+  }
+
+  private goDown(reason: string): void {
+    if (!this.isOpen) return;
+    this.close();
+    this.handlers.onDown(this, reason);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * A bound UDP port of the operating system. Names are looked up at the start and again from time to
+ * time, so that an urgent datagram does not wait for a name server. A datagram goes to each address
+ * of a name, because the sender cannot know on which of them the receiver listens.
+ */
+import dgram from 'node:dgram';
+import net from 'node:net';
+import type { Cancel, Timers } from '../../core/clock.ts';
+import { isName } from '../listen-address.ts';
+import { LOOK_AGAIN_MS, type Names, systemNames } from '../names.ts';
+import type { DatagramPort } from '../network.ts';
+import type { HostPort } from '../sockets.ts';
+import { systemTimers } from '../system-clock.ts';
+
+const ADDRESSES_MAX = 8;
+/** The pause before a name that has never been known is asked for again. */
+const UNKNOWN_AGAIN_MS = 1000;
+
+/** `at.host` is an address, or empty for all. Rejects when the port cannot be bound. */
+export async function bindUdp(
+  at: HostPort,
+  peers: readonly HostPort[],
+  onDatagram: (bytes: Uint8Array, from: string) => void,
+  names: Names = systemNames,
+  timers: Timers = systemTimers,
+): Promise<DatagramPort> {
+  // A kernel without IPv6 has no socket for both families.
+  const address = at.host || ((await names.isOwn('::')) ? '::' : '0.0.0.0');
+  const socket = await bind(address, at.port);
+  socket.on('message', (bytes, from) => onDatagram(bytes, `${from.address}:${from.port}`));
+  const port = new UdpPort(socket, address, names, timers);
+  for (const host of new Set(peers.map((peer) => peer.host))) {
+    if (isName(host)) void port.follow(host);
+    else await port.learn(host, [host]);
+  }
+  return port;
+}
+
+function bind(address: string, port: number): Promise<dgram.Socket> {
+  const socket = dgram.createSocket({ type: net.isIPv6(address) ? 'udp6' : 'udp4', lookup });
+  return new Promise((resolve, reject) => {
+    const refuse = (error: Error): void => {
+      socket.close();
+      reject(error);
+    };
+    socket.once('error', refuse);
+    socket.bind({ port, address }, () => {
+      // The sender expects no answer, so a missing receiver is not an error.
+      resolve(socket.off('error', refuse).on('error', () => undefined));
+    });
+  });
+}
+
+/**
+ * Answers at once. Node's own lookup answers after the present turn, in which a peer that stops has
+ * much to do: its datagrams would come later than the end of its links.
+ */
+const lookup: NonNullable<dgram.SocketOptions['lookup']> = (address, _options, answer) => {
+  answer(null, address, net.isIP(address));
+};
+
+interface Route {
+  readonly socket: dgram.Socket;
+  readonly address: string;
+}
+
+class UdpPort implements DatagramPort {
+  private readonly socket: dgram.Socket;
+  private readonly address: string;
+  private readonly names: Names;
+  private readonly timers: Timers;
+  private readonly routes = new Map<string, readonly Route[]>();
+  private readonly lookUps = new Map<string, Cancel>();
+  /** Only sends, to the family that `socket` cannot reach. Null if the kernel lacks it. */
+  private otherFamily: Promise<dgram.Socket | null> | undefined;
+  private inFlight = 0;
+  private isClosing = false;
+
+  constructor(socket: dgram.Socket, address: string, names: Names, timers: Timers) {
+    this.socket = socket;
+    this.address = address;
+    this.names = names;
+    this.timers = timers;
+  }
+
+  send(bytes: Uint8Array, { host, port }: HostPort): void {
+    if (this.isClosing) return;
+    for (const { socket, address } of this.routes.get(host) ?? []) {
+      this.inFlight += 1;
+      socket.send(bytes, port, address, () => {
+        this.inFlight -= 1;
+        this.closeIfIdle();
+      });
+    }
+  }
+
+  close(): void {
+    if (this.isClosing) return;
+    this.isClosing = true;
+    for (const cancel of this.lookUps.values()) cancel();
+    this.closeIfIdle();
+  }
+
+  /** Keeps the addresses of a name up to date. While a look-up fails, the last ones stay. */
+  async follow(name: string): Promise<void> {
+    const addresses = await this.names.lookUp(name).catch(() => null);
+    if (addresses !== null && !this.isClosing) await this.learn(name, addresses);
+    if (this.isClosing) return;
+    const pauseMs = this.routes.has(name) ? LOOK_AGAIN_MS : UNKNOWN_AGAIN_MS;
+    const cancel = this.timers.after(pauseMs, () => void this.follow(name));
+    this.lookUps.set(name, cancel);
+  }
+
+  async learn(host: string, addresses: readonly string[]): Promise<void> {
+    const routes = addresses.slice(0, ADDRESSES_MAX).map((address) => this.routeTo(address));
+    const usable = (await Promise.all(routes)).filter((route) => route !== null);
+    this.routes.set(host, usable);
+  }
+
+  private async routeTo(address: string): Promise<Route | null> {
+    if (net.isIP(address) === net.isIP(this.address)) return { socket: this.socket, address };
+    // A socket for both families takes IPv4 addresses in their mapped form.
+    if (this.address === '::') return { socket: this.socket, address: `::ffff:${address}` };
+    this.otherFamily ??= bind(net.isIPv6(address) ? '::' : '0.0.0.0', 0).catch(() => null);
+    const socket = await this.otherFamily;
+    return socket === null ? null : { socket, address };
+  }
+
+  private closeIfIdle(): void {
+    if (!this.isClosing || this.inFlight > 0) return;
+    this.socket.close();
+    void this.otherFamily?.then((socket) => socket?.close());
+  }
+}

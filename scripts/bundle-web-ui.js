@@ -1,0 +1,57 @@
+/**
+ * The browser's side of the page, as one module that holds its files compressed. As a module they
+ * get into the peer's bundle, and so into every package, and no board ever compresses them.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+
+const SOURCE = 'node/admin/page/browser';
+const TYPES = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+  '.svg': 'image/svg+xml',
+};
+
+/** Writes the module below `out`. With the plugin that it returns, a bundle finds the module. */
+export async function bundlePage(out) {
+  const result = await build({
+    entryPoints: ['main.tsx', 'style.css'].map((name) => `${SOURCE}/${name}`),
+    entryNames: '[name]-[hash]',
+    loader: { '.svg': 'file' },
+    outdir: out,
+    write: false,
+    bundle: true,
+    minify: true,
+    // Browsers fetch a module with an Origin, which looks foreign behind a proxy that replaces
+    // Host.
+    format: 'iife',
+    target: 'es2022',
+    metafile: true,
+    logLevel: 'warning',
+  });
+  let html = fs.readFileSync(`${SOURCE}/index.html`, 'utf8');
+  const files = result.outputFiles.map(({ path: file, contents }) => {
+    const name = path.basename(file);
+    html = html.replace(`"${name.replace(/-\w+/, '')}"`, `"${name}"`);
+    return entryOf(name, path.extname(name), contents);
+  });
+  const all = JSON.stringify([entryOf('', '.html', html), ...files]);
+  const contents = `export const BROWSER_FILES = ${all};\n`;
+  fs.writeFileSync(`${out}/admin/page/browser-files.js`, contents);
+  const plugin = {
+    name: 'browser-files',
+    setup({ onResolve, onLoad }) {
+      onResolve({ filter: /\/browser-files\.js$/ }, () => ({ path: 'files', namespace: 'page' }));
+      onLoad({ filter: /^files$/, namespace: 'page' }, () => ({ contents }));
+    },
+  };
+  return { result, plugin };
+}
+
+function entryOf(name, extension, contents) {
+  const gzip = gzipSync(contents, { level: 9 }).toString('base64');
+  return { name, type: TYPES[extension], gzip };
+}

@@ -1,0 +1,59 @@
+/** Asks the HTTP ports of peers as a program does: with any headers, and none of a browser's. */
+import http from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { digestOf } from '../../../node/sessions/authentication.ts';
+import type { PicketEnsemble } from '../servers/picket.ts';
+import { until } from '../system/processes.ts';
+
+export const SUPER_LOGIN = 'super:open sesame';
+
+/** Lines of zoo.cfg that give each peer an admin port of its own, and a super user. */
+export const ADMIN_CONFIG = [
+  'admin.enableServer=true',
+  'admin.serverPort=0',
+  `DigestAuthenticationProvider.superDigest=${digestOf(SUPER_LOGIN, 'sha1')}`,
+];
+
+export interface HttpCall {
+  readonly method?: string;
+  readonly headers?: http.OutgoingHttpHeaders;
+  readonly body?: string;
+  readonly localAddress?: string;
+}
+
+export interface HttpAnswer {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly text: string;
+}
+
+/** The port that the peer's last start has named in its log. */
+export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<number> {
+  return until(`the admin port of peer ${sid}`, 30_000, () => {
+    const port = [...ensemble.log(sid, 10_000).matchAll(/"adminPort":(\d+)/g)].at(-1)?.[1];
+    return port === undefined ? undefined : Number(port);
+  });
+}
+
+/** Resolves when the headers have come; the body waits until somebody reads it. */
+export function open(
+  port: number,
+  path: string,
+  call: HttpCall = {},
+): Promise<http.IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const options = { host: '127.0.0.1', port, path, agent: false, ...call };
+    http.request(options, resolve).on('error', reject).end(call.body);
+  });
+}
+
+export async function ask(port: number, path: string, call: HttpCall = {}): Promise<HttpAnswer> {
+  const response = await open(port, path, call);
+  const text = String(await buffer(response));
+  return { status: response.statusCode ?? 0, headers: response.headers, text };
+}
+
+export function loggedIn(login: string, headers: http.OutgoingHttpHeaders = {}): HttpCall {
+  const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
+  return { headers: { authorization, ...headers } };
+}

@@ -1,0 +1,34 @@
+/**
+ * A peer's metrics without the peer: the observer of its core on virtual time, and what it hears.
+ */
+import type { Input } from '../../../node/core/zab/inputs.ts';
+import type { Output, Role } from '../../../node/core/zab/outputs.ts';
+import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
+import { PeerMetrics } from '../../../node/metrics/peer-metrics.ts';
+import type { Summary } from '../../../node/metrics/summary.ts';
+import { VirtualClock } from '../sim/virtual-time.ts';
+
+export function setUp() {
+  const metrics = new MetricsRegistry();
+  const clock = new VirtualClock(1_000_000);
+  const pass = (ms: number): void => clock.time.runFor(ms);
+  return { metrics, clock, pass, observer: new PeerMetrics(metrics, clock) };
+}
+
+/** How many, and their sum. */
+export function sumOf({ count, sum }: Summary): [count: number, sum: number] {
+  return [count, sum];
+}
+
+export function role(name: Role): Output {
+  return { type: 'role', role: name, leader: 1, epoch: 1 };
+}
+
+export function message(message: Extract<Input, { type: 'message' }>['message']): Input {
+  return { type: 'message', link: 1, message };
+}
+
+/** Counters other than 0. */
+export function counted({ counters }: MetricsRegistry): Record<string, number> {
+  return Object.fromEntries(Object.entries(counters).filter(([, value]) => value !== 0));
+}

@@ -1,0 +1,77 @@
+/** Peers with a registry each, and calls to them on a new connection each. */
+import http from 'node:http';
+import { PicketEnsemble, type PicketOptions } from '../servers/picket.ts';
+import { claimPorts, until } from '../system/processes.ts';
+
+export const OWN_SERVICE = '/ISoS/ISystem0/CES0/Service0';
+
+export class RegistryCaller {
+  readonly port: number;
+  private readonly options: http.RequestOptions;
+
+  constructor(port: number, options: http.RequestOptions = {}) {
+    this.port = port;
+    this.options = { host: '127.0.0.1', port, agent: false, ...options };
+  }
+
+  with(options: http.RequestOptions): RegistryCaller {
+    return new RegistryCaller(this.port, options);
+  }
+
+  async call(method: string, path: string, body?: unknown) {
+    const response = await this.send(method, path, body);
+    let text = '';
+    for await (const chunk of response) text += chunk;
+    const isJson = response.headers['content-type'] === 'application/json';
+    return { status: response.statusCode, body: isJson ? JSON.parse(text) : text };
+  }
+
+  get(path: string) {
+    return this.call('GET', path);
+  }
+
+  put(path: string, body?: unknown) {
+    return this.call('PUT', path, body);
+  }
+
+  /** The ids of the instances of a service; undefined if the look-up is refused. */
+  async ids(service: string): Promise<string[] | undefined> {
+    return (await this.get(service)).body.instances?.map(({ id }: { id: string }) => id);
+  }
+
+  /** What a stream has sent so far. */
+  async live(path: string): Promise<{ text: string; close(): void }> {
+    const response = await this.send('GET', `${path}?live`);
+    const heard = { text: '', close: () => response.destroy() };
+    response.on('data', (chunk) => (heard.text += chunk)).on('error', () => undefined);
+    return heard;
+  }
+
+  private send(method: string, path: string, body?: unknown): Promise<http.IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      http
+        .request({ ...this.options, method, path }, (it) => resolve(it.setEncoding('utf8')))
+        .on('error', reject)
+        .end(typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body));
+    });
+  }
+}
+
+/** Resolves when every registry has listed itself. */
+export async function startRegistries(count: number, options: PicketOptions = {}) {
+  const ports = await claimPorts(count);
+  const firstSid = options.members?.[0]?.sid ?? 1;
+  const at = (sid: number) => new RegistryCaller(ports[sid - firstSid] ?? 0);
+  const ensemble = await PicketEnsemble.start(count, {
+    ...options,
+    configOf: (sid) => [`picket.isos.port=${at(sid).port}`, ...(options.configOf?.(sid) ?? [])],
+  });
+  await listed(at(firstSid), count);
+  return { ensemble, at };
+}
+
+export async function listed(registry: RegistryCaller, count: number): Promise<void> {
+  await until('the registries to list themselves', 60_000, async () => {
+    return (await registry.ids(OWN_SERVICE).catch(() => undefined))?.length === count;
+  });
+}

@@ -1,0 +1,64 @@
+/** Peers with their page open, a user called Ana, and the page's calls as a script makes them. */
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
+import { digestOf } from '../../../node/sessions/authentication.ts';
+import { type Ensemble, hostPort } from '../servers/ensemble.ts';
+import { ADMIN_CONFIG, ask, type HttpCall, open } from './admin-port.ts';
+
+export const PAGE_CONFIG = [...ADMIN_CONFIG, 'picket.page=write', 'picket.http.names=board.test'];
+export const ANAS_PASSWORD = 'grüne Tür';
+export const ANA = `ana:${ANAS_PASSWORD}`;
+export const ONLY_ANA: AclList = [
+  { perms: Perms.all, id: { scheme: 'digest', id: digestOf(ANA, 'sha1') } },
+];
+
+/** Ana's client at server 1. Her znode /ana makes her login count. */
+export async function anasClient(ensemble: Ensemble): Promise<ZooKeeperClient> {
+  const client = new ZooKeeperClient({ connectString: hostPort(ensemble.server(1)) });
+  await client.connect();
+  await client.addAuth('digest', ANA);
+  await client.create('/ana', 'her secret', { acl: ONLY_ANA });
+  return client;
+}
+
+export async function textAt(client: ZooKeeperClient, path: string): Promise<string> {
+  return String(Buffer.from((await client.getData(path)).data ?? []));
+}
+
+export class PageCaller {
+  private readonly port: number;
+  private readonly options: HttpCall;
+
+  constructor(port: number, options: HttpCall = {}) {
+    this.port = port;
+    this.options = options;
+  }
+
+  /** The fields of the answer, and its `status`. */
+  async call(method: string, call: string, body?: unknown) {
+    const sent = body === undefined ? {} : { body: JSON.stringify(body) };
+    const { status, text } = await ask(this.port, `/api/${call}`, {
+      ...this.options,
+      method,
+      ...sent,
+    });
+    return { status, ...JSON.parse(text) };
+  }
+
+  get(call: string) {
+    return this.call('GET', call);
+  }
+
+  put(call: string, body: unknown = {}) {
+    return this.call('PUT', call, body);
+  }
+
+  /** What the stream has sent so far. */
+  async live(path: string): Promise<{ text: string; close(): void }> {
+    const response = await open(this.port, `/api/live?path=${path}`, this.options);
+    if (response.statusCode !== 200) throw new Error(`the stream got ${response.statusCode}`);
+    const heard = { text: '', close: () => response.destroy() };
+    response.on('data', (chunk) => (heard.text += chunk)).on('error', () => undefined);
+    return heard;
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * The released versions as programs, built from the history of this repository. A build is cached
+ * in `node_modules/.cache`, so all test files share it and `npm ci` discards it.
+ */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { REPO_DIR } from '../servers/picket.ts';
+
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** Oldest first. Each also has data in `test/fixtures/released-VERSION`. */
+export const RELEASES: readonly Release[] = [
+  { version: '0.1.0', commit: '48c2553d3db4563df13dcd9aaeccae36e5d9dbdd' },
+  { version: '0.2.0', commit: '8951c593a17daaf79ce1357a1fab7bcb7557cd76' },
+];
+
+/** Why the release cannot be built here, or undefined. */
+export function releasedMissing({ commit }: Release): string | undefined {
+  const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{tree}`], { cwd: REPO_DIR });
+  return status === 0 ? undefined : `this clone does not have the commit ${commit}`;
+}
+
+/** A built checkout. It is shared: do not write to it. */
+export interface Released {
+  readonly directory: string;
+  readonly main: string;
+}
+
+/** Blocks while it compiles. */
+export function buildReleased({ commit }: Release): Released {
+  const directory = path.join(REPO_DIR, 'node_modules/.cache/picket', `release-${commit}`);
+  if (!fs.existsSync(directory)) buildInto(directory, commit);
+  return { directory, main: path.join(directory, 'dist/node/cli/main.js') };
+}
+
+/** `directory` appears complete or not at all. */
+function buildInto(directory: string, commit: string): void {
+  fs.mkdirSync(path.dirname(directory), { recursive: true });
+  const scratch = fs.mkdtempSync(`${directory}.`);
+  try {
+    // The tests would double the time to compile.
+    run('sh', ['-c', `git archive ${commit} ':!test' | tar x -C "$0"`, scratch], REPO_DIR);
+    fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(scratch, 'node_modules'));
+    run('npm', ['run', 'build'], scratch);
+    // Virtual boards run it as an ordinary user.
+    fs.chmodSync(scratch, 0o755);
+    fs.renameSync(scratch, directory);
+  } catch (error) {
+    // Another test file may have finished first.
+    if (!fs.existsSync(directory)) throw error;
+  } finally {
+    fs.rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+function run(program: string, args: readonly string[], cwd: string): void {
+  const { status, stdout, stderr } = spawnSync(program, args, { cwd, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`${program} exited with code ${status}: ${stdout}${stderr}`);
+}

@@ -1,0 +1,35 @@
+/** Hosts of boards as real processes: `picket host zoo.cfg`. */
+import fs from 'node:fs';
+import path from 'node:path';
+import process from 'node:process';
+import type { Ensemble } from '../servers/ensemble.ts';
+import { MAIN } from '../servers/server-home.ts';
+import { claimPorts, Program, SOURCE_MAPS } from '../system/processes.ts';
+import { FORGETS_FAULTS } from './forgets-faults.ts';
+import { assertNoPoweroff } from './no-poweroff.ts';
+
+export function startHost(
+  file: string,
+  options: readonly string[] = [],
+  env: Readonly<Record<string, string>> = {},
+): Program {
+  assertNoPoweroff(file);
+  const args = [...SOURCE_MAPS, MAIN, 'host', ...options, file];
+  return new Program(process.execPath, args, { env: { ...FORGETS_FAULTS, ...env } });
+}
+
+/** One for each peer that runs already, by sid; they start none. */
+export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number, Program>> {
+  // On a board of its own, each would have the same port.
+  const ports = await claimPorts(ensemble.servers.length);
+  for (const [i, { dir }] of ensemble.servers.entries()) {
+    fs.appendFileSync(path.join(dir, 'zoo.cfg'), `picket.host.port=${ports[i]}\n`);
+  }
+  const hosts = new Map(
+    ensemble.servers.map(({ sid, dir }) => {
+      return [sid, startHost(path.join(dir, 'zoo.cfg'), ['--watch'])] as const;
+    }),
+  );
+  for (const host of hosts.values()) await host.waitFor(/the host is up/);
+  return hosts;
+}

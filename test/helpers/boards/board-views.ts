@@ -1,0 +1,103 @@
+/** What a peer knows of the boards, as the tests want it, and servers that answer with it. */
+
+import type { ServerView } from '../../../node/admin/view/view-types.ts';
+import type { BoardsView } from '../../../node/admin/words/boards.ts';
+import {
+  answerFourLetterWord,
+  fourLetterWhitelist,
+} from '../../../node/admin/words/four-letter.ts';
+import type { BoardView, EnsembleView } from '../../../node/core/boards/board-report.ts';
+import { ClientPort } from '../../../node/net/client/client-port.ts';
+import { systemClock } from '../../../node/net/system-clock.ts';
+import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
+import { CLIENT_BOUNDS, RecordingLog } from '../net/ports.ts';
+
+/** A follower that is well, unless `more` says something else. */
+export function board(sid: number, more: Partial<BoardView> = {}): BoardView {
+  return {
+    sid,
+    host: '127.0.0.1',
+    clientPort: null,
+    isObserver: false,
+    role: 'following',
+    health: 'sound',
+    reason: '',
+    sinceMs: null,
+    celsius: 50 + sid,
+    card: 'mmcblk0, 3 % used',
+    facts: {},
+    behind: 0,
+    isSpare: true,
+    ...more,
+  };
+}
+
+/** Three boards that are well, server 2 leads, server 1 is asked. */
+export function ensemble(more: Partial<EnsembleView> = {}): EnsembleView {
+  const boards = [board(1), board(2, { role: 'leading' }), board(3)];
+  return { askedSid: 1, leaderSid: 2, boards, mayFail: 1, ...more };
+}
+
+export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): BoardsView {
+  const domains = { lethal: [], shared: [] };
+  const voters = { own: '1:2:3', others: [], remembered: ['1:2:3'] };
+  return {
+    ...view,
+    timeMs: 1_000_000_000,
+    hasGroups: false,
+    hasVote: true,
+    domains,
+    voters,
+    ...more,
+  };
+}
+
+/** A client port on loopback that answers four-letter words only. */
+export class WordServer {
+  /** What it answers from; it may change. */
+  view: ServerView;
+  private readonly port: ClientPort;
+
+  /** One that does not know `brds` is like Apache's, or an earlier Picket. */
+  static async start(view: Partial<ServerView>, knowsBoards = true): Promise<WordServer> {
+    const server = new WordServer({ ...FOLLOWER, ...view }, knowsBoards);
+    await server.port.start();
+    return server;
+  }
+
+  private constructor(view: ServerView, knowsBoards: boolean) {
+    this.view = view;
+    const whitelist = fourLetterWhitelist([]);
+    const control = new RecordingControl();
+    this.port = new ClientPort({
+      listenHost: '127.0.0.1',
+      listenPort: 0,
+      maxClientCnxns: 0,
+      maxCnxns: 0,
+      frameBytesMax: 1000,
+      ...CLIENT_BOUNDS,
+      handshakeTimeoutMs: 60_000,
+      fourLetterWords: new Set(knowsBoards ? ['srvr', 'brds'] : ['srvr']),
+      handlers: {
+        onFrame: () => undefined,
+        onFourLetterWord: (connection, word, argument) => {
+          const server = { view: () => this.view, control, whitelist };
+          const answer = answerFourLetterWord(word, argument, server);
+          if (typeof answer === 'string') connection.answer(answer);
+        },
+        onClose: () => undefined,
+      },
+      log: new RecordingLog(),
+      timers: systemClock,
+      wallClockMs: () => 0,
+    });
+  }
+
+  get clientPort(): number {
+    return this.port.port;
+  }
+
+  async stop(): Promise<void> {
+    await this.port.close();
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * A supervisor as `hw/protocol.md` has it, for what the real firmware does not do when asked: to be
+ * silent, to start anew, to send garbage or what is long past.
+ */
+import { encodeFrame, FrameReader } from '../../../firmware-host/serial/frames.ts';
+import { decodeItems, encodeItems } from '../../../firmware-host/serial/messages.ts';
+import type { SerialCable } from './serial-cable.ts';
+
+const POWERED = 1;
+const FALLEN = 2;
+const OFF = 3;
+
+export class PretendedSupervisor {
+  boot = 1000;
+  /** It hears and says nothing. */
+  isSilent = false;
+  /** How many commands it hears without an answer. */
+  deafTo = 0;
+  readonly states = [POWERED, POWERED, POWERED, POWERED, POWERED, 4];
+  /** When hosts said that they are there. */
+  readonly greetedMs: number[] = [];
+  /** All commands heard, carried out or not: everything behind `from`. */
+  readonly commands: number[][] = [];
+  /** Those that were carried out, as board and isOff; one that was repeated stands here once. */
+  readonly switched: [number, number][] = [];
+  private readonly cable: SerialCable;
+  private startedMs = performance.now();
+  private lastSeq = -1;
+  private readonly timers: NodeJS.Timeout[] = [];
+
+  constructor(cable: SerialCable) {
+    this.cable = cable;
+    const reader = new FrameReader((bytes) => {
+      const items = decodeItems(bytes);
+      if (items !== null && !this.isSilent) this.heard(items);
+      return items !== null;
+    });
+    cable.onData = (bytes) => reader.push(bytes);
+  }
+
+  get now(): number {
+    return Math.floor(performance.now() - this.startedMs);
+  }
+
+  /** All boards are on then. */
+  restart(): void {
+    this.boot += 1;
+    this.startedMs = performance.now();
+    this.states.fill(POWERED, 0, 5);
+  }
+
+  fell(board: number, now = this.now, boot = this.boot): void {
+    this.states[board - 1] = FALLEN;
+    for (const count of [0, 1, 2]) this.say([1, 17, boot, count, board, now]);
+  }
+
+  status(to = 0, seq = 0): void {
+    const boards = this.states.flatMap((state) => [state, state === POWERED ? 5000 : 0, 0]);
+    this.say([1, 16, to, seq, this.boot, this.now, 0, ...boards]);
+  }
+
+  say(items: readonly number[]): void {
+    this.cable.send(encodeFrame(encodeItems(items)));
+  }
+
+  private giveBack(board: number): void {
+    this.states[board - 1] = POWERED;
+  }
+
+  private heard([, kind, from = 0, seq = 0, ...rest]: readonly number[]): void {
+    if (kind === 1) {
+      this.greetedMs.push(performance.now());
+      this.status(from, seq);
+    }
+    if (kind !== 2) return;
+    this.commands.push([seq, ...rest]);
+    if (this.deafTo > 0) {
+      this.deafTo -= 1;
+      return;
+    }
+    const [boot, until = 0, board = 0, isOff = 0, back = 0] = rest;
+    const reason = boot !== this.boot ? 1 : until < this.now ? 2 : 0;
+    if (reason !== 0) return this.say([1, 18, from, seq, this.boot, this.now, reason]);
+    this.states[board - 1] = isOff === 1 ? OFF : POWERED;
+    if (seq !== this.lastSeq) this.switched.push([board, isOff]);
+    this.lastSeq = seq;
+    clearTimeout(this.timers[board]);
+    if (isOff === 1) this.timers[board] = setTimeout(() => this.giveBack(board), back - this.now);
+    this.timers[board]?.unref();
+    this.status(from, seq);
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Three boards on loopback: real peers, and for each a host that switches power. Host N has the
+ * address 127.0.0.N, so that all have the same port, as on boards. To shut a board down removes a
+ * file that stands for its running kernel.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
+import type { Paces } from '../../../firmware-host/host/power/workbench.ts';
+import type { Relay } from '../../../firmware-host/relays/relay.ts';
+import { type Action, type PowerOptions, runPower } from '../../../node/cli/power/power-command.ts';
+import { ensembleOf } from '../../../node/cli/spare/ensemble-eyes.ts';
+import { loadConfigFile } from '../../../node/config/load-config.ts';
+import type { Clock } from '../../../node/core/clock.ts';
+import { systemClock } from '../../../node/net/system-clock.ts';
+import type { Said } from '../commands/status-command.ts';
+import { RecordingLog } from '../net/ports.ts';
+import { PicketEnsemble, REPO_DIR } from '../servers/picket.ts';
+import { claimPorts, Program } from '../system/processes.ts';
+import type { Plug } from './plug-relay.ts';
+
+export const KEY = Buffer.from('a key that only these boards have');
+
+export const TEST_PACES: Partial<Paces> = {
+  lookMs: 50,
+  haltMs: 100,
+  downMsMax: 4000,
+  seenMsMax: 4000,
+  startMsMax: 20_000,
+};
+
+export interface HostPlan {
+  readonly relays?: ReadonlyMap<number, Relay>;
+  readonly key?: Uint8Array | undefined;
+  readonly paces?: Partial<Paces>;
+  readonly clock?: Clock;
+  /** Its shutdown command succeeds, but the board does not halt. */
+  readonly keepsRunning?: boolean;
+}
+
+/** For tests in which a time passes and nothing else takes any. */
+export const QUICK_CLOCK: Clock = {
+  ...systemClock,
+  nowMs: () => QUICKER * systemClock.nowMs(),
+  after: (delayMs, action) => systemClock.after(delayMs / QUICKER, action),
+};
+const QUICKER = 5;
+
+export class PowerBoards {
+  readonly peers: PicketEnsemble;
+  readonly log = new RecordingLog();
+  private readonly port: number;
+  private readonly parts = new Map<number, PowerPart>();
+
+  static async start(): Promise<PowerBoards> {
+    const config = ['picket.trial=true'];
+    const peers = await PicketEnsemble.start(3, { clientAddresses: true, config });
+    const [port = 0] = await claimPorts(1);
+    return new PowerBoards(peers, port);
+  }
+
+  private constructor(peers: PicketEnsemble, port: number) {
+    this.peers = peers;
+    this.port = port;
+    for (const { sid, dir } of peers.servers) {
+      const text = fs.readFileSync(path.join(dir, 'zoo.cfg'), 'utf8');
+      const moved = text.replace(/^(server\.(\d)=)127\.0\.0\.1/gm, '$1127.0.0.$2');
+      const own = [`picket.host.port=${port}`, `picket.host.poweroff=rm ${this.kernelOf(sid)}`];
+      fs.writeFileSync(this.configOf(sid), `${moved}${own.join('\n')}\n`);
+      fs.writeFileSync(this.kernelOf(sid), '');
+    }
+  }
+
+  configOf(sid: number): string {
+    return path.join(this.peers.server(sid).dir, 'host.cfg');
+  }
+
+  /** The file that is there while the board runs. */
+  kernelOf(sid: number): string {
+    return path.join(this.peers.server(sid).dir, 'runs');
+  }
+
+  /** What hangs on the relay of a board: all of it. */
+  plugOf(sid: number): Plug {
+    return {
+      pull: async () => {
+        fs.rmSync(this.kernelOf(sid), { force: true });
+        await this.peers.kill(sid);
+      },
+      putIn: async () => {
+        fs.writeFileSync(this.kernelOf(sid), '');
+        if (this.peers.pid(sid) === undefined) await this.peers.restart(sid, false);
+      },
+    };
+  }
+
+  async startHost(sid: number, plan: HostPlan = {}): Promise<PowerPart> {
+    const { config: own } = loadConfigFile(this.configOf(sid));
+    const config = plan.keepsRunning ? { ...own, host: { ...own.host, poweroff: ['true'] } } : own;
+    const relays: RelayOpeners = new Map(
+      [...(plan.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
+    );
+    const peer = {
+      word: null,
+      tell: () => undefined,
+      powerFails: () => undefined,
+      stop: () => this.peers.kill(sid, 'SIGTERM'),
+      startAgain: () => false,
+    };
+    const clusterKey = 'key' in plan ? plan.key : KEY;
+    const clock = plan.clock ?? systemClock;
+    const context = { config, clock, log: this.log, clusterKey, peer };
+    const part = new PowerPart(context, {
+      relays,
+      ensemble: ensembleOf(config),
+      findMachine: async (board) => ({
+        answers: async () => fs.existsSync(this.kernelOf(board)),
+      }),
+      paces: { ...TEST_PACES, ...plan.paces },
+    });
+    await part.start();
+    this.parts.set(sid, part);
+    return part;
+  }
+
+  /** `picket power …`, typed on the board of server `sid`, as a process of its own. */
+  async typed(sid: number, ...args: readonly (string | number)[]): Promise<Said> {
+    return await picketPower(this.configOf(sid), ...args);
+  }
+
+  /** The same without the time that a process takes to start. */
+  async power(
+    sid: number,
+    action: Action,
+    board?: number,
+    options: Partial<PowerOptions> = {},
+  ): Promise<Said> {
+    let text = '';
+    const print = (more: string): void => {
+      text += more;
+    };
+    const all = { config: this.configOf(sid), now: false, json: false, ...options };
+    const code = await runPower(action, board?.toString(), all, { print, printError: print });
+    return { code, text };
+  }
+
+  async stopHosts(): Promise<void> {
+    for (const part of this.parts.values()) await part.stop();
+    this.parts.clear();
+  }
+
+  async stop(): Promise<void> {
+    await this.stopHosts();
+    await this.peers.stop();
+  }
+
+  get hostPort(): number {
+    return this.port;
+  }
+}
+
+export async function picketPower(
+  config: string,
+  ...args: readonly (string | number)[]
+): Promise<Said> {
+  const main = `${REPO_DIR}/dist/node/cli/main.js`;
+  const program = new Program(process.execPath, [
+    main,
+    'power',
+    ...args.map(String),
+    '--config',
+    config,
+  ]);
+  const { code } = await program.ended;
+  return { code, text: program.output };
+}

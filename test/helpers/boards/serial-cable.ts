@@ -1,0 +1,59 @@
+/**
+ * A serial device that can be pulled out and plugged in again: a pseudo-terminal of socat. At its
+ * other end is this object, or another serial port. Tests skip where socat is not installed.
+ */
+import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import type { Readable, Writable } from 'node:stream';
+import { endWithUs, until } from '../system/processes.ts';
+
+/** As the option `skip` of a test takes it. */
+export const NO_SOCAT: string | false =
+  spawnSync('socat', ['-V']).error !== undefined && 'apt-get install socat';
+
+export class SerialCable {
+  /** What a program opens; it is there while the cable is plugged in. */
+  readonly path: string;
+  /** Set by the device at this end. */
+  onData: (bytes: Buffer) => void = () => undefined;
+  private readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-cable-'));
+  private readonly otherEnd: string;
+  private socat: ChildProcessByStdio<Writable, Readable, null> | undefined;
+
+  constructor(otherPort?: string) {
+    this.otherEnd = otherPort === undefined ? '-' : `${otherPort},raw,echo=0`;
+    this.path = path.join(this.folder, 'tty');
+  }
+
+  async plug(): Promise<void> {
+    const pty = `pty,raw,echo=0,link=${this.path}`;
+    const socat = spawn('socat', [this.otherEnd, pty], { stdio: ['pipe', 'pipe', 'inherit'] });
+    endWithUs(socat);
+    socat.stdin.on('error', () => undefined);
+    socat.stdout.on('data', (bytes: Buffer) => this.onData(bytes));
+    this.socat = socat;
+    await until('the port', 10_000, () => fs.existsSync(this.path));
+  }
+
+  send(bytes: Uint8Array): void {
+    this.socat?.stdin.write(bytes);
+  }
+
+  /** At once, with whatever is on its way. */
+  async pull(): Promise<void> {
+    const { socat } = this;
+    if (socat === undefined) return;
+    this.socat = undefined;
+    const ended = new Promise((resolve) => socat.once('close', resolve));
+    socat.kill('SIGKILL');
+    await ended;
+    fs.rmSync(this.path, { force: true });
+  }
+
+  async dispose(): Promise<void> {
+    await this.pull();
+    fs.rmSync(this.folder, { recursive: true, force: true });
+  }
+}

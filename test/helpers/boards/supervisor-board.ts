@@ -1,0 +1,178 @@
+/**
+ * The supervisor's real firmware in a simulated chip, with six boards on it. Hosts open its
+ * `ports`; a test sets the boards' volts and watches their relays, and may speak on the line
+ * itself. The chip keeps the time of this machine, or, if `isStopped`, time passes only in `run`.
+ */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import path from 'node:path';
+import readline from 'node:readline';
+import { REPO_DIR } from '../servers/picket.ts';
+import { endWithUs } from '../system/processes.ts';
+import { built } from './supervisor-programs.ts';
+
+const BOARDS = [1, 2, 3, 4, 5, 6];
+const SUPPLY_MV = 5100;
+/** The firmware believes in power after 50 ms, and tests each pin without power every 92 ms. */
+const SETTLE_MS = 100;
+
+export interface BoardOptions {
+  readonly isStopped?: boolean;
+  /** Nothing hangs on any measuring pin. A pin that is bared later keeps its charge for a while. */
+  readonly isBare?: boolean;
+  /** A file; by default the one that users flash. The chip is empty where it is null. */
+  readonly firmware?: string | null;
+}
+
+/** A message of the supervisor. Times are microseconds since the chip started. */
+export interface Said {
+  /** When it began to leave, and when its last bit had left. */
+  readonly fromUs: number;
+  readonly toUs: number;
+  readonly items: readonly number[];
+}
+
+interface Events {
+  relay: [board: number, isOn: boolean, atUs: number];
+  said: [message: Said];
+  reset: [atUs: number];
+  ran: [atUs: number];
+  ready: [];
+}
+
+export class SupervisorBoard extends EventEmitter<Events> {
+  /** Serial ports for two hosts, which share the line. */
+  readonly ports: string[] = [];
+  /** Everything that the supervisor has said. */
+  readonly messages: Said[] = [];
+  /** Microseconds since the chip started, when `run` was last done. */
+  nowUs = 0;
+  private readonly chip: ChildProcessWithoutNullStreams;
+  private readonly switchedOff = new Set<number>();
+
+  /** Call `start`. */
+  private constructor(options: BoardOptions) {
+    super();
+    const { firmware = path.join(REPO_DIR, 'hw/firmware/supervisor.hex') } = options;
+    const how = options.isStopped === true ? ['--stopped'] : [];
+    this.chip = spawn(built('board'), [...how, ...(firmware === null ? [] : [firmware])]);
+    endWithUs(this.chip);
+    this.chip.stderr.pipe(process.stderr);
+    this.chip.stdin.on('error', () => undefined);
+    readline.createInterface(this.chip.stdout).on('line', (line) => this.take(line.split(' ')));
+  }
+
+  /** Every board has power. A running chip has measured that; a stopped one has not begun. */
+  static async start(options: BoardOptions = {}): Promise<SupervisorBoard> {
+    const board = new SupervisorBoard(options);
+    const ended = once(board.chip, 'exit').then(() => {
+      throw new Error('the simulated chip has ended');
+    });
+    await Promise.race([once(board, 'ready'), ended]);
+    ended.catch(() => undefined);
+    if (options.isBare === true) for (const each of BOARDS) board.barePin(each);
+    for (const each of BOARDS) board.volts(each, SUPPLY_MV);
+    if (options.isStopped !== true) await board.run(SETTLE_MS);
+    return board;
+  }
+
+  /** What the board's supply gives from now on; its relay may still keep it from the board. */
+  volts(board: number, millivolts: number): void {
+    this.command(`volts ${board} ${millivolts}`);
+  }
+
+  breakWire(board: number): void {
+    this.command(`wire ${board} broken`);
+  }
+
+  /** Nothing at all hangs on the pin that measures this board. */
+  barePin(board: number): void {
+    this.command(`wire ${board} bare`);
+  }
+
+  /**
+   * The board lives, but all wires between its ground and the supervisor's are off. So much
+   * capacitance lies between their supplies, and so much of the mains leaks through it.
+   */
+  loseGround(board: number, picofarad: number, microampere: number): void {
+    this.command(`ground ${board} off ${picofarad} ${microampere}`);
+  }
+
+  joinGround(board: number): void {
+    this.command(`ground ${board} on`);
+  }
+
+  mendWire(board: number): void {
+    this.command(`wire ${board} whole`);
+  }
+
+  relayOf(board: number): 'on' | 'off' {
+    return this.switchedOff.has(board) ? 'off' : 'on';
+  }
+
+  /** A host may hear of a switch before `relayOf` knows it; this reads all that was printed. */
+  async relaysNow(...boards: readonly number[]): Promise<('on' | 'off')[]> {
+    await this.run(0);
+    return boards.map((board) => this.relayOf(board));
+  }
+
+  /** Host 1 or 2 says a message, or any bytes. */
+  say(host: number, ...items: readonly number[]): void {
+    this.command(`say ${host} ${items.join(' ')}`);
+  }
+
+  send(host: number, bytes: Buffer): void {
+    this.command(`send ${host} ${bytes.toString('hex')}`);
+  }
+
+  pressReset(): void {
+    this.command('reset');
+  }
+
+  /** The program stands still, as after a fault. */
+  hang(): void {
+    this.command('hang');
+  }
+
+  /** Lets so much time pass at once, and resolves with what was said in it. */
+  async run(ms: number): Promise<readonly Said[]> {
+    const before = this.messages.length;
+    this.command(`run ${ms}`);
+    await once(this, 'ran');
+    return this.messages.slice(before);
+  }
+
+  async stop(): Promise<void> {
+    if (this.chip.exitCode !== null || this.chip.signalCode !== null) return;
+    this.chip.stdin.end();
+    await once(this.chip, 'exit');
+  }
+
+  private command(line: string): void {
+    this.chip.stdin.write(`${line}\n`);
+  }
+
+  private take([first = '', what = '', ...rest]: readonly string[]): void {
+    if (first === 'ready') {
+      this.ports.push(what, ...rest);
+      this.emit('ready');
+      return;
+    }
+    const atUs = Number(first);
+    if (what === 'relay') {
+      const board = Number(rest[0]);
+      if (rest[1] === 'off') this.switchedOff.add(board);
+      else this.switchedOff.delete(board);
+      this.emit('relay', board, rest[1] === 'on', atUs);
+    } else if (what === 'said') {
+      const [toUs = 0, ...items] = rest.map(Number);
+      this.messages.push({ fromUs: atUs, toUs, items });
+      this.emit('said', { fromUs: atUs, toUs, items });
+    } else if (what === 'reset') {
+      this.emit('reset', atUs);
+    } else if (what === 'ran') {
+      this.nowUs = atUs;
+      this.emit('ran', atUs);
+    }
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Builds what stands in `hw/` when a test needs it, in a folder that goes with the test's process.
+ * `missing` says which Debian packages it takes.
+ */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { REPO_DIR } from '../servers/picket.ts';
+
+/** What has to be there, and the package that brings it. */
+const NEEDED = {
+  codec: { make: 'make', gcc: 'gcc' },
+  board: { make: 'make', gcc: 'gcc', '/usr/include/simavr/sim_avr.h': 'libsimavr-dev' },
+  firmware: { make: 'make', 'avr-gcc': 'gcc-avr', '/usr/lib/avr/include/avr/io.h': 'avr-libc' },
+} as const;
+
+export type SupervisorProgram = keyof typeof NEEDED;
+
+let folder: string | undefined;
+
+/** Why a program cannot be built here; false where it can, as the option `skip` takes it. */
+export function missing(...programs: readonly SupervisorProgram[]): string | false {
+  const needed = programs.flatMap((program) => Object.entries(NEEDED[program]));
+  const packages = needed.filter(([file]) => !isThere(file)).map(([, name]) => name);
+  return packages.length > 0 && `apt-get install ${[...new Set(packages)].join(' ')}`;
+}
+
+/** Builds one program, or finds it built; its path. `settings` are variables of the Makefile. */
+export function built(program: SupervisorProgram, settings: readonly string[] = []): string {
+  folder ??= temporaryFolder();
+  const source = path.join(REPO_DIR, 'hw', program === 'firmware' ? 'firmware' : 'simulator');
+  const out = path.join(folder, [program, ...settings].join('-').replace(/[^\w-]/g, '_'));
+  const file = path.join(out, program === 'firmware' ? 'supervisor.hex' : program);
+  const { status, error, stderr } = spawnSync(
+    'make',
+    ['-C', source, `OUT=${out}`, ...settings, file],
+    { encoding: 'utf8' },
+  );
+  if (status !== 0) throw new Error(`cannot build ${program}: ${error?.message ?? stderr}`);
+  return file;
+}
+
+function isThere(file: string): boolean {
+  if (path.isAbsolute(file)) return fs.existsSync(file);
+  return spawnSync(file, ['--version']).error === undefined;
+}
+
+function temporaryFolder(): string {
+  const made = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-supervisor-'));
+  process.once('exit', () => fs.rmSync(made, { recursive: true, force: true }));
+  return made;
+}

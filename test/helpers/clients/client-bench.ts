@@ -1,0 +1,267 @@
+/**
+ * The clients of one peer without a peer: a ClientService on virtual time, callers on sockets that
+ * are none, and a leader that writes down what it is asked. What is committed, the test says.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { loadConfig } from '../../../node/config/load-config.ts';
+import { LIMITS } from '../../../node/core/limits.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import { NO_SESSION, type SessionId } from '../../../node/core/session-id.ts';
+import { DataTree } from '../../../node/core/tree/data-tree.ts';
+import type { Txn } from '../../../node/core/tree/txn.ts';
+import type { Zxid } from '../../../node/core/zxid.ts';
+import {
+  decodeConnectResponse,
+  encodeConnectRequest,
+  PASSWORD_BYTES,
+} from '../../../node/jute/connect.ts';
+import { FrameParser } from '../../../node/jute/frame-parser.ts';
+import { JuteReader } from '../../../node/jute/reader.ts';
+import { decodeReplyHeader } from '../../../node/jute/reply-decoder.ts';
+import { encodeRequestFrame } from '../../../node/jute/requests.ts';
+import { encodeTxn } from '../../../node/jute/txns.ts';
+import { JuteWriter } from '../../../node/jute/writer.ts';
+import { ClientConnection } from '../../../node/net/client/client-connection.ts';
+import { ConnectionStats, PortStats } from '../../../node/net/client/connection-stats.ts';
+import { OutboundLedger } from '../../../node/net/client/outbound-ledger.ts';
+import { TurnLine } from '../../../node/net/client/read-scheduler.ts';
+import type { Socket } from '../../../node/net/network.ts';
+import { Replica } from '../../../node/replica/replica.ts';
+import { ClientService } from '../../../node/sessions/client-service.ts';
+import { clientOptionsOf } from '../../../node/sessions/client-service-options.ts';
+import type { Upstream } from '../../../node/sessions/upstream.ts';
+import { quietLog } from '../mqtt/mqtt.ts';
+import { VirtualClock } from '../sim/virtual-time.ts';
+
+export const TIMEOUT_MS = 12_000;
+const MB = 1024 * 1024;
+export const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=10.0.0.${sid}:2888:3888`);
+
+/** A connection that leads nowhere. */
+export class FakeSocket extends EventEmitter implements Socket {
+  readonly writableLength = 0;
+  destroyed = false;
+  readonly parser = new FrameParser(MB);
+
+  write(bytes: Uint8Array, done?: () => void): boolean {
+    this.parser.push(Buffer.from(bytes));
+    done?.();
+    return true;
+  }
+
+  destroy(): void {
+    if (this.destroyed) return;
+    this.destroyed = true;
+    this.emit('close');
+  }
+
+  end(): void {}
+  pause(): void {}
+  resume(): void {}
+  setNoDelay(): void {}
+  setKeepAlive(): void {}
+}
+
+/** One client on its own connection. */
+export class Caller {
+  readonly socket = new FakeSocket();
+  readonly connection: ClientConnection;
+  session: SessionId = NO_SESSION;
+  password: Uint8Array = new Uint8Array(PASSWORD_BYTES);
+  private readonly bench: ClientBench;
+
+  constructor(bench: ClientBench, id: number, isInner: boolean) {
+    this.bench = bench;
+    const { clients, clock } = bench;
+    this.connection = new ClientConnection({
+      id,
+      remote: '/127.0.0.1:1',
+      isInner,
+      socket: this.socket,
+      stats: new ConnectionStats(0),
+      portStats: new PortStats(),
+      words: new Set(),
+      frameBytesMax: MB,
+      outboundBytesMax: MB,
+      replyBytesMax: MB,
+      ledger: new OutboundLedger(MB),
+      line: new TurnLine(clock),
+      handshakeTimeoutMs: 60_000,
+      handlers: {
+        onFrame: (connection, frame) => clients.frame(connection, frame),
+        onFourLetterWord: () => undefined,
+        onClose: (connection) => clients.closed(connection),
+        onMisbehaviour: () => undefined,
+        onDirty: () => undefined,
+      },
+      timers: clock,
+    });
+    clients.opened(this.connection);
+  }
+
+  get isOpen(): boolean {
+    return !this.socket.destroyed;
+  }
+
+  hello(readOnly = false, before?: Caller): void {
+    const request = encodeConnectRequest({
+      protocolVersion: 0,
+      lastZxidSeen: 0,
+      timeoutMs: TIMEOUT_MS,
+      session: before?.session ?? NO_SESSION,
+      password: before?.password ?? new Uint8Array(PASSWORD_BYTES),
+      readOnly,
+      hasReadOnly: true,
+    });
+    this.socket.emit('data', Buffer.from(request));
+    this.bench.clock.time.runFor(0);
+  }
+
+  welcomed(): void {
+    this.connection.flush();
+    const frame = this.socket.parser.next();
+    assert.ok(frame !== null, 'a session was made');
+    const { session, password } = decodeConnectResponse(Buffer.from(frame));
+    this.session = session;
+    if (password !== null) this.password = password;
+  }
+
+  ask(xid: number, request: Request): void {
+    const writer = new JuteWriter();
+    encodeRequestFrame(writer, xid, request);
+    this.socket.emit('data', Buffer.from(writer.take()));
+  }
+
+  /** `xid@counter of the zxid` of each reply since the last call. */
+  replies(): string[] {
+    this.connection.flush();
+    const out: string[] = [];
+    for (let at = this.socket.parser.next(); at !== null; at = this.socket.parser.next()) {
+      const { xid, zxid } = decodeReplyHeader(new JuteReader(Buffer.from(at)));
+      out.push(`${xid}@${zxid % 2 ** 32}`);
+    }
+    return out;
+  }
+}
+
+export class ClientBench {
+  readonly clock = new VirtualClock(1_000_000);
+  readonly clients: ClientService;
+  readonly replica = new Replica(new DataTree(), null);
+  /** What the present leader was asked: `cxid:op`, `sync cxid`, `revalidate`. */
+  asked: string[] = [];
+  /** Those that the leader was asked to make. */
+  readonly sessions: SessionId[] = [];
+  epoch = 1;
+  /** What this peer has heard of and not applied. */
+  lastLogged = 0;
+  private zxid = 0x100000000;
+  private callers = 0;
+  readonly upstream: Upstream = {
+    request: (session, cxid, opCode) => {
+      this.asked.push(`${cxid}:${opCode}`);
+      if (opCode === OpCode.createSession) this.sessions.push(session);
+    },
+    sync: (_session, cxid) => {
+      this.asked.push(`sync ${cxid}`);
+    },
+    revalidate: () => {
+      this.asked.push('revalidate');
+    },
+    touch: () => undefined,
+  };
+
+  constructor(lines: readonly string[] = []) {
+    const text = ['dataDir=/data', 'clientPort=2181', ...SERVERS, ...lines].join('\n');
+    const { config } = loadConfig(text, {
+      file: 'zoo.cfg',
+      readText: (file) => (file === '/data/myid' ? '1' : undefined),
+      hostNames: [],
+    });
+    this.clients = new ClientService({
+      ...clientOptionsOf(config, 3),
+      limits: LIMITS,
+      replica: this.replica,
+      lastLogged: () => this.lastLogged,
+      clock: this.clock,
+      log: quietLog,
+    });
+    this.clients.begin(this.upstream, this.epoch);
+    this.apply(NO_SESSION, 0, {
+      type: OpCode.create,
+      path: '/a',
+      data: null,
+      acl: OPEN,
+      ephemeral: false,
+      parentCversion: 1,
+    });
+  }
+
+  connect(isInner = false): Caller {
+    this.callers += 1;
+    return new Caller(this, this.callers, isInner);
+  }
+
+  /** A client within the peer, with the session that it has at once. */
+  innerCaller(): Caller {
+    const caller = this.connect(true);
+    caller.hello();
+    caller.welcomed();
+    this.clock.time.runFor(0);
+    return caller;
+  }
+
+  /** A client with a session, at rest. */
+  caller(): Caller {
+    const caller = this.connect();
+    caller.hello();
+    this.sessionMade();
+    caller.welcomed();
+    this.clock.time.runFor(0);
+    this.asked = [];
+    return caller;
+  }
+
+  /** The session of `before`, on a new connection. */
+  resume(before: Caller, lastZxid?: Zxid): Caller {
+    const caller = this.connect();
+    caller.hello(false, before);
+    this.clients.revalidated(before.session, true, lastZxid);
+    caller.welcomed();
+    this.clock.time.runFor(0);
+    return caller;
+  }
+
+  sessionMade(): void {
+    const session = this.sessions.at(-1);
+    assert.ok(session !== undefined, 'a session was asked for');
+    this.apply(session, 0, { type: OpCode.createSession, timeoutMs: TIMEOUT_MS });
+  }
+
+  apply(session: SessionId, cxid: number, txn: Txn): void {
+    this.zxid += 1;
+    const header = { session, cxid, zxid: this.zxid, timeMs: 0 };
+    const bytes = encodeTxn(new JuteWriter(), header, txn);
+    this.clients.applying(bytes);
+    this.clients.applied(this.replica.apply({ zxid: this.zxid, txn: bytes }));
+  }
+
+  found({ session }: Caller, cxid: number, version: number): void {
+    this.apply(session, cxid, { type: OpCode.setData, path: '/a', data: null, version });
+  }
+
+  lose(): void {
+    this.clients.suspend();
+    this.asked = [];
+  }
+
+  /** A leader is there: of a new epoch, or the old one over a new link. */
+  gain(isNew = true, isOldLinkClosed = true): void {
+    if (isNew) this.epoch += 1;
+    this.clients.begin(this.upstream, this.epoch, isOldLinkClosed);
+    this.clock.time.runFor(0);
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * What the TypeScript client asks beside the six classic operations, told as one course of events
+ * on one server: the same on Picket (integration) and on Apache ZooKeeper (interop).
+ */
+import assert from 'node:assert/strict';
+import { type Dial, dialTcp } from '../../../node/client/transport.ts';
+import type { WatchEvent } from '../../../node/client/watch-registry.ts';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import { CreateMode } from '../../../node/core/request/requests.ts';
+import { until } from '../system/processes.ts';
+
+const WAIT_MS = 30_000;
+
+/** The server that is asked: alone, and new. */
+export interface OneServer {
+  readonly connectString: string;
+  /** TCP unless given. */
+  readonly dial?: Dial;
+  kill(sid: number): Promise<void>;
+  restart(sid: number): Promise<void>;
+}
+
+/** Watch events as they come, as `type path`. */
+class Ears {
+  readonly heard: string[] = [];
+  readonly watcher = ({ type, path }: WatchEvent): void => {
+    this.heard.push(`${type} ${path}`);
+  };
+
+  /** Waits for exactly these, and takes them. */
+  async hears(...expected: string[]): Promise<void> {
+    const { heard } = this;
+    await until(`${expected.length} events`, WAIT_MS, () => heard.length >= expected.length);
+    assert.deepEqual(heard.splice(0), expected);
+  }
+}
+
+async function open({ connectString, dial = dialTcp }: OneServer): Promise<ZooKeeperClient> {
+  const client = new ZooKeeperClient({ connectString, dial, sessionTimeoutMs: 10_000 });
+  await client.connect();
+  return client;
+}
+
+export async function questionsAndAnswers(server: OneServer): Promise<void> {
+  const root = await open(server);
+  await root.create('/app', 'top');
+  const client = await open({ ...server, connectString: `${server.connectString}/app` });
+  try {
+    await client.create('/a', 'one');
+    await client.create('/a/e', 'mine', { flags: CreateMode.ephemeral });
+    await client.create('/f', 'mine', { flags: CreateMode.ephemeral });
+    assert.equal(await client.getAllChildrenNumber('/'), 3);
+    assert.equal(await client.getAllChildrenNumber('/a/e'), 0);
+    await assert.rejects(client.getAllChildrenNumber('/none'), { name: 'NoNode', path: '/none' });
+    assert.deepEqual((await client.getEphemerals()).sort(), ['/a/e', '/f']);
+    assert.deepEqual(await client.getEphemerals('/a'), ['/a/e']);
+    assert.deepEqual(await root.getEphemerals(), []);
+    const ip = { scheme: 'ip', id: '127.0.0.1' };
+    assert.deepEqual(await client.whoAmI(), [ip]);
+    await client.addAuth('digest', 'u:secret');
+    const ids = (await client.whoAmI()).map(({ scheme, id }) => `${scheme}:${id}`);
+    assert.deepEqual(ids.sort(), ['digest:u', 'ip:127.0.0.1']);
+    const results = await client.multiRead([
+      { type: OpCode.getData, path: '/a' },
+      { type: OpCode.getChildren, path: '/none' },
+      { type: OpCode.getChildren, path: '/a' },
+    ]);
+    assert.deepEqual(
+      results.map((each) => ({ ...each, stat: undefined })),
+      [
+        { type: OpCode.getData, data: Buffer.from('one'), stat: undefined },
+        { type: OpCode.error, err: -101, stat: undefined },
+        { type: OpCode.getChildren, children: ['e'], stat: undefined },
+      ],
+    );
+    await assert.rejects(client.multiRead([{ type: OpCode.getData, path: 'a' }]), {
+      name: 'BadArguments',
+    });
+    // The membership is the same znode under any chroot.
+    assert.deepEqual(await client.getConfig(), await root.getData('/zookeeper/config'));
+    await assert.rejects(client.reconfig({ leavingServers: '3' }), { name: 'ReconfigDisabled' });
+  } finally {
+    await client.close();
+    await root.close();
+  }
+}
+
+/** Each watch has a path of its own: ZooKeeper 3.8 keeps one mode for a path and a connection. */
+export async function watchesThatStay(server: OneServer): Promise<void> {
+  const client = await open(server);
+  const other = await open(server);
+  const [here, below] = [new Ears(), new Ears()];
+  try {
+    for (const path of ['/p', '/r', '/o']) await client.create(path, '');
+    await client.addWatch('/p', 'persistent', here.watcher);
+    await client.addWatch('/r', 'recursive', below.watcher);
+    await change(other, 'first');
+    await here.hears('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await below.hears('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
+    await server.kill(1);
+    await server.restart(1);
+    // Its reply says that the watches before it are set again.
+    await client.getData('/p');
+    await change(other, 'second');
+    await here.hears('NodeDataChanged /p', 'NodeChildrenChanged /p');
+    await below.hears('NodeDataChanged /r', 'NodeCreated /r/second', 'NodeDataChanged /r/second');
+    await removals(client, here, below);
+  } finally {
+    await client.close();
+    await other.close();
+  }
+}
+
+async function change(client: ZooKeeperClient, name: string): Promise<void> {
+  for (const path of ['/p', '/r']) {
+    await client.setData(path, name);
+    await client.create(`${path}/${name}`, '');
+    await client.setData(`${path}/${name}`, name);
+  }
+}
+
+async function removals(client: ZooKeeperClient, here: Ears, below: Ears): Promise<void> {
+  const once = new Ears();
+  await client.getData('/o', once.watcher);
+  assert.deepEqual(
+    [await client.checkWatches('/o', 'data'), await client.checkWatches('/o', 'children')],
+    [true, false],
+  );
+  await assert.rejects(client.removeWatches('/o', 'children'), { name: 'NoWatcher' });
+  await assert.rejects(client.removeWatches('/o', 'any', { watcher: () => undefined }), {
+    name: 'NoWatcher',
+  });
+  await client.removeWatches('/o', 'data', { watcher: once.watcher });
+  await once.hears('DataWatchRemoved /o');
+  await client.getChildren('/o', once.watcher);
+  await client.removeWatches('/o');
+  await once.hears('ChildWatchRemoved /o');
+  await client.removeWatches('/p');
+  await here.hears('PersistentWatchRemoved /p');
+  await client.removeWatches('/r', 'any', { watcher: below.watcher });
+  await below.hears('PersistentWatchRemoved /r');
+  assert.deepEqual(
+    [await client.checkWatches('/p'), await client.checkWatches('/o')],
+    [false, false],
+  );
+  await change(client, 'third');
+  await client.sync('/');
+  assert.deepEqual([...here.heard, ...below.heard, ...once.heard], []);
+}

@@ -1,0 +1,22 @@
+/**
+ * A process of its own for one question: does anything that inner clients leave behind keep it
+ * alive? Two of three peers stop; the third is asked things that nobody can answer, and stops too.
+ */
+import { LocalPeers } from '../servers/local-peers.ts';
+
+const GUEST = { address: '10.0.0.7', auth: [] };
+
+const peers = await LocalPeers.start(3);
+const [last, ...others] = peers.peers;
+if (last === undefined) throw new Error('there are three peers');
+const client = last.inner.clientFor(GUEST);
+await client.create('/a', '');
+await Promise.all(others.map((peer) => peer.stop()));
+const ignore = (): void => undefined;
+client.setData('/a', 'never').catch(ignore);
+last.inner
+  .clientFor({ ...GUEST, address: '10.0.0.8' })
+  .getData('/a')
+  .catch(ignore);
+await peers.stop();
+process.stdout.write('stopped without a quorum\n');

@@ -1,0 +1,62 @@
+/** What SessionStory tells, whoever is asked: the lines of ZooKeeper 3.8. */
+import { ErrorCode } from '../../../node/core/request/error-code.ts';
+
+/** With localSessionsUpgradingEnabled. */
+export function storyWithUpgrading(): readonly string[] {
+  return storyWith([
+    ...ephemeralsWith(['0', '0', '0 of 0 0 0', '-101'], '+0, +1'),
+    'an upgraded session goes on elsewhere: true',
+    'setData there: 0',
+    'a write on the connection it left: closed',
+    'closeSession there: 0',
+    'the ephemeral is there: false',
+  ]);
+}
+
+/**
+ * With localSessionsEnabled alone. In a multi a follower of ZooKeeper passes on what its leader
+ * says, that it knows no such session; a leader of ZooKeeper, and any Picket, says what is wrong.
+ */
+export function storyWithout(
+  inMulti: number = ErrorCode.ephemeralOnLocalSession,
+): readonly string[] {
+  return storyWith(ephemeralsWith(['-120', '-120', `0 of 0 ${inMulti} -2`, '-120'], '+1, +0'));
+}
+
+/** `ephemerals` is the part that differs. */
+function storyWith(ephemerals: readonly string[]): readonly string[] {
+  return [
+    'a new session is a transaction: false',
+    'sessions with a new session, local and global: +1, +0',
+    'create: 0',
+    'setData: 0',
+    'setACL: 0',
+    'multi: 0 of 0 0',
+    'sync: 0',
+    'getData: 0',
+    'its watch fires: true',
+    'then the reply: 0',
+    'getEphemerals: 0',
+    'it goes on at its server: true',
+    'it goes on elsewhere: false',
+    'setData at home afterwards: 0',
+    ...ephemerals,
+    'closeSession of a local session: 0',
+    'that was a transaction: false',
+    'it goes on: false',
+    'a silent one expires: true',
+    'it goes on: false',
+  ];
+}
+
+function ephemeralsWith(outcomes: readonly string[], counts: string): string[] {
+  const names = ['create', 'create2', 'multi', 'create below a missing parent'];
+  return names.flatMap((name, i) => [
+    `${name} of an ephemeral: ${outcomes[i] ?? ''}`,
+    `sessions after it, local and global: ${counts}`,
+    'setData: 0',
+    'closeSession: 0',
+    'sessions after the end, local and global: +0, +0',
+    'the ephemeral is there: false',
+  ]);
+}

@@ -1,0 +1,55 @@
+/**
+ * Picket as a new user has it, outside the checkout: a shell without what npm adds for its scripts,
+ * and `picket up` used by the commands that it prints, pasted where it prints them.
+ */
+import assert from 'node:assert/strict';
+import { Program } from '../system/processes.ts';
+import { freeBasePort } from './up.ts';
+
+const WAIT_MS = 60_000;
+
+/** `folders` stand in front of the PATH. */
+export function shell(cwd: string, line: string, folders: readonly string[] = []): Program {
+  const { PATH = '' } = process.env;
+  const usual = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
+  return new Program('sh', ['-c', line], { cwd, env: { PATH: [...folders, ...usual].join(':') } });
+}
+
+/** What stands behind a label, as in the banner. */
+function said(program: Program, label: string): string {
+  const [, text] = new RegExp(`^ *${label} +(.+)$`, 'm').exec(program.output) ?? [];
+  assert.ok(text !== undefined, `"${label}" in what was printed:\n${program.output}`);
+  return text;
+}
+
+/**
+ * Starts three peers, kills the leader, brings it back, stops all, and starts five on their data.
+ */
+export async function useAsPrinted(
+  cwd: string,
+  command: string,
+  folders: readonly string[] = [],
+): Promise<void> {
+  const line = `${command} up --base-port ${await freeBasePort(5)}`;
+  const up = shell(cwd, line, folders);
+  await up.waitFor(/Ctrl-C/, WAIT_MS);
+  const tryIt = said(up, 'Try it');
+  assert.ok(tryIt.startsWith(`${command} cli `), tryIt);
+  assert.match(await shell(cwd, `${tryIt} create /osgi hello`, folders).succeeded(), /Created/);
+
+  await shell(cwd, said(up, 'Kill the leader')).succeeded();
+  await up.waitFor(/peer \d leads now/, WAIT_MS);
+  const restarted = shell(cwd, said(up, 'restart it, in another terminal:'), folders);
+  await up.waitFor(/peer \d is back/, WAIT_MS);
+
+  const second = shell(cwd, line, folders);
+  await second.waitFor(/To stop them: .*\n/, WAIT_MS);
+  await shell(cwd, said(second, 'To stop them:')).succeeded();
+  await Promise.all([up.ended, restarted.ended]);
+
+  const grown = shell(cwd, `${line} --peers 5`, folders);
+  await grown.waitFor(/grows from 3 to 5 peers/, WAIT_MS);
+  await grown.waitFor(/Ctrl-C/, WAIT_MS);
+  assert.match(await shell(cwd, `${tryIt} get /osgi`, folders).succeeded(), /^hello$/m);
+  await grown.stop('SIGINT');
+}

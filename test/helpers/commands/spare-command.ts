@@ -1,0 +1,33 @@
+/** Runs `picket spare` as users do, and reads what it says. */
+import type { SpareAnswer } from '../../../node/cli/spare/spare-answer.ts';
+import { REPO_DIR } from '../servers/picket.ts';
+import { Program } from '../system/processes.ts';
+import type { Said } from './status-command.ts';
+
+/** `server` is a port of loopback, or what `--server` takes. */
+export async function picketSpare(
+  board: string | number,
+  server: string | number,
+  ...more: string[]
+): Promise<Said> {
+  const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
+  const main = `${REPO_DIR}/dist/node/cli/main.js`;
+  const program = new Program(process.execPath, [
+    main,
+    'spare',
+    String(board),
+    '--server',
+    name,
+    ...more,
+  ]);
+  const { code } = await program.ended;
+  return { code, text: program.output };
+}
+
+export async function spareJson(
+  board: string | number,
+  server: string | number,
+): Promise<SpareAnswer & Pick<Said, 'code'>> {
+  const { code, text } = await picketSpare(board, server, '--json');
+  return { ...JSON.parse(text), code };
+}

@@ -1,0 +1,25 @@
+/** Runs `picket status` as users do, and reads what it says. */
+import type { EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
+import { REPO_DIR } from '../servers/picket.ts';
+import { Program } from '../system/processes.ts';
+
+export interface Said {
+  readonly code: number | null;
+  readonly text: string;
+}
+
+/** `server` is a port of loopback, or what `--server` takes. */
+export async function picketStatus(server: string | number, ...more: string[]): Promise<Said> {
+  const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
+  const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...more];
+  const program = new Program(process.execPath, args);
+  const { code } = await program.ended;
+  return { code, text: program.output };
+}
+
+export async function statusJson(
+  server: string | number,
+): Promise<EnsembleStatus & Pick<Said, 'code'>> {
+  const { code, text } = await picketStatus(server, '--json');
+  return { ...JSON.parse(text), code };
+}

@@ -1,0 +1,61 @@
+/** What tests of the lab's boards ask of them, as any client could. */
+import assert from 'node:assert/strict';
+import { formatHostPort } from '../../../node/client/connect-string.ts';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import type { Board, Boards, Readable } from '../../../node/lab/boards/boards.ts';
+import type { Fault } from '../../../node/lab/boards/faults.ts';
+import { fourLetter, parseSrvr } from '../admin/four-letter.ts';
+import { until } from '../system/processes.ts';
+
+export const WAIT_MS = 60_000;
+const ANSWER_MS = 500;
+
+export function boardOf({ all }: Boards, sid: number): Board {
+  return all.find((board) => board.sid === sid) ?? assert.fail(`no board ${sid}`);
+}
+
+export function wordOf(boards: Boards, sid: number, word = 'srvr'): Promise<string> {
+  const { host, port } = boardOf(boards, sid).client;
+  return fourLetter(port, word, ANSWER_MS, host);
+}
+
+/** Resolves when these boards serve, and one of them leads. */
+export function leaderAmong(boards: Boards, sids: readonly number[] = [1, 2, 3]): Promise<number> {
+  return until(`a leader among boards ${sids}`, WAIT_MS, async () => {
+    const answers = await Promise.all(sids.map((sid) => wordOf(boards, sid)));
+    const modes = answers.map((answer) => parseSrvr(answer)?.mode);
+    const leaders = sids.filter((_, index) => modes[index] === 'leader');
+    return !modes.includes(undefined) && leaders.length === 1 && leaders[0];
+  });
+}
+
+export function othersThan(sid: number): number[] {
+  return [1, 2, 3].filter((other) => other !== sid);
+}
+
+export async function during(boards: Boards, fault: Fault, body: () => unknown): Promise<void> {
+  const injected = await boards.inject(fault);
+  try {
+    await body();
+  } finally {
+    await injected.undo();
+  }
+}
+
+export async function withClient<T>(
+  board: Board,
+  use: (client: ZooKeeperClient) => Promise<T>,
+): Promise<T> {
+  const client = new ZooKeeperClient({ connectString: formatHostPort(board.client) });
+  try {
+    await client.connect();
+    return await use(client);
+  } finally {
+    await client.close();
+  }
+}
+
+export function read<T>(readable: Readable<T> | undefined): T {
+  assert.ok(readable !== undefined);
+  return 'value' in readable ? readable.value : assert.fail(readable.whyNot);
+}

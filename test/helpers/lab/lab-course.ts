@@ -1,0 +1,34 @@
+/** Runs a bundled scenario of the course by the `picket` command, on plain processes. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import type { RunRecord } from '../../../node/lab/record.ts';
+import { ROOT, readFile } from '../../tidy/source-files.ts';
+
+export interface CourseRun extends RunRecord {
+  readonly html: string;
+}
+
+/** `edit` changes the text of the scenario first. */
+export async function runCourse(
+  name: string,
+  outcome: RunRecord['outcome'],
+  edit = (text: string): string => text,
+): Promise<CourseRun> {
+  const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-course-'));
+  try {
+    fs.writeFileSync(path.join(cwd, 'own.yaml'), edit(readFile(`deploy/lab/${name}.yaml`).text));
+    const args = [path.join(ROOT, 'deploy/bin/picket.js'), 'lab', 'run', 'own.yaml', '--json'];
+    const [json, view] = await new Promise<[string, string]>((resolve) => {
+      execFile(process.execPath, args, { cwd, maxBuffer: 2 ** 26 }, (_, ...said) => resolve(said));
+    });
+    const record: RunRecord & { report: string } = JSON.parse(json || '{}');
+    assert.equal(record.outcome, outcome, view);
+    return { ...record, html: fs.readFileSync(path.resolve(cwd, record.report), 'utf8') };
+  } finally {
+    fs.rmSync(cwd, { recursive: true, force: true });
+  }
+}

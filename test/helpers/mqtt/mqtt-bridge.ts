@@ -1,0 +1,172 @@
+/**
+ * What the tests of the MQTT bridge share: brokers, listeners and bridges that are stopped after
+ * each test, bounds short enough for a test, and the question whether a broker retains the state of
+ * a tree.
+ */
+import assert from 'node:assert/strict';
+import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
+import { MqttBridge, type MqttBridgeOptions } from '../../../node/mqtt/bridge.ts';
+import type { BridgeLimits } from '../../../node/mqtt/limits.ts';
+import { stateTopic } from '../../../node/mqtt/topics.ts';
+import { endOf, MAIN, type ServerEnd, ServerHome } from '../servers/server-home.ts';
+import { claimPorts, Program, until } from '../system/processes.ts';
+import {
+  type FakeTree,
+  Listener,
+  type Mosquitto,
+  quietLog,
+  retained,
+  startMosquitto,
+  TestBroker,
+} from './mqtt.ts';
+
+export const WAIT_MS = 15_000;
+const QUICK: Partial<BridgeLimits> = {
+  cursorWaitMs: 150,
+  sweepQuietMs: 150,
+  reclaimWaitMs: 150,
+  backoffMinMs: 20,
+  backoffMaxMs: 100,
+  closeTimeoutMs: 500,
+};
+
+export const cleanups: (() => Promise<void>)[] = [];
+
+export async function cleanUp(): Promise<void> {
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+}
+
+export async function startAedes(options: { port?: number } = {}): Promise<TestBroker> {
+  const broker = await TestBroker.start(options);
+  cleanups.push(() => broker.stop());
+  return broker;
+}
+
+export async function mosquitto(...lines: string[]): Promise<Mosquitto> {
+  const broker = await startMosquitto(...lines);
+  assert.ok(broker !== undefined);
+  cleanups.push(broker.stop);
+  return broker;
+}
+
+export async function listen(url: string, filter?: string): Promise<Listener> {
+  const listener = await Listener.start(url, filter);
+  cleanups.push(() => listener.stop());
+  return listener;
+}
+
+export function startBridge(
+  url: string,
+  tree: FakeTree,
+  sid: number,
+  options: Partial<MqttBridgeOptions> = {},
+): MqttBridge {
+  const made = new MqttBridge({
+    url,
+    sid,
+    log: quietLog,
+    source: tree,
+    ...options,
+    limits: { ...QUICK, ...options.limits },
+  });
+  made.restart(tree.zxid);
+  tree.observers.add(made);
+  made.start();
+  cleanups.push(() => made.stop());
+  return made;
+}
+
+/** Peer 1 leads, and has published the whole tree. */
+export async function leadingBridge(
+  url: string,
+  tree: FakeTree,
+  options: Partial<MqttBridgeOptions> = {},
+): Promise<MqttBridge> {
+  const bridge = startBridge(url, tree, 1, options);
+  bridge.lead(tree.epoch, tree.zxid);
+  await cursorAt(url, tree.zxid, options.base);
+  return bridge;
+}
+
+/** A standalone server process with a bridge, which can be started again with other keys. */
+export class BridgedServer {
+  readonly home = new ServerHome();
+  port = 0;
+  process: Program | undefined;
+
+  constructor() {
+    cleanups.push(async () => {
+      await this.process?.stop();
+      this.home.remove();
+    });
+  }
+
+  /** Resolves to a connected client. */
+  async start(url: string, ...keys: string[]): Promise<ZooKeeperClient> {
+    await this.process?.stop('SIGTERM');
+    [this.port = 0] = await claimPorts(1);
+    this.home.configure(this.port, [`picket.mqtt.url=${url}`, 'admin.enableServer=false', ...keys]);
+    this.process = await this.home.serve();
+    return await connect(this.port);
+  }
+}
+
+export async function connect(port: number): Promise<ZooKeeperClient> {
+  const client = new ZooKeeperClient({ connectString: `127.0.0.1:${port}` });
+  cleanups.push(async () => client.detach());
+  await client.connect();
+  return client;
+}
+
+export function picket(...words: string[]): Promise<ServerEnd> {
+  return endOf(new Program(process.execPath, [MAIN, ...words]));
+}
+
+/** Waits until `picket status` prints this, however its lines are wrapped. */
+export async function statusShows(server: string, pattern: RegExp): Promise<void> {
+  let text = '';
+  await until(String(pattern), WAIT_MS, async () => {
+    text = (await picket('status', '--server', server)).output.replace(/\s+/g, ' ');
+    return pattern.test(text);
+  }).catch((error) => assert.fail(`${error}: ${text}`));
+}
+
+/** Waits until the retained message of `topic` matches, and resolves to it. */
+export function retains(url: string, topic: string, pattern: RegExp): Promise<string> {
+  return until(`${pattern} at ${topic}`, WAIT_MS, async () => {
+    const payload = (await retained(url, topic)).get(topic) ?? '';
+    return pattern.test(payload) && payload;
+  });
+}
+
+export async function published(made: MqttBridge, zxid: number): Promise<void> {
+  await until('all to be published', WAIT_MS, () => made.status().publishedTo >= zxid);
+}
+
+/** Then everything before it is processed too; aedes sends a PUBACK before it processes. */
+export async function cursorAt(url: string, zxid: number, base = 'picket'): Promise<void> {
+  await until('the cursor to follow', WAIT_MS, async () => {
+    const text = (await retained(url, `${base}/cursor`)).get(`${base}/cursor`);
+    const { zxid: at, resync = false } = JSON.parse(text ?? '{}');
+    return Number(at) === zxid && !resync;
+  });
+}
+
+/** What the broker retains is exactly the state of `tree`. */
+export async function assertRetainedEquals(url: string, tree: FakeTree): Promise<void> {
+  const topics = await retained(url, 'picket/state/#');
+  const expected = [...tree.znodes.keys()].map((path) => stateTopic('picket', path));
+  assert.deepEqual([...topics.keys()].sort(), expected.sort());
+  for (const node of tree.znodes.values()) {
+    const envelope = JSON.parse(topics.get(stateTopic('picket', node.path)) ?? '');
+    const text = node.data === null ? null : Buffer.from(node.data).toString('utf8');
+    assert.deepEqual([envelope.path, envelope.data], [node.path, text]);
+    assert.equal(Number(envelope.zxid), node.stat.mzxid);
+  }
+}
+
+export function assertAscending(zxids: readonly number[]): void {
+  for (let i = 1; i < zxids.length; i += 1) {
+    assert.ok((zxids[i] ?? 0) >= (zxids[i - 1] ?? 0), `out of order at ${i}: ${zxids.join(' ')}`);
+  }
+}

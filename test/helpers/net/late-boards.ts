@@ -1,0 +1,95 @@
+/**
+ * Boards that boot before their network: each is a network namespace with its own /etc/hosts, on a
+ * bridge that has no way out. The namespaces have no names, so they end with their processes.
+ */
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { assertNoPoweroff } from '../boards/no-poweroff.ts';
+import { MAIN, ServerHome } from '../servers/server-home.ts';
+import { Program } from '../system/processes.ts';
+
+/** Why such boards cannot be made here, or undefined. */
+export function lateBoardsMissing(): string | undefined {
+  const { status } = spawnSync('unshare', ['-nm', 'ip', 'link', 'add', 'br0', 'type', 'bridge']);
+  return status === 0 ? undefined : 'needs root, iproute2 and network namespaces';
+}
+
+export class LateBoard {
+  readonly home = new ServerHome();
+  private readonly holder: Program;
+  private readonly programs: Program[] = [];
+
+  /** The first board holds the bridge. */
+  static async make(first?: LateBoard): Promise<LateBoard> {
+    const board = new LateBoard();
+    await board.holder.waitFor(/ready/);
+    const { pid } = board.holder;
+    if (first === undefined) await board.sh('ip link add switch up type bridge');
+    await (first ?? board).sh(`ip link add v${pid} type veth peer name eth0 netns ${pid}
+      ip link set v${pid} master switch up`);
+    return board;
+  }
+
+  private constructor() {
+    this.knows([]);
+    fs.mkdirSync(this.home.dataDir);
+    const setUp = `cd "$0"; echo 'hosts: files' >nsswitch.conf
+      for file in hosts nsswitch.conf; do mount --bind $file /etc/$file; done
+      ip link set lo up; echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore; echo ready; exec cat`;
+    this.holder = new Program('unshare', ['-nm', 'sh', '-ec', setUp, this.home.dir]);
+  }
+
+  /** Replaces the lines of /etc/hosts that follow those for localhost. */
+  knows(lines: readonly string[]): void {
+    const all = ['::1 localhost', '127.0.0.1 localhost', ...lines];
+    fs.writeFileSync(path.join(this.home.dir, 'hosts'), `${all.join('\n')}\n`);
+  }
+
+  /** Gives the board the addresses of `hostLines` for this number, in place of any others. */
+  async plug(number: number): Promise<void> {
+    await this.sh(`ip address flush eth0 scope global; ip link set eth0 up
+      ip address add 10.99.0.${number}/24 dev eth0
+      ip address add fd99::${number}/64 dev eth0 nodad`);
+  }
+
+  configure(sid: number, lines: readonly string[]): void {
+    const { dataDir, configFile } = this.home;
+    const common = ['tickTime=500', 'initLimit=20', 'syncLimit=5', 'clientPort=2181'];
+    fs.writeFileSync(configFile, [`dataDir=${dataDir}`, ...common, ...lines, ''].join('\n'));
+    fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
+  }
+
+  start(command: readonly string[], env: Record<string, string> = {}): Program {
+    const inside = ['-t', String(this.holder.pid), '-n', '-m', ...command];
+    const program = new Program('nsenter', inside, { env: { RESOLV_MULTI: 'on', ...env } });
+    this.programs.push(program);
+    return program;
+  }
+
+  picket(args: readonly string[], env: Record<string, string> = {}): Program {
+    if (args[0] === 'host') assertNoPoweroff(this.home.configFile);
+    return this.start([process.execPath, MAIN, ...args], env);
+  }
+
+  sh(script: string): Promise<string> {
+    return this.start(['bash', '-ec', script]).succeeded();
+  }
+
+  /** The answer to a four-letter word; empty while nobody listens. */
+  ask(word: string, host = '127.0.0.1'): Promise<string> {
+    return this.sh(`exec 3<>/dev/tcp/${host}/2181; printf ${word} >&3; cat <&3`).catch(() => '');
+  }
+
+  async remove(): Promise<void> {
+    // A host has to end its peer, which is in a process group of its own.
+    await Promise.all(this.programs.map((program) => program.stop('SIGTERM')));
+    await this.holder.stop();
+    this.home.remove();
+  }
+}
+
+/** IPv6 stands first, where a plain look-up finds it. */
+export function hostLines(name: string, number: number): string[] {
+  return [`fd99::${number} ${name}`, `10.99.0.${number} ${name}`];
+}

@@ -1,0 +1,54 @@
+/**
+ * Socket pairs as a network, for the contract suite: one server at a time, which is reached by
+ * whoever connects.
+ */
+
+import { EventEmitter } from 'node:events';
+import { connectWithin } from '../../../node/net/local/socket-pair.ts';
+import { systemNames } from '../../../node/net/names.ts';
+import type { Network, Server, Socket } from '../../../node/net/network.ts';
+import { systemTimers } from '../../../node/net/system-clock.ts';
+
+export class PairNetwork implements Network {
+  readonly lookUp = systemNames.lookUp;
+  readonly isOwn = systemNames.isOwn;
+  private accept: (socket: Socket) => void = (socket) => socket.destroy();
+  private allowHalfOpen = false;
+
+  createServer(
+    { allowHalfOpen }: { readonly allowHalfOpen: boolean },
+    onConnection: (socket: Socket) => void,
+  ): Server {
+    this.allowHalfOpen = allowHalfOpen;
+    this.accept = onConnection;
+    return new PairServer();
+  }
+
+  connect({ host: remoteAddress }: { readonly host: string }): Socket {
+    const { allowHalfOpen } = this;
+    const options = { remoteAddress, remotePort: 0, allowHalfOpen, timers: systemTimers };
+    return connectWithin(options, (socket) => this.accept(socket));
+  }
+
+  bindDatagrams(): Promise<never> {
+    return Promise.reject(new Error('pairs carry no datagrams'));
+  }
+}
+
+class PairServer extends EventEmitter implements Server {
+  listening = false;
+
+  listen(_at: unknown, ready: () => void): void {
+    this.listening = true;
+    setImmediate(ready);
+  }
+
+  address(): { readonly port: number } {
+    return { port: 1 };
+  }
+
+  close(done: () => void): void {
+    this.listening = false;
+    setImmediate(done);
+  }
+}

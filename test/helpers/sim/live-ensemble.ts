@@ -1,0 +1,96 @@
+/** Three simulated boards in a calm world with one client, for checkers that look at boards. */
+import assert from 'node:assert/strict';
+import type { DataTree } from '../../../node/core/tree/data-tree.ts';
+import { ClientHistory } from '../../../node/lab/clients/history.ts';
+import { Agreement } from '../../sim/checkers/agreement.ts';
+import type { Checker, Scene } from '../../sim/checkers/checker.ts';
+import { Digests } from '../../sim/checkers/digests.ts';
+import { PrimaryOrder } from '../../sim/checkers/primary-order.ts';
+import { Sessions } from '../../sim/checkers/sessions.ts';
+import { addressOf, SimEnsemble } from '../../sim/ensemble.ts';
+import { type Plan, planOf } from '../../sim/plan.ts';
+import { attach } from '../../sim/run.ts';
+import { SimClient } from '../../sim/world/sim-client.ts';
+
+const CALM: Plan = {
+  ...planOf(1),
+  participants: 3,
+  observers: 0,
+  faults: [],
+  tickTimeMs: 200,
+  lateOneIn: 0,
+  delayMaxMs: 1,
+  diskLatencyMaxMs: 1,
+  vanishes: true,
+};
+const TIMEOUT_MS = 4000;
+const LIMIT_MS = 60_000;
+
+export class LiveEnsemble {
+  readonly history = new ClientHistory();
+  readonly ensemble: SimEnsemble;
+  readonly client: SimClient;
+  readonly scene: Scene;
+  readonly agreement: Agreement;
+  readonly primaryOrder: PrimaryOrder;
+  readonly sessions: Sessions;
+  readonly digests: Digests;
+  private readonly checkers: readonly Checker[];
+
+  constructor() {
+    this.ensemble = new SimEnsemble({
+      plan: CALM,
+      linesMax: 0,
+      echo: null,
+      onStarted: (board) => attach(board, this.checkers),
+      onHalted: () => undefined,
+      hooks: () => ({}),
+    });
+    const { ensemble, history } = this;
+    this.client = new SimClient({
+      name: 'c1',
+      address: '10.0.1.1',
+      time: ensemble.time,
+      network: ensemble.network,
+      prng: ensemble.clientPrng(0),
+      servers: ensemble.boards.map(({ sid }) => addressOf(sid)),
+      timeoutMs: TIMEOUT_MS,
+      history,
+      onIdle: () => undefined,
+    });
+    this.scene = { plan: CALM, ensemble, history, clients: [this.client] };
+    this.agreement = new Agreement(this.scene);
+    this.primaryOrder = new PrimaryOrder(this.scene, this.agreement);
+    this.sessions = new Sessions(this.scene);
+    this.digests = new Digests(this.agreement);
+    this.checkers = [this.agreement, this.primaryOrder, this.sessions, this.digests];
+  }
+
+  /** Until the trees of all boards are like that. */
+  async untilTrees(areSo: (tree: DataTree) => boolean): Promise<void> {
+    const { boards } = this.ensemble;
+    await this.runUntil(() =>
+      boards.every(({ peer }) => peer !== null && areSo(peer.replica.tree)),
+    );
+  }
+
+  async runUntil(isOver: () => boolean): Promise<void> {
+    const { time } = this.ensemble;
+    const endMs = time.nowMs + LIMIT_MS;
+    while (!isOver() && time.runNext(endMs)) {
+      await null;
+      for (const checker of this.checkers) checker.stepped?.();
+    }
+    assert.ok(isOver(), 'it did not come to pass');
+  }
+}
+
+/** With a leader, and the client's session in every tree. */
+export async function liveEnsemble(): Promise<LiveEnsemble> {
+  const live = new LiveEnsemble();
+  for (const board of live.ensemble.boards) board.start();
+  live.client.start();
+  await live.runUntil(() => live.client.isConnected);
+  await live.untilTrees(({ sessions }) => sessions.size > 0);
+  return live;
+}

@@ -1,0 +1,89 @@
+/** An open file of the simulated disk. */
+import type { DiskFile, Done } from '../../../node/log/disk.ts';
+import type { SimDisk } from './sim-disk.ts';
+import type { Inode } from './sim-inode.ts';
+
+/** Thrown by the operation at which the machine stopped, and by all after it. */
+export class SimCrash extends Error {}
+
+export class SimFile implements DiskFile {
+  readonly path: string;
+  private readonly disk: SimDisk;
+  private readonly inode: Inode;
+  private readonly incarnation: number;
+  private readonly isDurable: boolean;
+  private isClosed = false;
+
+  constructor(disk: SimDisk, path: string, inode: Inode, isDurable: boolean) {
+    this.disk = disk;
+    this.isDurable = isDurable;
+    this.path = path;
+    this.inode = inode;
+    this.incarnation = disk.currentIncarnation;
+  }
+
+  write(buffers: readonly Uint8Array[], offset: number, done: Done): void {
+    const begin = (): void => {
+      const bytes = Buffer.concat(buffers);
+      // A file that would have to grow may not have done so yet.
+      if (offset + bytes.length <= this.inode.size) this.inode.write(bytes, offset);
+    };
+    this.disk.submit(() => this.writeSync(buffers, offset), done, begin);
+  }
+
+  datasync(done: Done): void {
+    this.disk.submit(() => this.syncSync(), done);
+  }
+
+  read(target: Uint8Array, offset: number, done: (e: Error | null, bytes: number) => void): void {
+    this.disk.submit(
+      () => this.readSync(target, offset),
+      (error, bytes) => done(error, bytes ?? 0),
+    );
+  }
+
+  close(done: Done): void {
+    this.disk.submit(() => this.closeSync(), done);
+  }
+
+  writeSync(buffers: readonly Uint8Array[], offset: number): void {
+    this.check();
+    this.disk.operate('write', () => {
+      const bytes = Buffer.concat(buffers);
+      const growth = Math.max(0, offset + bytes.length - this.inode.size);
+      const lacking = Math.max(0, growth - this.disk.roomFor(this.inode));
+      // As much of it as there is room for is written, as with `writev`.
+      if (lacking < bytes.length)
+        this.inode.write(bytes.subarray(0, -lacking || undefined), offset);
+      if (lacking > 0) throw simError('ENOSPC', this.path);
+    });
+    // An operation of its own: the power may go between the two.
+    if (this.isDurable) this.syncSync();
+  }
+
+  syncSync(): void {
+    this.check();
+    const pretendClean = (): void => this.inode.forgetDirty();
+    this.disk.operate('datasync', () => this.disk.flush(this.inode, this.path), pretendClean);
+  }
+
+  readSync(target: Uint8Array, offset: number): number {
+    this.check();
+    return this.inode.read(target, offset);
+  }
+
+  closeSync(): void {
+    this.check();
+    this.isClosed = true;
+  }
+
+  private check(): void {
+    if (this.isClosed) throw simError('EBADF', this.path);
+    this.disk.checkOpen(this.incarnation);
+  }
+}
+
+/** An error as the operating system gives it. */
+export function simError(code: string, what: string): Error {
+  return Object.assign(new Error(`${code}: ${what}`), { code });
+}

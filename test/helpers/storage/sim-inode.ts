@@ -1,0 +1,240 @@
+/** The files and directories of the simulated disk: what is seen, and what is on the medium. */
+import type { Prng } from '../../../node/core/prng.ts';
+
+export const SECTOR_BYTES = 512;
+
+export type Change =
+  | { readonly type: 'link'; readonly name: string; readonly inode: Inode }
+  | { readonly type: 'unlink'; readonly name: string }
+  | { readonly type: 'rename'; readonly from: string; readonly to: string; readonly inode: Inode };
+
+export class SimDirectory {
+  /** What a reader sees. */
+  files = new Map<string, Inode>();
+  private medium = new Map<string, Inode>();
+  private unsynced: Change[] = [];
+
+  change(change: Change): void {
+    carryOut(this.files, change);
+    this.unsynced.push(change);
+  }
+
+  sync(): void {
+    this.medium = new Map(this.files);
+    this.unsynced = [];
+  }
+
+  /** Any subset of the changes since the last sync has reached the medium. */
+  powerCut(prng: Prng): void {
+    for (const change of this.unsynced) if (prng.oneIn(2)) carryOut(this.medium, change);
+    this.files = new Map(this.medium);
+    this.unsynced = [];
+  }
+
+  /** What a power cut leaves when it takes all with it that was not flushed: see Inode. */
+  durable(inodes: Map<Inode, Inode>): SimDirectory {
+    const lean = new SimDirectory();
+    for (const [name, inode] of this.medium) {
+      const copy = inodes.get(inode) ?? inode.durable();
+      inodes.set(inode, copy);
+      lean.medium.set(name, copy);
+    }
+    lean.files = new Map(lean.medium);
+    return lean;
+  }
+
+  clone(inodes: Map<Inode, Inode>): SimDirectory {
+    const copyOf = (inode: Inode): Inode => {
+      const copy = inodes.get(inode) ?? inode.clone();
+      inodes.set(inode, copy);
+      return copy;
+    };
+    const copyMap = (map: Map<string, Inode>): Map<string, Inode> =>
+      new Map(Array.from(map, ([name, inode]) => [name, copyOf(inode)]));
+    const copy = new SimDirectory();
+    copy.files = copyMap(this.files);
+    copy.medium = copyMap(this.medium);
+    copy.unsynced = this.unsynced.map((change) =>
+      change.type === 'unlink' ? change : { ...change, inode: copyOf(change.inode) },
+    );
+    return copy;
+  }
+}
+
+function carryOut(files: Map<string, Inode>, change: Change): void {
+  switch (change.type) {
+    case 'link':
+      files.set(change.name, change.inode);
+      break;
+    case 'unlink':
+      files.delete(change.name);
+      break;
+    case 'rename':
+      files.delete(change.from);
+      files.set(change.to, change.inode);
+      break;
+  }
+}
+
+export class Inode {
+  private cache: Uint8Array = new Uint8Array();
+  private medium: Uint8Array = new Uint8Array();
+  private dirty = new Set<number>();
+  /** Of sectors written twice since the last flush: what stood there in between. */
+  private between = new Map<number, Uint8Array>();
+  /** The bytes are another's, and are copied before they are changed. */
+  private isBorrowed = false;
+
+  get size(): number {
+    return this.cache.length;
+  }
+
+  content(): Uint8Array {
+    return this.isBorrowed ? this.cache : this.cache.slice();
+  }
+
+  write(bytes: Uint8Array, offset: number): void {
+    this.own();
+    const first = Math.floor(offset / SECTOR_BYTES);
+    const last = Math.ceil((offset + bytes.length) / SECTOR_BYTES);
+    for (let s = first; s < last; s += 1) {
+      if (this.dirty.has(s)) this.between.set(s, this.sector(s));
+      this.dirty.add(s);
+    }
+    this.cache = grown(this.cache, offset + bytes.length);
+    this.cache.set(bytes, offset);
+  }
+
+  read(target: Uint8Array, offset: number): number {
+    const bytes = this.cache.subarray(offset, offset + target.length);
+    target.set(bytes);
+    return bytes.length;
+  }
+
+  sync(): void {
+    if (this.dirty.size > 0 || this.medium.length !== this.cache.length) {
+      const medium = grown(this.medium, this.cache.length);
+      for (const sector of this.dirty) copySector(this.cache, medium, sector);
+      this.medium = medium;
+    }
+    this.settle();
+  }
+
+  /** The kernel has given the pages up: they read back, but nothing will write them. */
+  forgetDirty(): void {
+    this.settle();
+  }
+
+  /** The kernel has thrown the pages away: what is on the medium reads back. */
+  dropDirty(): void {
+    this.cache = this.medium.slice();
+    this.settle();
+  }
+
+  /** Puts other bytes onto the medium behind everyone's back; what is cached may stay as it is. */
+  rot(offset: number, bytes: Uint8Array, isCached: boolean): void {
+    this.own();
+    this.medium.set(bytes, offset);
+    if (!isCached) this.cache.set(bytes, offset);
+  }
+
+  /** What is on the medium there. */
+  onMedium(offset: number, length: number): Uint8Array {
+    return this.medium.slice(offset, offset + length);
+  }
+
+  /** What a reader of the cache gets there. */
+  inCache(offset: number, length: number): Uint8Array {
+    return this.cache.slice(offset, offset + length);
+  }
+
+  powerCut(prng: Prng): void {
+    // Some cuts keep all, some nothing, most a mixture; size and sectors go separate ways.
+    const mode = prng.below(4);
+    const survives = (): boolean => mode === 0 || (mode !== 1 && prng.oneIn(2));
+    const growth = this.cache.length - this.medium.length;
+    let size = this.medium.length;
+    if (this.dirty.size > 0 && growth > 0 && mode !== 1) {
+      size += mode === 0 ? growth : prng.below(growth + 1);
+    }
+    const medium = resized(this.medium, Math.max(size, this.medium.length));
+    for (const sector of this.dirty) {
+      const earlier = this.between.get(sector);
+      if (survives()) copySector(this.cache, medium, sector);
+      else if (earlier !== undefined && mode !== 1 && prng.oneIn(2)) {
+        const start = sector * SECTOR_BYTES;
+        if (start < medium.length) medium.set(earlier.subarray(0, medium.length - start), start);
+      }
+    }
+    this.medium = medium;
+    this.cache = medium.slice();
+    this.settle();
+  }
+
+  replace(content: Uint8Array): void {
+    // The slice of a Buffer is not a copy.
+    this.cache = new Uint8Array(content);
+    this.medium = new Uint8Array(content);
+    this.settle();
+  }
+
+  clone(): Inode {
+    const copy = new Inode();
+    copy.cache = this.cache.slice();
+    copy.medium = this.medium.slice();
+    copy.dirty = new Set(this.dirty);
+    copy.between = new Map(this.between);
+    return copy;
+  }
+
+  /**
+   * The file as it is when the power takes all that was not flushed, without a copy of its bytes:
+   * to be looked at before the file itself is changed again.
+   */
+  durable(): Inode {
+    const lean = new Inode();
+    lean.cache = this.medium;
+    lean.medium = this.medium;
+    lean.isBorrowed = true;
+    return lean;
+  }
+
+  private own(): void {
+    if (!this.isBorrowed) return;
+    this.isBorrowed = false;
+    this.cache = this.cache.slice();
+    this.medium = this.medium.slice();
+  }
+
+  private settle(): void {
+    this.dirty.clear();
+    this.between.clear();
+  }
+
+  private sector(sector: number): Uint8Array {
+    return this.inCache(sector * SECTOR_BYTES, SECTOR_BYTES);
+  }
+}
+
+function copySector(from: Uint8Array, to: Uint8Array, sector: number): void {
+  const start = sector * SECTOR_BYTES;
+  const end = Math.min(start + SECTOR_BYTES, from.length, to.length);
+  if (start < end) to.set(from.subarray(start, end), start);
+}
+
+/** At least `length` long, with room to grow behind: a journal is written a little at a time. */
+function grown(bytes: Uint8Array, length: number): Uint8Array {
+  if (length <= bytes.length) return bytes;
+  const room = bytes.buffer.byteLength - bytes.byteOffset;
+  // What lies behind was never written: a larger view of the same memory reads as zeros.
+  if (length <= room) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+  const copy = new Uint8Array(2 * length).subarray(0, length);
+  copy.set(bytes);
+  return copy;
+}
+
+function resized(bytes: Uint8Array, length: number): Uint8Array {
+  const copy = new Uint8Array(length);
+  copy.set(bytes.subarray(0, length));
+  return copy;
+}

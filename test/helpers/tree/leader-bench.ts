@@ -1,0 +1,135 @@
+/**
+ * A leader's service without an ensemble: what it proposes is committed at once, or on request, and
+ * its sessions live on virtual time.
+ */
+import assert from 'node:assert/strict';
+import { LIMITS } from '../../../node/core/limits.ts';
+import { OpCode } from '../../../node/core/request/op-code.ts';
+import type { Request } from '../../../node/core/request/requests.ts';
+import type { SessionId } from '../../../node/core/session-id.ts';
+import { DataTree } from '../../../node/core/tree/data-tree.ts';
+import type { Txn, TxnHeader } from '../../../node/core/tree/txn.ts';
+import type { ZabMessage } from '../../../node/core/zab/messages.ts';
+import { encodeRequest } from '../../../node/jute/requests.ts';
+import { decodeTxn } from '../../../node/jute/txns.ts';
+import { JuteWriter } from '../../../node/jute/writer.ts';
+import { LeaderService } from '../../../node/proposals/leader-service.ts';
+import { Replica } from '../../../node/replica/replica.ts';
+import { LocalSessions } from '../../../node/sessions/local-sessions.ts';
+import { quietLog } from '../mqtt/mqtt.ts';
+import { VirtualClock } from '../sim/virtual-time.ts';
+
+const TICK_MS = 1000;
+const LEADER = 1;
+const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+
+export interface Proposed {
+  readonly header: TxnHeader;
+  readonly txn: Txn;
+}
+
+export class LeaderBench {
+  readonly clock = new VirtualClock(1_000_000);
+  readonly tree: DataTree;
+  readonly proposed: Proposed[] = [];
+  readonly sent: ZabMessage[] = [];
+  private readonly hasLocal: boolean;
+  private zxid = 0x100000000;
+  private service: LeaderService | null = null;
+
+  constructor(hasLocal = false, tree = new DataTree()) {
+    this.hasLocal = hasLocal;
+    this.tree = tree;
+  }
+
+  /** A transaction of an earlier epoch. */
+  history(session: SessionId, timeoutMs: number): void {
+    this.zxid += 1;
+    const header = { session, cxid: 0, zxid: this.zxid, timeMs: 0 };
+    this.tree.apply(header, { type: OpCode.createSession, timeoutMs });
+  }
+
+  /** Commits a proposal of a leader that is stuck, the last one unless said. */
+  commit({ header, txn } = this.last()): void {
+    this.tree.apply(header, txn);
+    this.service?.applied(header, txn);
+  }
+
+  /** This peer leads from now on; what it proposes is committed at once, unless `isStuck`. */
+  lead(isStuck = false): LeaderService {
+    const { clock } = this;
+    const local = new LocalSessions({ tickTimeMs: TICK_MS, clock, onExpired: () => undefined });
+    const replica = new Replica(this.tree, null);
+    const service = new LeaderService({
+      sid: LEADER,
+      tickTimeMs: TICK_MS,
+      skipAcl: false,
+      hasTtlNodes: true,
+      hasQuotas: true,
+      isTreeFull: () => false,
+      containers: { checkIntervalMs: 1e9, maxPerMinute: 1, neverUsedMs: 0 },
+      ageOf: () => 0,
+      window: LIMITS,
+      sizes: LIMITS,
+      replica,
+      proposer: {
+        lastZxid: 0,
+        nextZxid: () => {
+          this.zxid += 1;
+          return this.zxid;
+        },
+        propose: (zxid, bytes) => {
+          const { header, txn } = decodeTxn(bytes);
+          this.proposed.push({ header, txn });
+          if (isStuck) return;
+          replica.apply({ zxid, txn: bytes });
+          service.applied(header, txn);
+        },
+        sync: () => assert.fail(),
+        send: (_link, message) => this.sent.push(message),
+        cutOff: () => assert.fail(),
+        resign: () => assert.fail(),
+      },
+      clients: { syncDone: () => undefined, revalidated: () => undefined },
+      localSessions: this.hasLocal ? local : null,
+      clock,
+      log: quietLog,
+    });
+    this.service = service;
+    return service;
+  }
+
+  /** The transaction that a learner's request becomes: its type, or the error. */
+  forwarded(sid: number, session: SessionId, request: Request): string {
+    const writer = new JuteWriter();
+    encodeRequest(writer, request);
+    const body = writer.take();
+    const message = { type: 'request', session, cxid: 7, opCode: request.type, body, ids: [] };
+    this.service?.fromLearner(sid, sid, { ...message, type: 'request' });
+    const txn = this.proposed.at(-1)?.txn;
+    return txn?.type === OpCode.error ? `error ${txn.err}` : `type ${txn?.type}`;
+  }
+
+  /** Whether a session may go on at the learner `sid`. */
+  revalidates(sid: number, session: SessionId, timeoutMs: number): boolean {
+    this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
+    const answer = this.sent.at(-1);
+    return answer?.type === 'revalidated' && answer.isValid;
+  }
+
+  private last(): Proposed {
+    const last = this.proposed.at(-1);
+    assert.ok(last !== undefined);
+    return last;
+  }
+
+  /** The sessions that were closed, with the time. */
+  closed(): string[] {
+    const closing = this.proposed.filter(({ txn }) => txn.type === OpCode.closeSession);
+    return closing.map(({ header }) => `${header.session} at ${header.timeMs - 1_000_000}`);
+  }
+}
+
+export function createOf(path: string, flags: number): Request {
+  return { type: OpCode.create, path, data: null, acl: OPEN, flags, ttlMs: 0 };
+}
