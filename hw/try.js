@@ -35,7 +35,7 @@ const OPEN_ERRORS = new Map([
   ['EACCES', 'your user may not; `sudo usermod -aG dialout $USER`, then log in again'],
   ['EBUSY', 'another program has it'],
 ]);
-const HELP = 'see docs/supervisor.md, "When something does not work"';
+const HELP = 'see docs/troubleshooting.md, "Supervisor"';
 
 const [port, order, board] = process.argv.slice(2);
 const isOff = order === 'off' && /^[1-6]$/.test(board ?? '');

@@ -25,7 +25,7 @@ export interface AnnouncerOptions {
 /** A datagram may get lost; there is no time to ask for it again. */
 const COPIES = 3;
 const REMEDY =
-  'set picket.cluster.keyFile on every board: see docs/failures.md, "Power that fails"';
+  'set picket.cluster.keyFile on every board: see docs/failures.md, "Power failures"';
 
 export class Announcer {
   private readonly options: AnnouncerOptions;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Every bundle that contains this module is three levels below the package, as the module is. */
 export const PACKAGE_DIR = fileURLToPath(new URL('../../..', import.meta.url));
-export const MAIN_FILE = fileURLToPath(new URL('../cli/main.js', import.meta.url));
+export const MAIN_FILE = fileURLToPath(new URL('./main.js', import.meta.url));
 
 export function packageVersion(): string {
   const text = fs.readFileSync(path.join(PACKAGE_DIR, 'package.json'), 'utf8');

@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: Picket beside Apache ZooKeeper and etcd, where these are installed, on this
  * machine and in one run. Prints a table; keeps the values, draws a chart and fills in
- * docs/speed.md when asked to.
+ * docs/benchmarks.md when asked to.
  */
 import fs from 'node:fs';
 import path from 'node:path';

@@ -2,7 +2,7 @@
 import type { Results } from './results.ts';
 import { asMarkdown } from './table.ts';
 
-export const PAGE = 'docs/speed.md';
+export const PAGE = 'docs/benchmarks.md';
 const BEGIN = '<!-- npm run bench -- --docs -->';
 const END = '<!-- end -->';
 

@@ -5,7 +5,7 @@
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 
-const ABSENT_METRICS = rowsOf(readFile('docs/metrics.md').text, 'not there').flatMap(([names]) =>
+const ABSENT_METRICS = rowsOf(readFile('docs/monitoring.md').text, 'not there').flatMap(([names]) =>
   codesIn(names),
 );
 

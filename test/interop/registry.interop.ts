@@ -30,7 +30,7 @@ interopTest('the registry of the manual', ['curator', 'kazoo', 'adminServer'], a
   t.after(() => ensemble.stop());
 
   const printed = (language: string, index = 0): string => {
-    const blocks = blocksOf(readFile('docs/registry.md')).filter((it) => it.language === language);
+    const blocks = blocksOf(readFile('docs/service-registry.md')).filter((it) => it.language === language);
     return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
       return `127.0.0.1:${at(sid === '1' ? 3 : 4).port}`;
     });

@@ -14,7 +14,7 @@ export interface Block {
 }
 
 /** Pages that set up an ensemble; all others are about one that works. */
-export const SETTING_UP = ['README.md', 'docs/ensemble.md', 'docs/zookeeper.md'];
+export const SETTING_UP = ['README.md', 'docs/ensemble.md', 'docs/migration.md'];
 
 /** Pages whose commands need systemd and dpkg: the trials in test/provisioning run them. */
 export const ON_SYSTEMD = ['docs/package.md'];

@@ -80,7 +80,7 @@ describe('the manual', () => {
       brokenReferences(file).map((it) => `${file.name}: ${it}`),
     );
     assert.deepEqual(broken, []);
-    const text = 'see docs/failures.md, "A new card", docs/none.md and README.md, "None"';
+    const text = 'see docs/failures.md, "Replacing a disk", docs/none.md and README.md, "None"';
     assert.deepEqual(brokenReferences({ name: '', text }), ['docs/none.md', 'README.md, "None"']);
   });
 
@@ -114,7 +114,7 @@ describe('the manual', () => {
   });
 
   it('has its headline figures from the page on speed', () => {
-    const speed = readFile('docs/speed.md').text;
+    const speed = readFile('docs/benchmarks.md').text;
     const figures = rowsOf(readFile('README.md').text, '').flatMap((cells) => cells.slice(1));
     assert.equal(figures.length, 6);
     for (const figure of figures) assert.ok(speed.includes(`| ${figure} |`), figure);
@@ -141,7 +141,7 @@ describe('the tables of the manual', () => {
   });
 
   it('have every four-letter word, and no other', () => {
-    const rows = rowsOf(readFile('docs/metrics.md').text, 'word');
+    const rows = rowsOf(readFile('docs/monitoring.md').text, 'word');
     assertSame(
       rows.flatMap(([word]) => codesIn(word)),
       [...FOUR_LETTER_WORDS],

@@ -74,7 +74,7 @@ def _leaderless(ensemble):
         return f'{state} answer, and {ensemble.majority} are needed.'
     return (
         f'{state} answer. They look for a leader; a new ensemble waits for all, and servers with '
-        'new cards wait for a majority that has the data: see docs/failures.md, "A new card".'
+        'new cards wait for a majority that has the data: see docs/failures.md, "Replacing a disk".'
     )
 
 

@@ -203,7 +203,7 @@ def can_be_given_back(cluster: Cluster) -> None:
         if board.found['former'] != 'apache':
             raise Refusal(
                 f'On {board} there is no ZooKeeper that runs, or that picket.cluster.migrate has '
-                'replaced. Start it, or go back by hand, as docs/zookeeper.md says.'
+                'replaced. Start it, or go back by hand, as docs/migration.md says.'
             )
         theirs, ours = board.found['former_settings'], board.found['settings']
         if zoo_cfg.servers_of(theirs) != board.lines:
@@ -233,7 +233,7 @@ def _obstacles(found: dict, servers: int) -> list:
         if re.fullmatch(pattern, f'{key}={value}', re.I)
     ]
     version = re.match(r'(\d+)\.(\d+)', found['server_version'] or '')
-    stopped = 'move in with all servers stopped, as docs/zookeeper.md says.'
+    stopped = 'move in with all servers stopped, as docs/migration.md says.'
     if version and (int(version[1]), int(version[2])) < (3, 8):
         obstacles.append(f'ZooKeeper {version[0]} is older than 3.8; upgrade it, or {stopped}')
     if servers < 3 and not obstacles:

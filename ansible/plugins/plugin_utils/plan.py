@@ -152,7 +152,7 @@ def _warnings(cluster: Cluster, goal: str) -> list:
         return []
     return [
         f'{listed(new)} have no data, and the other voters are no majority. The peers will be '
-        'installed, but wait: see docs/failures.md, "When too many cards are lost".'
+        'installed, but wait: see docs/failures.md, "Data loss on a majority".'
     ]
 
 

@@ -5,7 +5,7 @@ import type { HostContext } from '../part.ts';
 import { type Outcome, outcome } from './orders.ts';
 
 const PROGRAM_MS_MAX = 30_000;
-/** As docs/host.md names the service. */
+/** As docs/host-agent.md names the service. */
 const START = 'start it there, as with `sudo systemctl start picket`';
 
 export async function shutDown({ config, log, peer }: HostContext): Promise<Outcome> {

@@ -21,7 +21,7 @@ const MAY: Readonly<Record<Deed, Readonly<Record<Asker | 'personWithoutKey', Rea
 };
 
 const NO_KEY = 'Without picket.cluster.keyFile';
-const SEE = 'see docs/host.md, "Who may switch what"';
+const SEE = 'see docs/host-agent.md, "Authorization"';
 
 export interface Question {
   readonly asker: Asker;

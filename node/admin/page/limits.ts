@@ -1,4 +1,4 @@
-/** The limits of the page, for the server and the browser alike. docs/page.md lists them. */
+/** The limits of the page, for the server and the browser alike. docs/web-ui.md lists them. */
 export const PAGE_LIMITS = {
   /** Changes that a peer remembers, and the memory for their paths, old data and old ACLs. */
   changesMax: 2000,

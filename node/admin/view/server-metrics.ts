@@ -43,7 +43,7 @@ function* countersOf({ metrics, clientPort }: Counting): Generator<[string, numb
 /**
  * These metrics are always zero, because Picket has no TLS, no SASL, no admin server, no cache of
  * replies, no thread that cleans up after dead watchers, and halts at a fault. They are shown
- * because dashboards ask for them. docs/metrics.md lists the metrics without a counterpart here,
+ * because dashboards ask for them. docs/monitoring.md lists the metrics without a counterpart here,
  * which are left out.
  */
 const ABSENT = [

@@ -19,7 +19,7 @@ import { powerLines } from './power-lines.ts';
 
 const NO_KEY =
   'without picket.cluster.keyFile, nobody is told at once when a board fails or its peer hangs: ' +
-  'see docs/failures.md, "Power that fails"';
+  'see docs/failures.md, "Power failures"';
 
 /** Resolves to the exit code. */
 export async function runCheck(file: string): Promise<number> {

@@ -19,7 +19,7 @@ export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerC
   }
   if (power.size > 0 && servers.length > 1 && clusterKeyFile === undefined) {
     const what = 'without picket.cluster.keyFile, no host switches another board';
-    lines.push(`warning: ${file}: picket.power: ${what}: see docs/host.md, "Who may switch what"`);
+    lines.push(`warning: ${file}: picket.power: ${what}: see docs/host-agent.md, "Authorization"`);
   }
   for (const [sid, line] of power) {
     if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;

@@ -35,7 +35,7 @@ export const FORGETFUL_ZXID = -1;
 
 export const WITHOUT_VOTE =
   'this peer has no vote: its medium is new, or has lost what was acknowledged. The vote ' +
-  'comes back once the others work without it. If they cannot: docs/failures.md, "A new card"';
+  'comes back once the others work without it. If they cannot: docs/failures.md, "Replacing a disk"';
 
 export const AWAITS_ALL = 'a new ensemble waits for all its servers';
 

@@ -413,7 +413,7 @@ export class ZabPeer {
     const last = `this peer last served in an ensemble of the voters ${listed(list)}`;
     const now = `its zoo.cfg names ${listed(members.own)}`;
     const remedy = 'correct the zoo.cfg if it is an old one, or start more of the others';
-    const page = 'docs/failures.md, "When too many boards are lost for good"';
+    const page = 'docs/failures.md, "Permanent loss of quorum"';
     this.ctx.log('warn', `${last}, and ${now}: it waits for a majority of both`);
     this.ctx.log('warn', `${remedy}; if they are lost: ${page}`);
   }

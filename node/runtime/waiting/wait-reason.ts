@@ -59,7 +59,7 @@ function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[
     voter === sid ? !peer.mayVote : heard.get(voter)?.zxid === FORGETFUL_ZXID;
   if (!verifier.containsQuorum(new Set(present.filter((voter) => !lacksVote(voter))))) {
     const who = serversText(present.filter(lacksVote));
-    return `${who} cannot vote with a new or emptied dataDir (docs/failures.md, "A new card")`;
+    return `${who} cannot vote with a new or emptied dataDir (docs/failures.md, "Replacing a disk")`;
   }
   const reachable = new Set([sid, ...heard.keys()]);
   const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));

@@ -23,7 +23,7 @@ const local = make('project/node_modules/picket-zk/picket.js');
 make('project/node_modules/.bin/picket', local);
 make('project/package.json');
 make('project/part/package.json');
-make('project/docs/page.md');
+make('project/docs/web-ui.md');
 make('stranger/bin/picket');
 const clone = make('a clone/deploy/bin/picket.js');
 make('a clone/package.json');

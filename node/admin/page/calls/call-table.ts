@@ -1,4 +1,4 @@
-/** The calls below `api/`, by name and method. docs/page-calls.md describes each. */
+/** The calls below `api/`, by name and method. docs/web-ui-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
 import type { Me } from '../answers.ts';
 import { boardsOf } from '../looking/boards.ts';

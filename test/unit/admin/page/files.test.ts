@@ -25,6 +25,6 @@ test('the manual lists exactly the calls of the page', () => {
   const calls = Object.entries(CALLS).flatMap(([name, methods]) =>
     Object.keys(methods).map((method) => `${method} ${name}`),
   );
-  const listed = readFile('docs/page-calls.md').text.match(/(?<=^\| `)[A-Z]+ \w+/gm);
+  const listed = readFile('docs/web-ui-api.md').text.match(/(?<=^\| `)[A-Z]+ \w+/gm);
   assert.deepEqual(listed?.sort(), calls.sort());
 });
