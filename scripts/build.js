@@ -1,34 +1,93 @@
 /**
- * `npm run build`: compiles every module, bundles what users run, and puts the result in the place
- * of `dist` at once. Until then the former build can be used, by a peer or by `npx picket` in
- * another terminal, and nothing of it is left afterwards.
+ * `npm run build`: compiles and type-checks every module, then bundles the program. With `program`
+ * as its argument it only bundles, which is all that `npm start` needs. It does nothing if the
+ * sources are unchanged. The result replaces `dist` in one step, so that the previous build stays
+ * usable in other terminals until then.
  */
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import path from 'node:path';
 import process from 'node:process';
 import { expectRecentNode } from '../deploy/bin/node-version.js';
 
-expectRecentNode();
-// After that check: an `npm ci` that has failed for it leaves no build tools.
-const { bundle } = await import('./bundle.js');
+const PROGRAM_SOURCES = [
+  'node',
+  'firmware-host',
+  'scripts',
+  'package.json',
+  'package-lock.json',
+  'tsconfig.json',
+];
+const OTHER_SOURCES = ['deploy/debian', 'test'];
+const STAMP = 'sources.json';
 
-const next = `.dist-${process.pid}`;
-process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));
-const [ofNode, ofBrowser] = await Promise.all([
-  tsc('tsconfig.json', '--outDir', next),
-  tsc('node/admin/page/browser'),
-]);
-const status = ofNode || ofBrowser;
-if (status === 0) {
-  await bundle(`${next}/node`);
+expectRecentNode();
+const isProgramOnly = process.argv[2] === 'program';
+const program = hashOf(PROGRAM_SOURCES);
+const all = isProgramOnly ? undefined : program + hashOf(OTHER_SOURCES);
+const built = lastBuild();
+if (built.program !== program || (!isProgramOnly && built.all !== all)) {
+  const reason = built.program === undefined ? 'not built yet' : 'sources changed';
+  const what = isProgramOnly ? 'the program' : 'the program and the tests';
+  // On stderr, because `npm pack --json` and the benchmarks print their results on stdout.
+  process.stderr.write(`Building ${what} (${reason})...\n`);
+  process.exitCode = await build();
+}
+
+async function build() {
+  const next = `.dist-${process.pid}`;
+  process.once('exit', () => fs.rmSync(next, { recursive: true, force: true }));
+  // Imported after the version check: an `npm ci` on an old Node.js leaves no build tools.
+  const { bundle } = await import('./bundle.js');
+  if (!isProgramOnly) {
+    const codes = await Promise.all([
+      tsc('tsconfig.json', '--outDir', next),
+      tsc('node/admin/page/browser'),
+    ]);
+    if (codes.some((code) => code !== 0)) return 1;
+  }
+  try {
+    await bundle(`${next}/node`);
+  } catch (error) {
+    // esbuild has printed its errors already.
+    if (error.errors === undefined) throw error;
+    return 1;
+  }
+  fs.writeFileSync(`${next}/${STAMP}`, JSON.stringify({ program, all }));
   fs.rmSync('dist', { recursive: true, force: true });
   fs.renameSync(next, 'dist');
+  return 0;
 }
-process.exitCode = status;
 
 async function tsc(project, ...more) {
   const args = ['node_modules/typescript/lib/tsc.js', '-p', project, ...more];
   const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
   return code ?? 1;
+}
+
+/** Hashes contents, because modification times change with every checkout. */
+function hashOf(roots) {
+  const hash = createHash('sha1');
+  const add = (file) => {
+    const stat = fs.statSync(file, { throwIfNoEntry: false });
+    if (stat?.isDirectory()) {
+      for (const name of fs.readdirSync(file).sort()) add(path.join(file, name));
+    } else if (stat !== undefined && /\.(tsx?|c?js|json|css|html|svg)$/.test(file)) {
+      hash.update(`${file}\0`).update(fs.readFileSync(file));
+    }
+  };
+  roots.forEach(add);
+  return hash.digest('hex');
+}
+
+function lastBuild() {
+  try {
+    return fs.existsSync('dist/node/cli/main.js')
+      ? JSON.parse(fs.readFileSync(`dist/${STAMP}`))
+      : {};
+  } catch {
+    return {};
+  }
 }

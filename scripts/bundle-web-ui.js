@@ -1,6 +1,6 @@
 /**
- * The browser's side of the page, as one module that holds its files compressed. As a module they
- * get into the peer's bundle, and so into every package, and no board ever compresses them.
+ * Bundles the web UI into one module that contains its files, already compressed. The module
+ * becomes part of the server bundle, so a board never has to compress them.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,8 +15,8 @@ const TYPES = {
   '.svg': 'image/svg+xml',
 };
 
-/** Writes the module below `out`. With the plugin that it returns, a bundle finds the module. */
-export async function bundlePage(out) {
+/** Writes the module below `out`, and returns a plugin that resolves it for other bundles. */
+export async function bundleWebUi(out) {
   const result = await build({
     entryPoints: ['main.tsx', 'style.css'].map((name) => `${SOURCE}/${name}`),
     entryNames: '[name]-[hash]',
@@ -25,8 +25,8 @@ export async function bundlePage(out) {
     write: false,
     bundle: true,
     minify: true,
-    // Browsers fetch a module with an Origin, which looks foreign behind a proxy that replaces
-    // Host.
+    // Browsers send an Origin header for ES modules, which looks cross-origin behind a proxy that
+    // rewrites Host.
     format: 'iife',
     target: 'es2022',
     metafile: true,
@@ -40,6 +40,7 @@ export async function bundlePage(out) {
   });
   const all = JSON.stringify([entryOf('', '.html', html), ...files]);
   const contents = `export const BROWSER_FILES = ${all};\n`;
+  fs.mkdirSync(`${out}/admin/page`, { recursive: true });
   fs.writeFileSync(`${out}/admin/page/browser-files.js`, contents);
   const plugin = {
     name: 'browser-files',

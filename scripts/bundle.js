@@ -1,14 +1,12 @@
 /**
- * The last step of a build: what users run, made of the modules and of the packages that they
- * use. Each command becomes a file that needs nothing but Node, for two
- * reasons. A peer of some 250 modules spends two thirds of its start in finding, reading and
- * linking them, and that is a second on a small board. And 90 packages in `node_modules` take 25 MB
- * of its card, where these files take 3. The tests go on with the modules as they are.
+ * Bundles each command with its dependencies into files that need only Node.js. Unbundled, a server
+ * spends two thirds of its startup time resolving and linking some 250 modules, and the
+ * dependencies take 25 MB instead of 3. Tests import the unbundled modules.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { build } from 'esbuild';
-import { bundlePage } from './bundle-web-ui.js';
+import { bundleWebUi } from './bundle-web-ui.js';
 
 const SERVER = 'node/cli/daemon/server-command.ts';
 const COMMANDS = fs
@@ -16,10 +14,10 @@ const COMMANDS = fs
   .filter((file) => file.endsWith('-command.ts'))
   .map((file) => path.posix.join('node/cli', ...file.split(path.sep)));
 
-/** What is started often shares no file with the others: it loads faster so. */
+/** Frequently started commands share no chunks with the others, so that they load faster. */
 const GROUPS = [['node/cli/main.ts'], [SERVER], COMMANDS.filter((file) => file !== SERVER)];
 
-/** The main module finds the commands beside itself. */
+/** Command bundles are written next to main.js, which imports them on demand. */
 const otherCommands = {
   name: 'other-commands',
   setup({ onResolve }) {
@@ -32,11 +30,12 @@ const otherCommands = {
 };
 
 /**
- * esbuild makes a file for each set of modules that the same later imports need, and a peer would
- * start from dozens of files. Here each later import needs the whole peer, which so stays one file.
+ * esbuild creates a chunk for each set of modules that the same dynamic imports need, which would
+ * split the server into dozens of files. Making every dynamic import depend on the whole server
+ * keeps it in one chunk.
  */
-const wholePeer = {
-  name: 'whole-peer',
+const wholeServer = {
+  name: 'whole-server',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^\..*\.ts$/ }, ({ path: from, kind, resolveDir }) =>
       kind === 'dynamic-import'
@@ -50,7 +49,7 @@ const wholePeer = {
   },
 };
 
-/** `serialport` is a file of its own, beside the folder of every file that may ask for it. */
+/** `serialport` is a separate file, in a sibling folder of every bundle that imports it. */
 const serialPortFile = {
   name: 'serial-port-file',
   setup({ onResolve }) {
@@ -61,7 +60,7 @@ const serialPortFile = {
   },
 };
 
-/** Its machine code, by Node's name for the processor. The code for ARMv6 runs on ARMv7, too. */
+/** Native addons by `process.arch`. The ARMv6 build also runs on ARMv7. */
 const SERIAL_PORT_BINARIES = {
   arm: 'linux-arm/@serialport+bindings-cpp.armv6.glibc.node',
   arm64: 'linux-arm64/@serialport+bindings-cpp.armv8.glibc.node',
@@ -69,12 +68,12 @@ const SERIAL_PORT_BINARIES = {
 };
 
 /**
- * An `import` of one of Node's own modules reads everything that the module has to offer: that of
- * `node:process` alone opens stdin and lists all options of the command line. This takes a peer
- * memory and time at each start, so each name is read only where it is used.
+ * Importing a built-in module evaluates all its exports: `node:process` alone opens stdin and
+ * enumerates every command-line option. That costs memory and startup time, so this plugin reads
+ * only the exports that are used.
  */
-const nodesOwnModules = {
-  name: 'nodes-own-modules',
+const lazyBuiltins = {
+  name: 'lazy-builtins',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^node:/ }, ({ path: name, kind }) =>
       kind === 'import-statement' ? { path: name, namespace: 'own' } : null,
@@ -96,13 +95,13 @@ const COMMON = {
   sourcemap: true,
   sourcesContent: false,
   metafile: true,
-  // Faster parts in C++ that ws would use if somebody had installed them.
+  // Disables the optional native addons of ws.
   define: { 'process.env.WS_NO_BUFFER_UTIL': '"1"', 'process.env.WS_NO_UTF_8_VALIDATE': '"1"' },
   logLevel: 'warning',
 };
 
-/** The licences of all packages that the files hold, as they ask for. */
-function writeLicences(out, inputs) {
+/** Writes the license texts of all bundled packages, as those licenses require. */
+function writeLicenses(out, inputs) {
   const packages = new Set();
   for (const input of inputs) {
     const [found] = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input) ?? [];
@@ -113,17 +112,17 @@ function writeLicences(out, inputs) {
     const files = fs
       .readdirSync(folder)
       .filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
-    const said = files.map((file) => fs.readFileSync(path.join(folder, file), 'utf8').trim());
-    return [`${name} ${version} (${license})`, ...said].join('\n\n');
+    const licenses = files.map((file) => fs.readFileSync(path.join(folder, file), 'utf8').trim());
+    return [`${name} ${version} (${license})`, ...licenses].join('\n\n');
   });
-  const title = 'The files in this folder hold code of these packages:';
+  const title = 'The files in this folder contain code from these packages:';
   fs.writeFileSync(
     `${out}/LICENSES.txt`,
     `${[title, ...texts].join(`\n\n${'-'.repeat(78)}\n\n`)}\n`,
   );
 }
 
-/** Needs its own folder to find the machine code, so it is in the old format. */
+/** CommonJS, because it needs `__dirname` to find its native addon. */
 async function bundleSerialPort(out) {
   for (const [arch, file] of Object.entries(SERIAL_PORT_BINARIES)) {
     const from = `node_modules/@serialport/bindings-cpp/prebuilds/${file}`;
@@ -131,7 +130,7 @@ async function bundleSerialPort(out) {
   }
   return await build({
     ...COMMON,
-    // Only the port itself: without its parsers and the pretended port for tests.
+    // Only the port class, without the parsers and the mock binding.
     stdin: {
       contents: "export { SerialPort } from 'serialport/dist/serialport.js';",
       resolveDir: '.',
@@ -142,35 +141,35 @@ async function bundleSerialPort(out) {
   });
 }
 
-/** `out` holds the compiled modules of node/; the commands take the place of theirs. */
+/** Writes the bundles into `out`, next to any compiled modules of node/. */
 export async function bundle(out) {
-  const page = await bundlePage(out);
+  const page = await bundleWebUi(out);
   const results = [page.result];
   for (const files of GROUPS) {
     const result = await build({
       ...COMMON,
       entryPoints: files.map((file) => ({ in: file, out: `cli/${path.basename(file, '.ts')}` })),
       outdir: out,
-      // What only some need, like the MQTT client, is a file that is loaded when it is asked for.
+      // Optional parts, such as the MQTT client, become chunks that load on demand.
       splitting: true,
       chunkNames: 'shared/[name]-[hash]',
       format: 'esm',
-      // A process keeps the text of its program in memory. Lines are for the stacks of errors.
+      // A process keeps its source text in memory. Line breaks keep stack traces readable.
       minifyWhitespace: true,
       lineLimit: 100,
       plugins: [
         otherCommands,
         serialPortFile,
-        nodesOwnModules,
+        lazyBuiltins,
         page.plugin,
-        ...(files.includes(SERVER) ? [wholePeer] : []),
+        ...(files.includes(SERVER) ? [wholeServer] : []),
       ],
-      // Packages in the old format ask for Node's own modules in this way, and for no others.
+      // The bundled CommonJS packages call `require` only for built-in modules.
       banner: { js: 'const require = process.getBuiltinModule;' },
     });
     results.push(result);
   }
-  // The logger asks for it at once and without waiting, and on a terminal only.
+  // The logger loads this synchronously, and only on a terminal.
   results.push(
     await build({
       ...COMMON,
@@ -179,19 +178,20 @@ export async function bundle(out) {
       format: 'cjs',
     }),
   );
-  // The lab starts these as processes, or loads them into its peers.
+  // These run as separate processes or threads, or are preloaded into the lab's servers.
   results.push(
     await build({
       ...COMMON,
-      entryPoints: ['node/lab/boards/programs/*.ts'],
-      outdir: `${out}/lab/boards/programs`,
+      entryPoints: ['node/lab/boards/programs/*.ts', 'node/log/lock/heartbeat-worker.ts'],
+      outbase: 'node',
+      outdir: out,
       format: 'esm',
     }),
   );
   results.push(await bundleSerialPort(out));
   const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
-  // Part of the machine code.
-  writeLicences(out, [...inputs, 'node_modules/node-addon-api/napi.h']);
-  // npm may have linked it as the package's command, which is deploy/bin/picket.js now.
+  // node-addon-api is compiled into the native addons.
+  writeLicenses(out, [...inputs, 'node_modules/node-addon-api/napi.h']);
+  // An existing npm link may still point to this file as the executable.
   fs.chmodSync(`${out}/cli/main.js`, 0o755);
 }

@@ -1,7 +1,7 @@
 /**
- * npm's `prepare` step: builds Picket when a clone is installed or packed, and when it is installed
- * from a git URL. Where the build tools were left out on purpose, as by `npm ci --omit=dev`, it
- * does nothing, and the command itself says how to build it.
+ * npm's `prepare` step: builds Picket when a clone is installed or packed, or when it is installed
+ * from a git URL. If the build tools were omitted on purpose (`npm ci --omit=dev`), it does
+ * nothing, and `picket` prints how to build.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -17,15 +17,15 @@ function hasTools() {
   return ['tsc', 'esbuild'].every((name) => fs.existsSync(`node_modules/.bin/${name}`));
 }
 
-/** With the npm that runs this step; ends it where that fails. */
+/** Runs the npm that started this script, and exits if it fails. */
 function npm(...args) {
   const { status } = spawnSync(process.execPath, [env.npm_execpath, ...args], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
 }
 
 /**
- * `npm install -g URL` makes the global package a link to its temporary clone, and then installs
- * through that link: nothing would be left once the clone is gone.
+ * `npm install -g URL` makes the global package a symlink to its temporary clone and installs
+ * through that link, so nothing would remain after the clone is deleted.
  */
 function replaceLinkToClone() {
   const { npm_config_global_prefix: prefix = '', npm_package_name: name = '' } = env;
@@ -37,12 +37,11 @@ function replaceLinkToClone() {
 }
 
 function prepare() {
-  // For a git URL npm asks twice: while it installs the build tools, and then to have it built.
+  // For a git URL, npm runs this twice: while it installs the build tools, and again to build.
   if (env._PACOTE_NO_PREPARE_ !== undefined) return;
-  // `npx picket` in a clone asks, too, perhaps while peers run from these very files.
+  // `npx picket` in a clone also runs this, possibly while servers are running from dist.
   if (env.npm_command === 'exec' && fs.existsSync('dist/node/cli/main.js')) return;
-  // npm takes the -g of `npm install -g URL` for the build tools as well, and does not put them
-  // here.
+  // npm applies the -g of `npm install -g URL` to the build tools too, so they are missing here.
   if (!hasTools() && (isPacked || !isWithoutTools)) {
     npm('ci', '--no-global', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   }

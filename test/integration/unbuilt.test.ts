@@ -1,6 +1,4 @@
-/**
- * The command where the program is missing or cannot run: it says what to do, in lines to paste.
- */
+/** If the program is not built or cannot run, `picket` prints the commands that fix it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -18,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** A folder in `root` with these files of the repository. */
+/** Copies these files of the repository into a folder in `root`. */
 function folderOf(files: readonly string[], name = 'picket'): string {
   for (const file of files) {
     fs.cpSync(path.join(REPO_DIR, file), path.join(root, name, file), { recursive: true });
@@ -68,4 +66,25 @@ test('a Node.js that is too old, for the command and for the build', async () =>
   assert.equal(await complaint(home), expected);
   const start = new Program('npm', ['start', '--silent'], { cwd: home });
   assert.deepEqual([(await start.ended).code, start.output], [2, expected]);
+});
+
+test('the program is rebuilt when its sources change, and only then', async () => {
+  const clone = folderOf([...OF_A_CLONE, 'node', 'firmware-host', 'tsconfig.json']);
+  fs.symlinkSync(path.join(REPO_DIR, 'node_modules'), path.join(clone, 'node_modules'));
+  const build = async (): Promise<[number | null, string]> => {
+    const program = new Program(process.execPath, ['scripts/build.js', 'program'], { cwd: clone });
+    return [(await program.ended).code, program.output];
+  };
+  const main = path.join(clone, 'node/cli/main.ts');
+  assert.deepEqual(await build(), [0, 'Building the program (not built yet)...\n']);
+  fs.utimesSync(main, 0, 0);
+  assert.deepEqual(await build(), [0, '']);
+
+  fs.appendFileSync(main, 'not TypeScript at all');
+  const [code, output] = await build();
+  assert.equal(code, 1);
+  assert.match(output, /^Building the program \(sources changed\)[\s\S]*node\/cli\/main\.ts:\d+/);
+  // The previous build is still complete.
+  await run(process.execPath, ['deploy/bin/picket.js', 'lab', 'list'], { cwd: clone });
+  assert.ok(fs.existsSync(path.join(clone, 'dist/node/log/lock/heartbeat-worker.js')));
 });
