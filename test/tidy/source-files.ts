@@ -1,13 +1,12 @@
 /**
- * The files of the repository as the tidy tests see them, and what can be read off TypeScript
- * source with a simple scan: code without comments and strings, imports, functions.
+ * Reads the repository's files for the tidy tests, and scans TypeScript source without a parser.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export interface SourceFile {
-  /** From the root of the repository, with /. */
+  /** Relative to the repository root, with forward slashes. */
   readonly name: string;
   readonly text: string;
 }
@@ -31,7 +30,7 @@ export function filesIn(folder: string, ...endings: string[]): SourceFile[] {
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The same without the folders below. */
+/** Like `filesIn`, but not recursive. */
 export function filesDirectlyIn(folder: string, ...endings: string[]): SourceFile[] {
   const names = fs.readdirSync(path.join(ROOT, folder), { withFileTypes: true });
   return names
@@ -44,8 +43,8 @@ export function readFile(name: string): SourceFile {
 }
 
 /**
- * The text with comments, strings and regular expressions blanked, line for line: words in prose
- * are no code. Expressions inside template strings are blanked with them.
+ * Blanks out comments, strings (including template expressions) and regular expressions, keeping
+ * line numbers.
  */
 export function codeOf(text: string): string {
   const literal =
@@ -53,7 +52,7 @@ export function codeOf(text: string): string {
   return text.replace(literal, (match) => match.replace(/[^\n]/g, ' '));
 }
 
-/** What a file imports or re-exports, as written. */
+/** The module specifiers that a file imports or re-exports. */
 export function importsOf(text: string): string[] {
   const clause = /^(?:import|export)\s[\w\s{},*$]*?from\s*['"]([^'"]+)['"]/gm;
   const bare = /^import\s*['"]([^'"]+)['"]/gm;

@@ -1,6 +1,6 @@
 /**
- * The rules of CONTRIBUTING.md that a program can check. Each test lists what breaks its rule; a
- * rule is checked against a small bad example too, for a rule that cannot fail is none.
+ * Checks the rules of CONTRIBUTING.md that can be automated. Each rule is also applied to a small
+ * bad example, to prove that it can fail.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -33,10 +33,10 @@ const texts = [
   ...filesDirectlyIn('.', '.md', '.json'),
 ];
 
-/** The table of rooms in ARCHITECTURE.md: folder by name, and what each may import. */
-const ROOMS = roomsOf(readFile('ARCHITECTURE.md').text);
+/** The module table of ARCHITECTURE.md: each module's folder and allowed imports. */
+const MODULES = parseModules(readFile('ARCHITECTURE.md').text);
 
-/** What would make a step of the core depend on more than its input. */
+/** Constructs that would make the core depend on more than its input. */
 const IMPURE: ReadonlyArray<readonly [what: string, pattern: RegExp]> = [
   ['Date', /\bDate\b/],
   ['performance', /\bperformance\s*\./],
@@ -51,10 +51,10 @@ const IMPURE: ReadonlyArray<readonly [what: string, pattern: RegExp]> = [
   ['console', /\bconsole\s*\./],
 ];
 
-/** Put together here, so that this file does not break its own rule. */
+/** Concatenated, so that this file does not break its own rule. */
 const BANNED_WORDS = ['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK'];
 
-/** Directories of one machine: homes, scratch folders, work trees. */
+/** Machine-specific directories: homes, scratch folders, work trees. */
 const MACHINE_PATH =
   /(?<![\w.}])\/(?:work|root|home\/(?!pi\b)\w+|Users\/\w+|tmp\/(?:zk|brief)\w*)\//;
 
@@ -65,47 +65,62 @@ function impurities(text: string): string[] {
   return [...found, ...foreign.map((from) => `import of ${from}`)];
 }
 
-interface Room {
+interface Module {
   readonly folder: string;
-  /** Names of rooms, this one among them. */
+  /** Module names, including this module's. */
   readonly imports: ReadonlySet<string>;
 }
 
-function roomsOf(text: string): ReadonlyMap<string, Room> {
-  const rooms = new Map<string, Room>();
-  for (const [, folder = '', restsOn = ''] of text.matchAll(
+function parseModules(text: string): ReadonlyMap<string, Module> {
+  const modules = new Map<string, Module>();
+  for (const [, folder = '', dependencies = ''] of text.matchAll(
     /^\| `([\w/-]+)` \| .* \| ([^|]+) \|$/gm,
   )) {
     const name = path.posix.basename(folder);
     const imports = new Set([name]);
-    for (const [, below = ''] of restsOn.matchAll(/`(\w+)`/g)) {
-      // A room stands below all that rest on it, so it is known already.
-      for (const each of rooms.get(below)?.imports ?? [`${below}, which comes later`]) {
+    for (const [, below = ''] of dependencies.matchAll(/`(\w+)`/g)) {
+      // The table lists dependencies first, so they are already in the map.
+      for (const each of modules.get(below)?.imports ?? [`${below}, which comes later`]) {
         imports.add(each);
       }
     }
-    rooms.set(name, { folder, imports });
+    modules.set(name, { folder, imports });
   }
-  return rooms;
+  return modules;
 }
 
-function roomOf(file: string): string | undefined {
-  for (const [name, { folder }] of ROOMS) if (file.startsWith(`${folder}/`)) return name;
+function moduleOf(file: string): string | undefined {
+  for (const [name, { folder }] of MODULES) if (file.startsWith(`${folder}/`)) return name;
   return undefined;
 }
 
-/** Imports of `name` that its room does not allow. */
+/** Returns the imports of a file that its module does not allow. */
 function forbiddenImports({ name, text }: SourceFile): string[] {
-  const room = ROOMS.get(roomOf(name) ?? '');
-  if (room === undefined) return ['is in no room of ARCHITECTURE.md'];
+  const module = MODULES.get(moduleOf(name) ?? '');
+  if (module === undefined) return ['is in no module of ARCHITECTURE.md'];
   return importsOf(text).filter((from) => {
     if (!from.startsWith('.') || path.posix.basename(from) === 'package.json') return false;
     const target = path.posix.normalize(path.posix.join(path.posix.dirname(name), from));
-    return !room.imports.has(roomOf(target) ?? '');
+    return !module.imports.has(moduleOf(target) ?? '');
   });
 }
 
-/** A comment before any code: what the file is for. A test file may let its titles say it. */
+/** Returns one import cycle among the files, type-only imports included, or an empty list. */
+function importCycle(files: readonly SourceFile[]): string[] {
+  const texts = new Map(files.map(({ name, text }) => [name, text]));
+  const checked = new Set<string>();
+  const visit = (name: string, trail: readonly string[]): string[] => {
+    if (trail.includes(name)) return trail.slice(trail.indexOf(name));
+    if (checked.has(name)) return [];
+    checked.add(name);
+    return importsOf(texts.get(name) ?? '').flatMap((from) =>
+      visit(path.posix.join(path.posix.dirname(name), from), [...trail, name]),
+    );
+  };
+  return files.map(({ name }) => visit(name, [])).find((cycle) => cycle.length > 0) ?? [];
+}
+
+/** Whether the file starts with a comment. */
 function hasHeader(text: string): boolean {
   return /^(?:#![^\n]*\n)?\/[*/]/.test(text);
 }
@@ -114,7 +129,7 @@ function hasDefaultExport(text: string): boolean {
   return /\bexport\s+default\b|\bas\s+default\b/.test(codeOf(text));
 }
 
-/** What the formatter cannot break: the title of a test, a regular expression. */
+/** Lines that the formatter cannot break: test titles and regular expressions. */
 const UNBREAKABLE = /^\s*(?:(?:test|it|describe)\(['`]|\/\S)/;
 
 function longLines(text: string): number[] {
@@ -126,7 +141,7 @@ function longLines(text: string): number[] {
     .map(({ number }) => number);
 }
 
-/** What is wrong with a change log, judged by its headings and entries. */
+/** Checks the headings of a changelog. */
 function changelogProblems(text: string): string[] {
   const lines = text.split('\n');
   const problems = lines[0] === '# Changes' ? [] : ['the first line is not "# Changes"'];
@@ -150,7 +165,7 @@ function findings(files: readonly SourceFile[], find: (file: SourceFile) => unkn
 }
 
 describe('the pure core', () => {
-  it('names no clock, no random, no promise and no module of Node', () => {
+  it('uses no clock, randomness, promises or Node.js modules', () => {
     const core = filesIn('node/core', '.ts');
     assert.ok(core.length > 10);
     assert.deepEqual(
@@ -169,14 +184,21 @@ describe('the pure core', () => {
 });
 
 describe('imports', () => {
-  it('point one way between the rooms of ARCHITECTURE.md', () => {
-    const empty = [...ROOMS.values()].filter(({ folder }) => filesIn(folder, '.ts').length === 0);
+  it('follow the module table in ARCHITECTURE.md', () => {
+    const empty = [...MODULES.values()].filter(({ folder }) => filesIn(folder, '.ts').length === 0);
     assert.deepEqual(empty, []);
-    const unknown = [...ROOMS.values()].flatMap(({ imports }) =>
-      [...imports].filter((name) => !ROOMS.has(name)),
+    const unknown = [...MODULES.values()].flatMap(({ imports }) =>
+      [...imports].filter((name) => !MODULES.has(name)),
     );
     assert.deepEqual(unknown, []);
     assert.deepEqual(findings(program, forbiddenImports), []);
+  });
+
+  it('form no cycle', () => {
+    assert.deepEqual(importCycle(sources), []);
+    const importing = (name: string, from: string) => ({ name, text: `import '${from}';` });
+    const files = [importing('a', './b'), importing('b', './c'), importing('c', './b')];
+    assert.deepEqual(importCycle(files), ['b', 'c']);
   });
 
   it('are checked by a rule that can fail', () => {
@@ -187,7 +209,9 @@ describe('imports', () => {
     assert.deepEqual(check('node/core/a.ts', '../jute/writer.ts'), ['../jute/writer.ts']);
     assert.deepEqual(check('node/log/a.ts', '../jute/writer.ts'), ['../jute/writer.ts']);
     assert.deepEqual(check('node/runtime/a/b.ts', '../../admin/c.ts'), ['../../admin/c.ts']);
-    assert.deepEqual(check('node/elsewhere/a.ts', './b.ts'), ['is in no room of ARCHITECTURE.md']);
+    assert.deepEqual(check('node/elsewhere/a.ts', './b.ts'), [
+      'is in no module of ARCHITECTURE.md',
+    ]);
     assert.deepEqual(check('node/sessions/a.ts', '../client/b.ts'), []);
     assert.deepEqual(check('node/client/a.ts', '../net/b.ts'), ['../net/b.ts']);
     assert.deepEqual(check('node/cli/a.ts', '../../test/helpers/b.ts'), [
@@ -200,7 +224,7 @@ describe('imports', () => {
 });
 
 describe('npm test', () => {
-  it('runs every test file there is, and none that is gone', () => {
+  it('finds every test file, and no stale ones', () => {
     const written = tests.map(({ name }) => name).filter((name) => name.endsWith('.test.ts'));
     const run = testFiles().map((file) => path.posix.join('test', path.relative(TESTS_DIR, file)));
     assert.deepEqual(run.map((name) => name.replace(/js$/, 'ts')).sort(), written.sort());
@@ -209,14 +233,14 @@ describe('npm test', () => {
 });
 
 describe('source files', () => {
-  it('open with a comment on their job', () => {
+  it('start with a header comment', () => {
     const files = [...sources, ...hardware].filter(({ name }) => !name.endsWith('.test.ts'));
     const headless = findings(files, ({ text }) => (hasHeader(text) ? [] : ['no header']));
     assert.deepEqual(headless, []);
     assert.equal(hasHeader("import a from 'a';\n/** x */\n"), false);
   });
 
-  it('export by name', () => {
+  it('use named exports only', () => {
     const all = findings(sources, ({ text }) => (hasDefaultExport(text) ? ['default'] : []));
     assert.deepEqual(all, []);
     assert.equal(hasDefaultExport('export default 1;'), true);
@@ -232,7 +256,7 @@ describe('source files', () => {
 });
 
 describe('texts', () => {
-  it('leave nothing for later in a comment', () => {
+  it('contain no reminders for later', () => {
     const banned = new RegExp(`\\b(?:${BANNED_WORDS.join('|')})\\b`);
     assert.deepEqual(
       findings(texts, ({ text }) => text.match(banned) ?? []),
@@ -240,7 +264,7 @@ describe('texts', () => {
     );
   });
 
-  it('name no directory of one machine', () => {
+  it('contain no machine-specific paths', () => {
     assert.deepEqual(
       findings(texts, ({ text }) => text.match(MACHINE_PATH)?.slice(0, 1) ?? []),
       [],
@@ -249,14 +273,14 @@ describe('texts', () => {
     assert.doesNotMatch('node/work/x and /var/lib/picket', MACHINE_PATH);
   });
 
-  it('keep the change log in form', () => {
+  it('follow the changelog format', () => {
     assert.deepEqual(changelogProblems(readFile('CHANGELOG.md').text), []);
     assert.equal(changelogProblems('# Log\n## v1\n### Misc\n').length, 3);
   });
 });
 
 describe('exit codes', () => {
-  it('are distinct, and the table has each once', () => {
+  it('are distinct, and each has a meaning and a remedy', () => {
     const codes = exitCodeTable.map(({ code }) => code);
     assert.equal(new Set(codes).size, codes.length);
     for (const { meaning, remedy } of exitCodeTable) assert.ok(meaning !== '' && remedy !== '');
