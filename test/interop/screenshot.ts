@@ -1,0 +1,35 @@
+/**
+ * `npm run suite -- screenshot`: writes the README's picture of the web UI. The servers are real,
+ * their sensors are simulated. Needs root and Chromium.
+ */
+import path from 'node:path';
+import { adminPortOf } from '../helpers/admin/admin-port.ts';
+import { openBrowser } from '../helpers/admin/browser.ts';
+import { PAGE_CONFIG } from '../helpers/admin/web-ui.ts';
+import { OwnBoard, ownBoardsMissing } from '../helpers/boards/own-board.ts';
+import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
+
+const CELSIUS = [48, 52, 61];
+
+const missing = ownBoardsMissing();
+if (missing !== undefined) throw new Error(missing);
+const browser = await openBrowser();
+const boards = CELSIUS.map((celsius) => {
+  const board = new OwnBoard();
+  board.heat(celsius);
+  return board;
+});
+const ensemble = await PicketEnsemble.start(boards.length, {
+  config: [...PAGE_CONFIG, ...['a', 'b', 'c'].map((it, i) => `picket.domain.${i + 1}=power=${it}`)],
+  within: (sid) => boards[sid - 1]?.within ?? [],
+});
+try {
+  const page = await browser.newPage({ viewport: { width: 1100, height: 410 } });
+  await page.goto(`http://board.test:${await adminPortOf(ensemble, 1)}/`);
+  for (const celsius of CELSIUS) await page.getByText(`${celsius} °C`).first().waitFor();
+  await page.screenshot({ path: path.join(REPO_DIR, 'docs/web-ui.png') });
+} finally {
+  await browser.close();
+  await ensemble.stop();
+  for (const board of boards) board.remove();
+}
