@@ -1,37 +1,49 @@
 /**
- * `npm test`: every test file there is, in whatever folder it stands. Most tests wait, for
- * elections and for processes, so more run at once than there are processors. Those that take
- * longest begin, or one of them would go on alone at the end. Arguments choose files by a part of
- * their names.
+ * Runs test files. Without arguments (`npm test`) it runs all but the slow ones; `--slow` and
+ * `--interop` select those suites. Other arguments select files by a part of their path, slow files
+ * included.
  */
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { runFiles } from './helpers/runner/runner.ts';
-import { TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
-import { together } from './helpers/runner/together.ts';
+import { grouped, TESTS_DIR, testFiles } from './helpers/runner/test-files.ts';
 
-const AT_ONCE = 2 * os.availableParallelism() + 1;
-/** Folders, and a file by the beginning of its name; the rest follows. */
-const LONGEST = ['sim/', 'unit/log/crash', 'manual/', 'integration/'];
+/** Simulations, lab runs and fault injection into whole ensembles. CI runs them separately. */
+const SLOW = [
+  /^sim\/(?!seeds)/,
+  /^unit\/log\/(crash|damage)/,
+  /^scenario\/zab-interrupted-sync/,
+  /^integration\/(lab-|ensemble-(?!writes|sessions)|hot-boards|board-signals|shared-ups)/,
+  /^integration\/(bad-records|foreign-data|transaction-sizes|differential-planted|package)/,
+];
+/** The longest files start first, so that none of them runs alone at the end. */
+const START_ORDER = ['sim/', 'manual/', 'integration/', ''];
 
-function rank(file: string): number {
-  const name = path.relative(TESTS_DIR, file);
-  const at = LONGEST.findIndex((beginning) => name.startsWith(beginning));
-  return at === -1 ? LONGEST.length : at;
+const args = process.argv.slice(2);
+const parts = args.filter((it) => it !== '--slow' && it !== '--interop');
+const isInterop = args.includes('--interop');
+
+const nameOf = (file: string): string => path.relative(TESTS_DIR, file).replaceAll(path.sep, '/');
+const rank = (file: string): number => START_ORDER.findIndex((it) => nameOf(file).startsWith(it));
+
+function isSelected(file: string): boolean {
+  const name = nameOf(file);
+  if (parts.length > 0) return parts.some((part) => name.includes(part));
+  return isInterop || SLOW.some((pattern) => pattern.test(name)) === args.includes('--slow');
 }
 
-const parts = process.argv.slice(2);
-const isChosen = (file: string): boolean =>
-  parts.length === 0 || parts.some((part) => path.relative(TESTS_DIR, file).includes(part));
-const files = testFiles()
-  .filter(isChosen)
-  .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
+const files = (isInterop ? testFiles(['interop'], '.interop.js') : testFiles()).filter(isSelected);
 if (files.length === 0) {
-  process.stderr.write(`no test file has ${parts.join(' or ')} in its name\n`);
+  process.stderr.write(`no test file has ${parts.join(' or ')} in its path\n`);
   process.exitCode = 2;
+} else if (isInterop) {
+  // Most of these files start several JVMs.
+  await runFiles(files, 2);
 } else {
-  // A thousand processes would read these certificates at their start, and no test needs them.
+  // Every process would read these certificates at startup, and no test needs them.
   Reflect.deleteProperty(process.env, 'NODE_EXTRA_CA_CERTS');
-  await runFiles(together(files), AT_ONCE);
+  // Tests mostly wait for elections and processes, so more of them run than there are CPUs.
+  const concurrency = 2 * os.availableParallelism() + 1;
+  await runFiles(grouped(files.sort((a, b) => rank(a) - rank(b))), concurrency);
 }

@@ -1,53 +1,72 @@
 /**
- * Runs test files, and repeats the failures at the end: a run prints twenty thousand lines, and CI
- * often keeps only the last of them.
+ * Runs test files and prints a short report: each failure in full when it occurs, the reasons for
+ * skipped tests, the failures again in brief (CI often keeps only the last lines), and the totals.
+ * With PICKET_TEST_VERBOSE=1 it lists every test instead.
  */
 import process from 'node:process';
 import { run } from 'node:test';
-import { spec, type TestEvent, tap } from 'node:test/reporters';
+import { spec, type TestEvent } from 'node:test/reporters';
 import { withSourcePositions } from './source-positions.ts';
 
 type Failure = Extract<TestEvent, { type: 'test:fail' }>['data'];
 
-/** A message may hold the whole logs of an ensemble, which would push the other failures out. */
-const MESSAGE_LINES_MAX = 15;
-const LINE_LENGTH_MAX = 200;
+/** A message can hold the logs of a whole ensemble, which would hide the other failures. */
+const RECAP_LINES_MAX = 15;
+const RECAP_COLUMNS_MAX = 200;
 
-/** Begins the files in the order in which they come; `node --test` would sort them by name. */
+const { PICKET_TEST_VERBOSE } = process.env;
+
+/** Starts the files in the given order; `node --test` would sort them by name. */
 export async function runFiles(files: readonly string[], concurrency: number): Promise<void> {
   const events = run({ files, concurrency });
   events.on('test:fail', () => {
     process.exitCode = 1;
   });
-  // The report for terminals repeats failures by itself.
-  const lines = process.stdout.isTTY
-    ? events.compose(new spec())
-    : tap(withFailuresRepeated(events));
-  for await (const text of lines) process.stdout.write(withSourcePositions(String(text)));
+  const report = PICKET_TEST_VERBOSE === '1' ? events.compose(new spec()) : shortReport(events);
+  for await (const text of report) process.stdout.write(withSourcePositions(String(text)));
 }
 
-async function* withFailuresRepeated(events: AsyncIterable<TestEvent>): AsyncGenerator<TestEvent> {
-  const lines: string[] = [];
-  for await (const event of events) {
-    if (event.type === 'test:fail') lines.push(...linesOf(event.data));
-    // The summary follows the plan of the whole run.
-    if (event.type === 'test:plan' && event.data.nesting === 0) {
-      for (const message of lines.splice(0)) {
-        yield { type: 'test:diagnostic', data: { message, nesting: 0 } };
-      }
+async function* shortReport(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  const recap: string[] = [];
+  const skipReasons = new Set<string>();
+  const stderr = new Map<string | undefined, string>();
+  const clearLine = process.stdout.isTTY ? '\r\x1b[K' : '';
+  let passed = 0;
+  yield 'Running tests...\n';
+  for await (const { type, data } of events) {
+    if (type === 'test:stderr') {
+      stderr.set(data.file, (stderr.get(data.file) ?? '') + data.message);
+    } else if (type === 'test:pass') {
+      if (typeof data.skip === 'string') skipReasons.add(`SKIPPED: ${data.skip}`);
+      else if (data.details.type !== 'suite') passed += 1;
+      if (process.stdout.isTTY) yield `${clearLine}${passed} passed`;
+    } else if (type === 'test:fail' && !isFailureOfSubtests(data)) {
+      const { title, message, frames } = describeFailure(data, stderr.get(data.file) ?? '');
+      yield `${clearLine}${[`not ok - ${title}`, ...message, ...frames].join('\n  ')}\n`;
+      const brief = [...message.slice(0, RECAP_LINES_MAX), ...frames];
+      recap.push(`FAILED: ${title}`, ...brief.map((it) => `  ${it.slice(0, RECAP_COLUMNS_MAX)}`));
+    } else if (type === 'test:plan' && data.nesting === 0) {
+      yield clearLine + [...skipReasons, ...recap].map((line) => `# ${line}\n`).join('');
+    } else if (type === 'test:diagnostic' && data.file === undefined) {
+      // The totals are the only diagnostics that belong to no file.
+      yield `# ${data.message}\n`;
     }
-    yield event;
   }
 }
 
-function linesOf({ name, file, line, column, details: { error } }: Failure): string[] {
-  if ('failureType' in error && error.failureType === 'subtestsFailed') return [];
-  const stack = error.cause instanceof Error ? (error.cause.stack ?? '') : '';
-  const ownFrames = stack.split('\n').filter((each) => /^\s+at (?!.*node:).*:\d+/.test(each));
-  const message = error.cause instanceof Error ? error.cause.message : error.message;
-  const details = [...message.split('\n', MESSAGE_LINES_MAX), ...ownFrames];
-  return [
-    `FAILED: ${name} (${file}:${line}:${column})`,
-    ...details.map((each) => `  ${each.slice(0, LINE_LENGTH_MAX)}`),
-  ];
+function isFailureOfSubtests({ details: { error } }: Failure): boolean {
+  return 'failureType' in error && error.failureType === 'subtestsFailed';
+}
+
+function describeFailure(
+  { name, file, line, column, details: { error } }: Failure,
+  stderr: string,
+): { title: string; message: string[]; frames: string[] } {
+  // A file that crashes has no error object, only what it printed.
+  const cause = error.cause instanceof Error ? error.cause : undefined;
+  return {
+    title: `${name} (${file}:${line}:${column})`,
+    message: (cause?.message ?? `${error.message}\n${stderr}`).trimEnd().split('\n'),
+    frames: (cause?.stack ?? '').split('\n').filter((it) => /^\s+at (?!.*node:).*:\d+/.test(it)),
+  };
 }

@@ -1,7 +1,6 @@
 /**
- * Turns positions in compiled files, as stack traces have them, into those of the sources. Node
- * does this by itself with `--enable-source-maps`, but then each process reads the maps of all its
- * modules at its start. This reads those of a failure.
+ * Maps stack trace positions in compiled files to source positions. With `--enable-source-maps`,
+ * every process would read all source maps at startup; this reads only those that a failure needs.
  */
 import fs from 'node:fs';
 import { SourceMap } from 'node:module';
@@ -12,10 +11,10 @@ const POSITION = /(?:file:\/\/)?(\/[^\s:()'"]*\/dist\/[^\s:()'"]+\.js):(\d+):(\d
 
 const maps = new Map<string, SourceMap | null>();
 
-/** The text with every position that is known; others stay as they are. */
+/** Positions without a source map stay unchanged. */
 export function withSourcePositions(text: string): string {
   return text.replace(POSITION, (whole, file: string, line: string, column: string) => {
-    // Both count from 0, and stack traces from 1.
+    // Source maps count from 0, stack traces from 1.
     const entry = mapOf(file)?.findEntry(Number(line) - 1, Number(column) - 1);
     if (entry === undefined || !('originalSource' in entry)) return whole;
     const source = path.resolve(path.dirname(file), entry.originalSource);

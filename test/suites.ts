@@ -1,0 +1,137 @@
+/**
+ * `npm run suite -- NAME [ARGUMENT...]` runs a test suite or a benchmark that `npm test` leaves
+ * out. Without a name it lists them.
+ */
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import process from 'node:process';
+import { TESTS_DIR } from './helpers/runner/test-files.ts';
+
+interface Suite {
+  readonly about: string;
+  /** Programs below `test`, with arguments. They run in order; the last gets the user's, too. */
+  readonly steps: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+const INSTALL = 'interop/install';
+
+const SUITES: Readonly<Record<string, Suite>> = {
+  slow: {
+    about: 'simulations, lab runs and fault injection into whole ensembles (in CI)',
+    steps: ['sim/main --first 7 --seeds 44 --seconds 20', 'run --slow'],
+  },
+  interop: {
+    about:
+      'ZooKeeper, its clients, browsers, packages and playbooks (in CI; installs with apt-get)',
+    steps: [INSTALL, 'run --interop'],
+  },
+  'interop-kills': {
+    about: 'recipes, clients and Patroni while the leader is killed repeatedly; 10 minutes',
+    steps: [INSTALL, 'run --interop kills'],
+    env: { PICKET_KILLS: '4' },
+  },
+  differential: {
+    about: 'random requests to Picket and ZooKeeper until stopped [--ops N --seed S --ensemble]',
+    steps: ['differential/main'],
+  },
+  durability: {
+    about: '100,000 acknowledged writes while the leader is killed three times',
+    steps: ['run integration/ensemble-writes'],
+    env: { PICKET_WRITES: '100000' },
+  },
+  long: {
+    about: 'more simulator seeds of each kind, and seeded bugs that need many seeds; 10 minutes',
+    steps: [
+      'sim/main --first 7 --seeds 134 --seconds 20',
+      'sim/main --first 4 --seeds 15 --seconds 40 --leaders',
+      'sim/main --first 3 --seeds 16 --seconds 20 --cards',
+      'sim/main --first 2 --seeds 32 --seconds 20 --relapses',
+      'sim/main --first 2 --seeds 6 --seconds 8 --corrupted',
+      'sim/main --first 13 --seeds 5 --boards',
+      'sim/main --first 2 --seeds 24 --seconds 60 --hosts',
+      'sim/main --first 1 --seeds 32 --seconds 20 --words',
+      'sim/main --first 3 --seeds 40 --seconds 60 --members',
+      `sim/bugs/main applied-when-proposed applied-wrongly-on-one-peer digests-not-compared
+        amnesiac-acknowledges list-guards-only-after-its-commit uncommitted-tail-recovered
+        container-deleted-over-a-create requests-prepared-against-the-past`,
+      'run sim/failover integration/ensemble-writes',
+    ],
+    env: { PICKET_FAILOVER_SEEDS: '6', PICKET_WRITES: '8000' },
+  },
+  bugs: {
+    about: 'injects each seeded bug and checks that the simulator finds it [BUG...]',
+    steps: ['sim/bugs/main'],
+  },
+  lab: {
+    about: 'servers in network namespaces under random faults; root [--minutes N --seed S --gap N]',
+    steps: ['lab/main'],
+  },
+  'lab-bugs': {
+    about: 'injects seeded bugs into real servers and checks that `picket lab` reports them',
+    steps: ['sim/bugs/in-the-lab'],
+  },
+  'lab-kills': {
+    about: 'kills `picket lab` at every step and checks that it leaves nothing behind; root',
+    steps: ['lab/killed/main', 'supervised/lab --all'],
+  },
+  supervised: {
+    about: 'random faults of servers, host agents and the supervisor [--faults N --seed S]',
+    steps: ['supervised/faults'],
+  },
+  provisioning: {
+    about: 'package and playbooks on boards that boot systemd; root, 1 hour [TRIAL --only PATTERN]',
+    steps: ['provisioning/main'],
+  },
+  packages: {
+    about: 'the three Debian packages as released, under lintian and emulation',
+    steps: [INSTALL, 'interop/debian-release'],
+  },
+  versions: { about: 'unit and scenario tests on Node.js 20, 22 and 24', steps: ['versions/run'] },
+  windows: {
+    about: 'the Windows commands; on Linux under Wine [PATH/node.exe]',
+    steps: ['windows/main'],
+  },
+  'bench-failover': { about: 'write outage when the leader fails', steps: ['bench/failover'] },
+  'bench-unplug': { about: 'the same with host agents and supervisor', steps: ['supervised/gaps'] },
+  'bench-waits': { about: 'latency caused by other clients', steps: ['bench/waits'] },
+  'bench-endurance': { about: 'memory use under long, steady load', steps: ['bench/endurance'] },
+  'bench-registry': { about: 'cost of service registry leases', steps: ['bench/registry'] },
+  'bench-page': { about: 'load time and cost of the web UI', steps: ['bench/page'] },
+  screenshot: { about: 'regenerates docs/web-ui.png', steps: ['interop/screenshot'] },
+};
+
+function list(): string {
+  const rows = Object.entries(SUITES).map(([name, { about }]) => `  ${name.padEnd(16)} ${about}\n`);
+  return `usage: npm run suite -- NAME [ARGUMENT...]\n\n${rows.join('')}`;
+}
+
+/** Returns the exit code of the first step that fails, or 0. */
+function runSuite({ steps, env }: Suite, userArgs: readonly string[]): number {
+  for (const [index, step] of steps.entries()) {
+    const [program, ...args] = step.split(/\s+/);
+    if (index === steps.length - 1) args.push(...userArgs);
+    // Source maps slow down every process that a test or benchmark starts.
+    const flags = /^(sim|lab|differential|provisioning)\//.test(step)
+      ? ['--enable-source-maps']
+      : [];
+    const file = path.join(TESTS_DIR, `${program}.js`);
+    const { status } = spawnSync(process.execPath, [...flags, file, ...args], {
+      stdio: 'inherit',
+      env: { ...process.env, ...env },
+    });
+    if (status !== 0) return status ?? 1;
+  }
+  return 0;
+}
+
+const [name = '--help', ...userArgs] = process.argv.slice(2);
+const suite = Object.hasOwn(SUITES, name) ? SUITES[name] : undefined;
+if (suite !== undefined) {
+  process.exitCode = runSuite(suite, userArgs);
+} else if (name === '--help') {
+  process.stdout.write(list());
+} else {
+  process.stderr.write(`unknown suite ${JSON.stringify(name)}\n${list()}`);
+  process.exitCode = 2;
+}
