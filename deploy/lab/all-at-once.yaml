@@ -1,8 +1,8 @@
-title: All boards lose their power at once
+title: All boards lose power at once
 lesson: >
-  Copies in the memory of other boards are no help when the fuse blows. That is why a board
-  flushes each write to its card before it acknowledges it. Nothing is served while the power is
-  off, and every acknowledged write is there afterwards.
+  Replicas in memory do not help when every board loses power. Each board therefore flushes a
+  write to disk before it acknowledges it. The ensemble is unavailable while the power is off, but
+  no acknowledged write is lost.
 
 boards: 3
 clients: 3

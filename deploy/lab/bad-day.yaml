@@ -1,8 +1,8 @@
 title: Random faults, two at a time
 lesson: >
-  Faults do not wait for each other. Here the seed chooses them, and the next ones strike while
-  boards are still catching up. Writes may have to wait, but no answer may be wrong. Run it with
-  several seeds.
+  Real faults overlap. Here the seed picks the faults, and new ones are injected while boards are
+  still catching up. Writes may be delayed, but every response must be correct. Run this scenario
+  with several seeds.
 
 boards: 5
 clients: 5

@@ -1,9 +1,8 @@
 title: The leader's network cable is pulled
 lesson: >
-  To the other boards a pulled cable looks like a pulled plug: silence. They elect a new leader
-  in about a second. A client of the old leader waits much longer, for two thirds of its session
-  timeout, before it tries another board. It never learns what became of the requests
-  that it had sent.
+  The other boards cannot distinguish a pulled cable from a power cut. They elect a new leader in
+  about a second. A client of the old leader waits much longer, two thirds of its session timeout,
+  before it tries another board. The outcome of its requests in flight remains unknown.
 
 boards: 3
 clients: 3

@@ -1,8 +1,8 @@
 title: The clocks jump
 lesson: >
-  Most boards have no battery for their clock, so the date jumps when they reach a time server.
-  Peers measure timeouts on a clock that only counts forward, and order writes by number. A jump
-  changes the dates of znodes, and neither ends a session nor reorders a write.
+  Most boards have no battery-backed clock, so the date jumps when they reach a time server.
+  Picket measures timeouts with a monotonic clock and orders writes by zxid. A clock jump changes
+  the timestamps of znodes, but it does not expire sessions or reorder writes.
 
 boards: 3
 clients: 3

@@ -1,9 +1,9 @@
-title: A board that computes wrongly
+title: A board silently corrupts its data
 lesson: >
-  Faulty memory can change a value before its checksum is made, so the board itself sees nothing
-  wrong. Boards therefore compare digests of their data. One that differs from the majority stops,
-  and comes back with the leader's data. This catches accidents; a traitor would lie about its
-  digest, too.
+  Faulty memory can change a value before its checksum is computed, so the board cannot detect the
+  error itself. Boards therefore compare digests of their data. A board that differs from the
+  majority halts, then restarts with the leader's data. This detects accidental corruption; a
+  malicious board could fake its digest too.
 boards: 3
 workload: digests
 steps:

@@ -1,8 +1,9 @@
 title: An election, vote by vote
 lesson: >
-  Board 1 has logged six writes, boards 2 and 3 five. Each first votes for itself: (1, 6), (2, 5),
-  (3, 5). A board that hears a better vote adopts it and tells the others. Better is the newer
-  history, and between equal histories the higher id. The report draws the peers' own messages.
+  Board 1 has logged six writes, and boards 2 and 3 have logged five. Each board first votes for
+  itself: (1, 6), (2, 5), (3, 5). A board that receives a better vote adopts it and sends it to
+  the others. The vote with the newer history is better, and the higher id breaks ties. The report
+  shows the servers' actual messages.
 boards: 3
 workload: election
 steps:

@@ -1,9 +1,9 @@
-title: A card forgets what it acknowledged
+title: An SD card loses acknowledged writes
 lesson: >
-  Some cards report a write as stored while it is only in their cache. After a power cut, such a
-  board lacks writes that it has acknowledged. The other boards still have them, and the board
-  copies them when it is back. If the cards of a majority forgot at once, no protocol could
-  help.
+  Some SD cards report a write as stored while it is still in their cache. After a power cut, such
+  a board is missing writes that it has acknowledged. The other boards still have them, and the
+  board copies them when it rejoins. If a majority of the cards lost data at the same time, no
+  protocol could recover it.
 
 boards: 3
 clients: 3

@@ -1,9 +1,9 @@
-title: The leader freezes, and wakes up later
+title: The leader freezes and later resumes
 lesson: >
-  A process can stand still for seconds, for example while its board swaps. The other boards
-  cannot tell it from a dead one, and elect a leader for a new epoch. The old leader wakes up
-  believing that it still leads. It does no harm, because a majority has promised to ignore its
-  epoch.
+  A process can pause for seconds, for example while its board is swapping. The other boards
+  cannot distinguish this from a crash, so they elect a leader for a new epoch. The old leader
+  resumes and still considers itself the leader. This is harmless, because a majority now rejects
+  its epoch.
 
 boards: 3
 clients: 3

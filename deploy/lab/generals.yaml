@@ -1,9 +1,9 @@
 title: The Byzantine generals (a model)
 lesson: >
-  This is a model: no peer runs, and Picket does not use this algorithm. A commander orders attack
-  or retreat, and his lieutenants tell each other what they heard; traitors say what they like. The
-  loyal generals agree if all of them do the same, and obey the commander if he is loyal. With f
-  traitors that takes 3f+1 generals.
+  This is a model: no server runs, and Picket does not use this algorithm. A commander orders an
+  attack or a retreat, and his lieutenants forward the order to each other; traitors may lie. The
+  loyal generals agree if they all make the same decision, and follow the commander's order if he
+  is loyal. Tolerating f traitors requires 3f+1 generals.
 workload: generals
 must hold:
   - 4 generals with 1 traitor agree

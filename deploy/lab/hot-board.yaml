@@ -1,8 +1,8 @@
-title: The leader runs hot
+title: The leader overheats
 lesson: >
-  A hot processor slows down, and every write passes through the leader. A peer reads its
-  board's sensors: after ten seconds above 80 degrees it hands the lead to another board, and
-  goes on as a follower. No election is needed, so clients hardly notice.
+  A hot processor slows down, and every write passes through the leader. Each server monitors its
+  board's sensors. After ten seconds above 80 degrees Celsius, the leader transfers leadership to
+  another board and continues as a follower. No election is needed, so clients barely notice.
 
 boards: 3
 clients: 3

@@ -1,8 +1,8 @@
-title: The leader's process is killed, three times
+title: The leader's process is killed three times
 lesson: >
-  When a process dies, its operating system closes its connections, so the other boards know at
-  once. Compare the pause with that of leader-unplugged. Clients of the other boards stay
-  connected, and each write that was on its way is carried out exactly once.
+  When a process dies, the operating system closes its connections, so the other boards notice
+  immediately. Compare the pause with the one in leader-unplugged. Clients of the other boards
+  stay connected, and each of their writes in flight is applied exactly once.
 
 boards: 3
 clients: 3

@@ -1,9 +1,9 @@
 title: The leader is unplugged
 lesson: >
-  One board, the leader, puts all writes in order. It acknowledges a write only when a majority
-  of the boards has stored it. So when the leader loses its power, the other two have every
-  acknowledged write between them. They notice the silence, elect a new leader and go on. The
-  old leader comes back as a follower and catches up.
+  One board, the leader, puts all writes in order. It acknowledges a write only after a majority
+  of the boards has stored it. When the leader loses power, every acknowledged write is therefore
+  on at least one of the other two boards. They detect the failure, elect a new leader and
+  continue. The old leader rejoins as a follower and catches up.
 
 boards: 3
 clients: 3

@@ -1,7 +1,7 @@
 title: Two observers and a follower fail
 lesson: >
-  An observer holds the whole tree and serves clients, but does not vote. Here three of five
-  boards are down at once, and writes go on, because two of the three voters are left.
+  An observer stores the whole tree and serves clients, but does not vote. Here three of five
+  boards are down at the same time, but writes continue because two of the three voters remain.
 
 boards: 5
 observers: boards 4 and 5

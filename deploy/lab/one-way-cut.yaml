@@ -1,9 +1,9 @@
-title: The leader can send, but not receive
+title: The leader can send but not receive
 lesson: >
-  A broken switch port or a wrong firewall rule may drop messages in one direction only. The
-  followers still hear their leader, but their acknowledgements do not reach it, so it can
-  commit nothing. A leader that hears no majority has to step down, or it would block the
-  others.
+  A broken switch port or a wrong firewall rule can drop messages in one direction only. The
+  followers still receive the leader's messages, but their acknowledgments are lost, so the leader
+  cannot commit. A leader that receives nothing from a majority must step down, or it would block
+  the ensemble.
 
 boards: 3
 clients: 3

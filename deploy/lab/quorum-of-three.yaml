@@ -1,8 +1,9 @@
 title: A quorum of three out of five
 lesson: >
-  The same cut as in quorum-of-two, but every board lists all five. Boards 1 and 3 are no majority,
-  so their client is never told that /osgi is stored. Boards 2, 4 and 5 are one, and go on. Any two
-  majorities share a board, so there is only one history, and nothing that was stored is lost.
+  This is the same partition as in quorum-of-two, but every board lists all five servers. Boards 1
+  and 3 are not a majority, so they never acknowledge /osgi. Boards 2, 4 and 5 are a majority and
+  continue. Any two majorities share a board, so there is only one history, and no acknowledged
+  write is lost.
 boards: 5
 workload: quorum
 steps:

@@ -1,9 +1,9 @@
 title: A quorum of two out of five
 lesson: >
-  Somebody has split the server lists: boards 1 and 3 know only each other, so two of five boards
-  take themselves for a majority. Behind a cut they tell a client that /osgi is stored, while boards
-  2, 4 and 5 write another history. When all five meet, only one history can stay. The scenario
-  quorum-of-three makes the same cut with right lists.
+  The server lists are misconfigured: boards 1 and 3 list only each other, so two of five boards
+  consider themselves a majority. During a partition they acknowledge /osgi, while boards 2, 4 and
+  5 commit a different history. When all five are reunited, only one history can survive. The
+  scenario quorum-of-three has the same partition with correct server lists.
 boards: 5
 workload: quorum
 server lists:

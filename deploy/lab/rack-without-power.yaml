@@ -1,8 +1,8 @@
-title: A rack loses its power
+title: A rack loses power
 lesson: >
-  Boards on one supply fail together. Five boards survive the loss of two, so no rack may hold
-  more than two of them. That takes three racks, each with a supply of its own: with two racks,
-  one always holds the majority.
+  Boards on the same power supply fail together. Five boards tolerate two failures, so no rack may
+  hold more than two of them. That requires three racks with separate power supplies: with two
+  racks, one always holds the majority.
 
 boards: 5
 racks:

@@ -1,8 +1,8 @@
-title: The leader's card turns read-only
+title: The leader's SD card becomes read-only
 lesson: >
-  A worn SD card often ends by refusing writes. A peer that cannot store a write must not
-  acknowledge it, and cannot know what a second attempt would leave on the card. So it stops at
-  the first error, and the other boards go on.
+  A worn SD card often fails by rejecting writes. A server must not acknowledge a write that it
+  cannot store, and a retry could leave the card in an unknown state. The server therefore halts
+  at the first error, and the other boards continue.
 
 boards: 3
 clients: 3

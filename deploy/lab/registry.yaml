@@ -1,8 +1,9 @@
-title: The registry loses a service, then a board
+title: The service registry loses a service, then a board
 lesson: >
-  Three copies of SerVector register at board 1 over HTTP, and renew their entries every second.
-  One falls silent, and its entry goes by itself. Then board 1 is unplugged. An entry belongs to all
-  boards, so the two living services renew at the next one, and no look-up ever misses them.
+  Three instances of SerVector register with board 1 over HTTP and renew their entries every
+  second. One stops renewing, and its entry expires. Then board 1 is unplugged. Entries are
+  replicated to all boards, so the two live services renew on the next board, and every lookup
+  still lists them.
 boards: 3
 workload: registry
 clients: 3
@@ -13,7 +14,7 @@ steps:
   - let the last service fall silent
   - wait until its entry has gone
   - wait 1s
-  # Longer than the ttl of 6 s and two ticks, so that an entry which nobody renews would go.
+  # Longer than the 6 s TTL plus two ticks, so that an entry would expire without renewals.
   - unplug board 1 for 11s
 must hold:
   - no living service is missing from a look-up

@@ -1,8 +1,8 @@
-title: Each board is restarted in turn
+title: A rolling restart
 lesson: >
-  This is how boards are maintained without downtime: one at a time, and the next only when all
-  serve again. A leader that is asked to stop hands the lead over first. Clients move to another
-  board and keep their sessions and watches.
+  To maintain boards without downtime, restart one at a time and wait until all boards are serving
+  before the next. A leader transfers leadership before a graceful stop. Clients reconnect to
+  another board and keep their sessions and watches.
 
 boards: 3
 clients: 3

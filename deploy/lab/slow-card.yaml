@@ -1,8 +1,8 @@
-title: Cards become slow
+title: SD cards become slow
 lesson: >
-  A write waits for the fastest majority of the cards. One slow card among three therefore costs
-  little. With two slow cards, every write waits for one of them: compare the clients' waiting
-  times during the two faults.
+  A write waits for the fastest majority of the SD cards. One slow card out of three therefore has
+  little effect. With two slow cards, every write waits for one of them: compare the client
+  latencies during the two faults.
 
 boards: 3
 clients: 3

@@ -1,9 +1,9 @@
 title: The network splits in two
 lesson: >
-  The leader and one follower are cut off from the other three boards, while clients still reach
-  all five. If both sides took writes, there would be two different trees: a split brain. But
-  only one side can have a majority. The three elect a leader. The two acknowledge nothing, and
-  drop their unfinished writes when the network is whole again.
+  The leader and one follower are cut off from the other three boards, while clients can still
+  reach all five. If both sides accepted writes, the trees would diverge: a split brain. But only
+  one side can have a majority. The three boards elect a new leader. The other two acknowledge
+  nothing, and discard their uncommitted writes when the partition is repaired.
 
 boards: 5
 clients: 5

@@ -1,8 +1,9 @@
 title: A replicated state machine
 lesson: >
-  Three clocks send coins and pushes to a turnstile, and each board feeds one replica of it. The
-  replicas never talk to each other. They reach the same state because the boards give all of them
-  the same events in the same order, none lost and none twice, whichever board is killed.
+  Three clocks send coin and push events to a turnstile, which has one replica per board. The
+  replicas never communicate with each other. They reach the same state because the ensemble
+  delivers every event to each of them exactly once and in the same order, no matter which board
+  is killed.
 boards: 3
 workload: state-machine
 clients: 3

@@ -1,8 +1,8 @@
 title: An upgrade from another version (needs --other)
 lesson: >
-  The boards begin with the version that --other names, and are restarted with this one, one at
-  a time. Meanwhile both versions work in one ensemble, and the new version opens the data that
-  the old one wrote. Then the boards are rolled back in the same way.
+  The boards start with the version given with --other and are restarted with this version, one at
+  a time. During the upgrade, both versions run in one ensemble, and the new version opens the
+  data that the old one wrote. Then the boards are rolled back in the same way.
 
 boards: 3
 software:

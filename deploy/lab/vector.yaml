@@ -1,9 +1,10 @@
 title: The vector service
 lesson: >
-  Writers move amounts between four numbers, [300, 234, 56, 789], so the sum must stay 1379.
-  Coordinated writers change two numbers in one transaction, which is refused if either has changed
-  since they read it. Naive writers, beside them on the same boards, write one number after the
-  other. Replication keeps both vectors through every kill; only coordination keeps the sum.
+  Writers transfer amounts between four numbers, [300, 234, 56, 789], so the sum must stay 1379.
+  Coordinated writers update two numbers in one transaction, which fails if either number has
+  changed since they read it. Naive writers, on a second vector on the same boards, update one
+  number after the other. Replication preserves both vectors through every kill, but only
+  coordination preserves the sum.
 boards: 3
 workload: vector
 clients: 3

@@ -1,7 +1,7 @@
-title: One board runs Apache ZooKeeper (needs its server)
+title: One board runs Apache ZooKeeper (must be installed)
 lesson: >
-  Picket and Apache ZooKeeper speak the same protocol between servers. Each board is killed in
-  turn, so that twice the majority is one Picket peer and Apache's server.
+  Picket and Apache ZooKeeper use the same server-to-server protocol. Each board is killed in
+  turn, so that the majority twice consists of one Picket server and the ZooKeeper server.
 
 boards: 3
 software:

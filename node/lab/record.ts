@@ -1,28 +1,28 @@
 /**
- * The record of one run of the lab: what happened when, and which promises held. It is plain data:
- * `--json` prints it, and the terminal and the HTML report show nothing that is not in it.
- * Times are milliseconds since the run began. A board is named by its server id.
+ * The record of one lab run: its events and the verdict on each guarantee. `--json` prints this
+ * data, and both the terminal output and the HTML report are derived only from it. Times are
+ * milliseconds since the start of the run. Boards are identified by server id.
  */
 import type { Exhibit } from './report/exhibit.ts';
 
 export interface RunRecord extends RunHeading {
   readonly durationMs: number;
-  /** In order of time. */
+  /** In chronological order. */
   readonly events: readonly RunEvent[];
-  /** In the order in which they ended. */
+  /** In order of completion. */
   readonly requests: readonly TimedRequest[];
   readonly promises: readonly JudgedPromise[];
   readonly exhibits: readonly Exhibit[];
   /**
-   * `broken`: a promise broke that was expected to hold. `not tried`: the scenario could not show
-   * its lesson. `aborted`: the run did not come to its end.
+   * `broken`: a guarantee that was expected to hold was violated. `not tried`: the run could not
+   * test what the scenario is about. `aborted`: the run did not finish.
    */
   readonly outcome: 'as expected' | 'broken' | 'not tried' | 'aborted';
   /** The outcome and its reason, in one sentence. */
   readonly summary: string;
 }
 
-/** What is known before a run begins. */
+/** The part of the record that is known before the run starts. */
 export interface RunHeading {
   /** The version of Picket that ran the lab. */
   readonly version: string;
@@ -30,7 +30,7 @@ export interface RunHeading {
     readonly name: string;
     readonly title: string;
     readonly lesson: string;
-    /** The scenario file. */
+    /** The contents of the scenario file. */
     readonly text: string;
   };
   /** `model`: the scenario has no boards. */
@@ -51,8 +51,8 @@ export interface BoardHeading {
 }
 
 /**
- * `looking`: the peer answers, but has no leader. `silent`: the lab gets no answer from it.
- * `stopped`: its process has ended. `off`: the board has no power.
+ * `looking`: the server responds but has no leader. `silent`: the server does not respond.
+ * `stopped`: its process has exited. `off`: the board has no power.
  */
 export type BoardState =
   | 'leading'
@@ -63,17 +63,17 @@ export type BoardState =
   | 'stopped'
   | 'off';
 
-/** Boards start; clients work while the steps run; all faults end; the promises are judged. */
+/** In order: start the boards, run the steps under load, repair all faults, check guarantees. */
 export type Phase = 'starting' | 'running' | 'settling' | 'judging';
 
 export type Happening =
   | { readonly type: 'phase'; readonly phase: Phase }
-  /** The state lasts until the board's next event. `detail` says, for example, why it stopped. */
+  /** The state lasts until the board's next event. `detail` gives, for example, the exit code. */
   | {
       readonly type: 'board';
       readonly board: number;
       readonly state: BoardState;
-      /** Of a leader. It is added once the leader is seen to commit. */
+      /** Only for a leader. Added once the leader is seen to commit. */
       readonly epoch?: number;
       readonly detail?: string;
     }
@@ -84,19 +84,19 @@ export type Happening =
       readonly boards: readonly number[];
       readonly label: string;
       readonly text: string;
-      /** How long before this event a person was asked to make the fault. */
+      /** The time from the operator prompt to this event. */
       readonly personMs?: number;
     }
-  /** Ends the fault with this id. Every fault of a run that was not aborted has one. */
+  /** Repairs the fault with this id. Unless the run was aborted, every fault has a repair. */
   | {
       readonly type: 'repair';
       readonly id: number;
       readonly text: string;
       readonly personMs?: number;
     }
-  /** A step that this kind of board cannot carry out, and why. */
+  /** A step that could not be executed on these boards, with the reason. */
   | { readonly type: 'not tried'; readonly text: string }
-  /** A client exists from its first event. `board` is the one that it is connected to. */
+  /** A client exists from its first event. `board` is the board that it is connected to. */
   | {
       readonly type: 'client';
       readonly client: string;
@@ -109,12 +109,12 @@ export type RunEvent = Happening & { readonly atMs: number };
 
 export interface TimedRequest {
   readonly client: string;
-  /** The board that it was sent to. */
+  /** The board that the request was sent to. */
   readonly board?: number;
   readonly type: 'read' | 'write';
   readonly atMs: number;
   readonly tookMs: number;
-  /** `refused` is an answer, such as "znode exists". `unknown`: connection or run ended first. */
+  /** `refused`: an error response, such as NodeExists. `unknown`: no response arrived. */
   readonly outcome: 'ok' | 'refused' | 'unknown';
 }
 
@@ -122,29 +122,29 @@ export type Verdict = 'held' | 'broken' | 'not tried';
 
 export interface Finding {
   readonly verdict: Verdict;
-  /** Sentences: what was counted, what contradicts the promise, or why it was not tried. */
+  /** Sentences that describe the measurements, the violation, or why the check was skipped. */
   readonly evidence: readonly string[];
-  /** This finding answers the question whether anything was lost. */
+  /** True if this finding is about data loss. */
   readonly isAboutLoss?: boolean;
-  /** When the promise broke, if that is known. */
+  /** When the guarantee was violated, if known. */
   readonly atMs?: number;
 }
 
 export interface JudgedPromise extends Finding {
-  /** As in the scenario file: "no acknowledged write is lost". */
+  /** The guarantee as written in the scenario file: "no acknowledged write is lost". */
   readonly promise: string;
-  /** `broken` if the lesson is that this promise breaks. */
+  /** `broken` if the scenario is meant to demonstrate a violation. */
   readonly expected: 'held' | 'broken';
 }
 
 /** A live view of a run. */
 export interface RunListener {
-  /** `now` may be asked at any time until `ended`, for example by a timer that redraws. */
+  /** `now` may be called at any time until `ended`, for example by a redraw timer. */
   began(heading: RunHeading, now: () => RunMoment): void;
   happened(event: RunEvent): void;
-  /** A person is asked to do something; null when they have confirmed it. The run reads Enter. */
+  /** Shows an operator prompt; null clears it. The caller reads the Enter key. */
   asks(question: string | null): void;
-  /** Called once, also for an aborted run. */
+  /** Called exactly once, even if the run is aborted. */
   ended(record: RunRecord): void;
 }
 
@@ -155,7 +155,7 @@ export interface RunMoment {
     /** Null while the client has no connection. */
     readonly board: number | null;
     readonly answered: number;
-    /** For how long the client has been waiting for an answer or a connection; 0 if it is not. */
+    /** How long the client has been waiting for a response or a connection; 0 if it is idle. */
     readonly waitingMs: number;
   }[];
 }

@@ -1,6 +1,6 @@
 /**
- * How a workload plugs into a run. A scenario file names it (`workload: vector`), and may then use
- * its steps and promises beside those that every scenario has.
+ * The interface between a run and its workload. A scenario file selects a workload (`workload:
+ * vector`) and can then use its steps and guarantees in addition to the standard ones.
  */
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Prng } from '../core/prng.ts';
@@ -16,95 +16,95 @@ export interface Workload {
   readonly name: string;
   /** Sentences that a scenario may list under `must hold` or `must break`. */
   readonly promises: readonly string[];
-  /** The promises that break without any fault. `the usual promises` leaves them out. */
+  /** Guarantees that break even without a fault. `the usual promises` excludes them. */
   readonly meantToBreak?: readonly string[];
   /** Sentences that a scenario may list under `steps`. */
   readonly steps?: readonly string[];
-  /** Its clients do not keep writing, so the flow of writes during a fault cannot be judged. */
+  /** The clients do not write continuously, so write availability cannot be checked. */
   readonly writesSeldom?: boolean;
-  /** A model runs without boards: its scenario has no `boards`, and only the model's steps. */
+  /** A model runs without boards. Its scenario has no `boards` key and only the model's steps. */
   readonly isModel?: boolean;
-  /** Overhearing the election messages for `Stage.votes` costs the peers time. */
+  /** Enables `Stage.votes`. Off by default, because capturing votes slows the servers down. */
   readonly hearsVotes?: boolean;
-  /** What it does that the lab cannot do to real boards, such as `overhears votes`. */
+  /** The reason why it cannot run on real boards, such as `captures election messages`. */
   readonly localOnly?: string;
-  /** Keys of zoo.cfg that open a further port, which is then in `Board.ports`. */
+  /** zoo.cfg keys that open an additional port, which then appears in `Board.ports`. */
   readonly portKeys?: readonly string[];
-  /** Lines for every board's zoo.cfg. */
+  /** Settings for every board's zoo.cfg. */
   readonly settings?: Readonly<Record<string, string>>;
-  /** The boards that it needs, in words; null if these will do. */
+  /** Returns null if these boards are suitable; otherwise a description of the required boards. */
   needs?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
-  /** Called when the boards serve. Resolves when the clients are at work; then the steps begin. */
+  /** Called once the boards are serving. The steps start when it resolves with running clients. */
   start(stage: Stage): Promise<RunningWorkload>;
 }
 
 export interface RunningWorkload {
-  /** Carries out one of `Workload.steps`. The next step waits for it. */
+  /** Executes one of `Workload.steps`. The next step waits for it. */
   step?(sentence: string): Promise<void>;
   /**
-   * Called when all faults have ended and the boards serve again: stops the clients, looks at the
-   * tree and judges. The run turns `held` into `not tried` if a step could not be carried out.
+   * Called when all faults are repaired and the boards are serving again. Stops the clients and
+   * checks the guarantees. The run changes `held` to `not tried` if a step was not executed.
    */
   finish(): Promise<WorkloadResult>;
 }
 
 export interface WorkloadResult {
-  /** By the sentences of `Workload.promises`. */
+  /** Indexed by the sentences in `Workload.promises`. */
   readonly findings: Readonly<Record<string, Finding>>;
   readonly exhibits?: readonly Exhibit[];
-  /** Boards that it has given wrong data, so that their peers rightly stop for it. */
+  /** Boards whose data the workload corrupted, so that their servers are expected to halt. */
   readonly falsified?: readonly number[];
-  /** Further findings, once the run has read the boards. */
+  /** Additional checks that need the final state of the boards. */
   judgeRemains?(remains: Remains): Readonly<Record<string, Finding>>;
 }
 
-/** What the boards hold in the end. */
+/** The final state of the boards. */
 export interface Remains {
-  /** Of the boards that serve. */
+  /** The tree of each serving board. */
   readonly trees: ReadonlyMap<number, Znodes>;
   /** Every committed transaction, from a journal. */
   readonly committed: Readable<readonly HistoryEntry[]>;
   readonly isPicketOnly: boolean;
 }
 
-/** What a run lends to its workload. */
+/** The context that a run passes to its workload. */
 export interface Stage {
   readonly prng: Prng;
   readonly boardIds: readonly number[];
-  /** Addresses and recorder are for a workload that brings a client of its own kind. */
+  /** `boards` and `recorder` are for workloads that use a custom client. */
   readonly boards: readonly Board[];
   readonly recorder: Pick<Recorder, 'connection' | 'request'>;
-  /** How long to wait for something that has to happen. */
+  /** The timeout for anything that must eventually happen. */
   readonly patienceMs: number;
-  /** `clients` of the scenario file. */
+  /** The `clients` value from the scenario file. */
   readonly clientCount: number;
-  /** The record so far. */
+  /** The events recorded so far. */
   readonly events: readonly RunEvent[];
-  /** Aborted when the run ends, however it ends: every loop of a workload must end with it. */
+  /** Aborted when the run finishes for any reason. Every workload loop must stop then. */
   readonly signal: AbortSignal;
   nowMs(): number;
   /**
-   * A connected client of these boards, or of all. Its connections go into the record, and the run
-   * closes it. After its session has expired, ask again with the same name. On real boards its
-   * root is the lab's own subtree.
+   * Connects a client to the given boards (default: all). The run records its connections and
+   * closes it. After a session expiry, call this again with the same name. On real boards, the
+   * client is chrooted to the lab's subtree.
    */
   connect(name: string, boards?: readonly number[]): Promise<ZooKeeperClient>;
-  /** Passes the answer to a request on, and records how long the client waited for it. */
+  /** Records the latency and outcome of a request, and returns `answer` unchanged. */
   timed<T>(client: string, type: TimedRequest['type'], answer: Promise<T>): Promise<T>;
-  /** Makes and records a fault. Resolves to its repair, or to null if the boards cannot make it. */
+  /** Injects and records a fault. Resolves to its repair function, or null if unsupported. */
   inject(fault: Fault): Promise<(() => Promise<void>) | null>;
-  /** The faults that have not been repaired yet. */
+  /** The active faults. */
   lastingFaults(): readonly Fault[];
   dataDir(board: number): Readable<string>;
-  /** Puts a sentence on the timeline. */
+  /** Adds a note to the timeline. */
   note(text: string): void;
-  /** Resolves early when the run ends. */
+  /** Resolves early if the run finishes. */
   pause(ms: number): Promise<void>;
-  /** Polls until the condition gives something. Null after `timeoutMs`, or when the run ends. */
+  /** Polls until the condition returns a value. Null after `timeoutMs` or if the run finishes. */
   until<T>(timeoutMs: number, condition: () => Maybe<T> | Promise<Maybe<T>>): Promise<T | null>;
-  /** A board's answer to a four-letter word; empty if there is none. */
+  /** A board's response to a four-letter word; empty if it does not respond. */
   askWord(board: number, word: string): Promise<string>;
-  /** The election messages so far, in the time of the run. */
+  /** The election messages captured so far, with times relative to the start of the run. */
   readonly votes: readonly OverheardVote[];
 }
 

@@ -1,4 +1,4 @@
-/** What the lab's boards do, of whichever kind. There are three, and board 3 may be switched. */
+/** Contract tests for all kinds of lab boards. They need three boards and switch only board 3. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -11,9 +11,9 @@ import { until } from '../helpers/system/processes.ts';
 
 const sids = [3];
 
-/** `whileOff` makes further checks while board 3 has no power. */
+/** `whileOff` runs additional checks while board 3 has no power. */
 export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>): void {
-  it('a board without power is silent, closes nothing, and returns with the last undo', async () => {
+  it('an unpowered board is unreachable, closes no socket, and boots on the last undo', async () => {
     const boards = get();
     await leaderAmong(boards);
     const idle = new RawSocket(net.connect(boardOf(boards, 3).client));
@@ -43,7 +43,7 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
     [{ kind: 'oneWay', from: [1, 2], to: sids }, /not currently serving/],
   ];
   for (const [fault, answer] of faults) {
-    it(`${fault.kind}: takes a board out until it is undone, or is refused with the reason`, async () => {
+    it(`${fault.kind}: takes a board down until undone, or is rejected with a reason`, async () => {
       const boards = get();
       const ability = boards.ability(fault);
       if (ability.can === 'not') {
@@ -62,7 +62,7 @@ export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>
     });
   }
 
-  it('refuses a board that is not there', async () => {
+  it('rejects a board that does not exist', async () => {
     await assert.rejects(get().inject({ kind: 'power', sids: [7] }), /there is no board 7/);
   });
 }

@@ -1,4 +1,4 @@
-/** What both kinds of board on this machine do, beyond the contract of all boards. */
+/** Additional contract tests for the two kinds of local boards. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -41,7 +41,7 @@ function ensembleContract(kind: Kind): void {
   });
   after(() => boards.close());
 
-  it('overhears the votes, of which a one-way cut stops one direction', async () => {
+  it('captures votes, and a one-way cut blocks them in one direction', async () => {
     const startMs = performance.now();
     await boards.start();
     const leader = await leaderAmong(boards);
@@ -50,7 +50,7 @@ function ensembleContract(kind: Kind): void {
     const [deaf = 0, other = 0] = othersThan(leader);
     await during(boards, { kind: 'oneWay', from: [leader, other], to: [deaf] }, async () => {
       const cutMs = performance.now();
-      const first = await until('a vote of the deaf board', WAIT_MS, () => {
+      const first = await until('a vote from the cut-off board', WAIT_MS, () => {
         return votes.find(({ from, atMs }) => from === deaf && atMs > cutMs);
       });
       await leaderAmong(boards, [leader, other]);
@@ -63,7 +63,7 @@ function ensembleContract(kind: Kind): void {
 
   boardsContract(() => boards);
 
-  it('stops a hot board, starts its peer again as systemd would, and has it back when cool', async () => {
+  it('a hot server halts, is restarted as by systemd, and rejoins when cool', async () => {
     await during(boards, { kind: 'heat', sids: [3], celsius: 108 }, async () => {
       await until('a start after the stop', WAIT_MS, () => {
         return /108 °C[\s\S]*picket is up/.test(read(boards.log(3, 50)).join());
@@ -75,7 +75,7 @@ function ensembleContract(kind: Kind): void {
   });
 }
 
-/** Alone, a board gets nothing back from others, so what it has lost shows. */
+/** A single board cannot recover data from other boards, so any loss is visible. */
 function boardContract(kind: Kind): void {
   let boards: LocalBoards;
   const sids = [1];
@@ -89,7 +89,7 @@ function boardContract(kind: Kind): void {
   });
   after(() => boards.close());
 
-  it('sets the date, and sets it back', async () => {
+  it('shifts and restores the wall clock', async () => {
     const daysAhead = async (znode: string): Promise<number> => {
       return Math.abs(Math.round(((await create(znode)).stat.ctime - Date.now()) / DAY_MS));
     };
@@ -99,7 +99,7 @@ function boardContract(kind: Kind): void {
     assert.equal(await daysAhead('/today'), 0);
   });
 
-  it('has a further port, which falls silent with the board', async () => {
+  it('exposes an additional port, which a pulled cable also disconnects', async () => {
     const { host, port } = boardOf(boards, 1).ports.get(METRICS_PORT) ?? assert.fail();
     const get = (ms: number) =>
       fetch(`http://${host}:${port}/metrics`, { signal: AbortSignal.timeout(ms) });
@@ -107,7 +107,7 @@ function boardContract(kind: Kind): void {
     await during(boards, { kind: 'cable', sids }, () => assert.rejects(get(300), /timeout/));
   });
 
-  it('lets a frozen peer go on, and starts a killed one anew', async () => {
+  it('resumes a frozen server and restarts a killed one', async () => {
     const seen = events.length;
     const since = () => events.slice(seen).map((it) => (it.type === 'ended' ? it.how : it.type));
     await during(boards, { kind: 'hang', sids }, () => undefined);
@@ -118,8 +118,8 @@ function boardContract(kind: Kind): void {
     assert.deepEqual(since(), ['SIGKILL', 'started']);
   });
 
-  it('makes each write wait for a slow card', async () => {
-    // The start of the peer must not count as waiting for the card.
+  it('delays each write on a slow card', async () => {
+    // Keep the server's startup time out of the measurement.
     await create('/fast');
     await during(boards, { kind: 'slowCard', sids, delayMs: 300 }, async () => {
       const startMs = performance.now();
@@ -129,7 +129,7 @@ function boardContract(kind: Kind): void {
     });
   });
 
-  it('loses at a power cut what was not flushed, or says that it does not', async () => {
+  it('loses unflushed data at a power cut, or reports partial support', async () => {
     const file = path.join(read(boards.dataDir(1)), 'unflushed');
     fs.writeFileSync(file, 'text');
     await during(boards, { kind: 'power', sids }, () => undefined);
@@ -138,7 +138,7 @@ function boardContract(kind: Kind): void {
     assert.equal(isKept, kind === 'processes');
   });
 
-  it('loses what a forgetful card has acknowledged, and no more', async () => {
+  it('loses only the writes made while the card was forgetful', async () => {
     await create('/kept');
     await during(boards, { kind: 'forgetfulCard', sids }, async () => {
       await create('/forgotten');
@@ -148,18 +148,18 @@ function boardContract(kind: Kind): void {
     assert.deepEqual([names.includes('kept'), names.includes('forgotten')], [true, false]);
   });
 
-  it('ends a peer by a read-only card, and repairs the card', async () => {
+  it('a read-only card makes the server exit, and undo repairs the card', async () => {
     await withClient(boardOf(boards, 1), async (client) => {
       await during(boards, { kind: 'readOnlyCard', sids }, async () => {
         await assert.rejects(client.create('/refused', ''));
-        await until('the peer to end by itself', WAIT_MS, () => lastEnd()?.isAsked === false);
+        await until('the server to exit', WAIT_MS, () => lastEnd()?.isAsked === false);
         assert.equal(lastEnd()?.how, ExitCode.journalIo);
       });
     });
     await create('/repaired');
   });
 
-  it('stops a peer in good order, reads its journal, and leaves no file', async () => {
+  it('stops a server gracefully, reads its journal, and removes all files', async () => {
     await boards.inject({ kind: 'stop', sids });
     assert.deepEqual([lastEnd()?.how, lastEnd()?.isAsked], [ExitCode.ok, true]);
     const { entries } = read((await boards.journals()).get(1));

@@ -1,4 +1,4 @@
-/** The lab's guardian, and what `picket lab clean` removes and leaves alone. */
+/** Tests the lab's guardian process, and what `picket lab clean` removes and keeps. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -24,7 +24,7 @@ describe('picket lab clean', () => {
     scratch.remove();
   });
 
-  /** Of a lab that had the pid of this process before. */
+  /** The name of a dead run whose pid has been reused by this process. */
   const deadName = (): string => newRunName().replace(/(?<=^picket-lab-\d+-)\d+/, (it) => `${it}0`);
 
   function folder(name: string): string {
@@ -38,13 +38,13 @@ describe('picket lab clean', () => {
     return program.output;
   }
 
-  it('removes a dead run whose pid is in use again, and nothing else', async () => {
+  it('removes a dead run whose pid was reused, and nothing else', async () => {
     const [dead, live, link] = [deadName(), newRunName(), deadName()];
     const [ofDead, ...others] = [dead, live, 'picket-lab-notes'].map((name) => {
       return new Program('cat', [], { cwd: folder(name), env: { ...scratch.env, [MARK]: name } });
     });
     fs.symlinkSync(live, path.join(scratch.runsDir, link));
-    assert.match(await clean(), /is not touched: it is no folder/);
+    assert.match(await clean(), /skipped .*: it is not a directory/);
     assert.deepEqual(new Set(scratch.processes().keys()), new Set(others.map(({ pid }) => pid)));
     assert.equal((await ofDead?.ended)?.signal, 'SIGKILL');
     assert.deepEqual(
@@ -53,7 +53,7 @@ describe('picket lab clean', () => {
     );
   });
 
-  it('keeps the note on a relay that it cannot switch on', async () => {
+  it('keeps the marker file of a relay that it cannot switch on', async () => {
     const note = path.join(folder(deadName()), 'off-relay-2');
     fs.writeFileSync(note, path.join(scratch.dir, 'missing.cfg'));
     assert.match(await clean(), /board 2 may be off/);

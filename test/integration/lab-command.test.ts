@@ -1,6 +1,4 @@
-/**
- * `picket lab` as an ordinary user runs it: from the files of the npm package, with Node.js only.
- */
+/** Runs `picket lab` as an unprivileged user, with only Node.js and the npm package's files. */
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -65,7 +63,7 @@ describe('picket lab', () => {
       const part = entry.replace(/\/\*.*/, '');
       fs.cpSync(path.join(REPO_DIR, part), path.join(home, part), { recursive: true });
     }
-    // Root's own Node.js may lie where no other user can reach it.
+    // Root's Node.js may be installed where other users cannot read it.
     fs.copyFileSync(process.execPath, path.join(home, 'node'), fs.constants.COPYFILE_FICLONE);
   });
   after(() => {
@@ -73,7 +71,7 @@ describe('picket lab', () => {
     fs.rmSync(home, { recursive: true, force: true });
   });
 
-  it('runs the first scenario within a minute, and explains it', async () => {
+  it('runs the introductory scenario within a minute and explains it', async () => {
     const lab = new Lab('run leader-unplugged --seed 5 --json');
     const { promises, events, command, report } = await lab.record(0);
     const open = promises.filter(({ verdict }) => verdict !== 'held');
@@ -93,7 +91,7 @@ describe('picket lab', () => {
     }
   });
 
-  it('reports the writes that a forgetful card loses when there is no other board', async () => {
+  it('reports the writes that a forgetful card loses on a single board', async () => {
     const steps = 'make the card of board 1 forgetful, wait 500ms, unplug board 1';
     const lab = new Lab('run mine.yaml --json', `boards: 1\nsteps: [${steps}]`);
     const {
@@ -107,7 +105,7 @@ describe('picket lab', () => {
     );
   });
 
-  it('asks a person to unplug a real board, and leaves the tree as it was', async (t) => {
+  it('prompts the operator to unplug a real board, and leaves the tree unchanged', async (t) => {
     const desk = await openBoards({ kind: 'processes', layout: { boards: [{}, {}, {}] } });
     t.after(() => desk.close());
     await desk.start();
@@ -134,17 +132,17 @@ describe('picket lab', () => {
     ]);
   });
 
-  it('holds nothing of a scenario that it cannot try', async () => {
+  it('reports no guarantee as held if the scenario cannot run', async () => {
     const lab = new Lab('run upgrade --json');
     const { promises, summary } = await lab.record(38);
     assert.deepEqual(new Set(promises.map(({ verdict }) => verdict)), new Set(['not tried']));
     assert.match(summary, /--other/);
-    assert.equal(lab.stderr.match(/did not get this far/g)?.length, 1);
+    assert.equal(lab.stderr.match(/stopped before this check/g)?.length, 1);
     assert.doesNotMatch(lab.stderr, /\b0 boards/);
   });
 
-  it('runs the whole list with --all, where an untried scenario is no failure', async (t) => {
-    // This copy of the package keeps only two scenarios, which start no peer.
+  it('runs all scenarios with --all, where "not tried" is not a failure', async (t) => {
+    // Keep only two scenarios that start no server in this copy of the package.
     const list = path.join(home, 'deploy/lab');
     t.after(() => fs.cpSync(path.join(REPO_DIR, 'deploy/lab'), list, { recursive: true }));
     for (const file of fs.readdirSync(list))
@@ -161,7 +159,7 @@ describe('picket lab', () => {
     assert.match(lab.stderr, /generals +as expected .*\n +upgrade +not tried /);
   });
 
-  it('makes a slow card fast again for a peer that is starting', async () => {
+  it('repairs a slow card while its server is starting', async () => {
     const lab = new Lab(
       'run mine.yaml --json --patience 20s',
       'boards: 1\nsteps: [slow the card of board 1 by 10s, kill board 1 for 1ms, wait 2s]\n' +
@@ -170,16 +168,16 @@ describe('picket lab', () => {
     assert.equal((await lab.record(0)).promises[0]?.verdict, 'held');
   });
 
-  it('says why a new ensemble with a missing board does not begin', async () => {
+  it('explains why a new ensemble with a missing board does not start', async () => {
     const lab = new Lab(
       'run mine.yaml --json --patience 1s',
       'boards: 2\nfrom the start: unplug board 2\nsteps: wait 1s',
     );
     assert.match((await lab.record(38)).summary, /only when all its boards .* "from the start"/);
-    assert.equal(lab.stderr.match(/did not get this far/g)?.length, 1);
+    assert.equal(lab.stderr.match(/stopped before this check/g)?.length, 1);
   });
 
-  it('says that a peer is started again only when its last stop ends', async () => {
+  it('reports a restart only when the last fault on the server is repaired', async () => {
     const lab = new Lab(
       'run mine.yaml --json',
       'boards: 1\nsteps: [stop board 1, kill board 1 for 1ms]\nmust hold: the boards recover',
@@ -188,13 +186,13 @@ describe('picket lab', () => {
     assert.deepEqual(
       events.flatMap((event) => (event.type === 'repair' ? event.text : [])),
       [
-        'One fault of board 1 ends, but another still lasts',
-        'The peer of board 1 is started again',
+        'One fault on board 1 is repaired, but another is still active',
+        'The server on board 1 is restarted',
       ],
     );
   });
 
-  it('says why a fault lasts beyond its time', async () => {
+  it('explains why a fault is extended', async () => {
     const lab = new Lab(
       'run mine.yaml --json',
       'boards: 1\nsteps: kill board 1 for 1ms\nmust hold: another board takes the lead',
@@ -204,7 +202,7 @@ describe('picket lab', () => {
     await lab.record(130);
   });
 
-  it('ends at Ctrl-C with the record so far', async () => {
+  it('stops on Ctrl-C and prints the partial record', async () => {
     const lab = new Lab('run mine.yaml --json', 'boards: 1\nsteps: freeze board 1 for 10m');
     await until('the fault', MINUTE_MS, () => lab.stderr.includes('is frozen'));
     lab.child.kill('SIGINT');
@@ -213,9 +211,9 @@ describe('picket lab', () => {
     assert.match(fs.readFileSync(report, 'utf8'), /is frozen/);
   });
 
-  it('refuses wrong arguments and files before anything runs', async () => {
+  it('rejects invalid arguments and files before running anything', async () => {
     const refusals = {
-      'run --all --boards real --inventory none.json': /only scenarios that you name/,
+      'run --all --boards real --inventory none.json': /--all is not allowed on real boards/,
       'run split-brain --inventory none.json': /add --boards real/,
       'run generals upgrade --other .': /^--other .* has no dist/,
       'run splitbrain': /did you mean "split-brain"/,

@@ -1,10 +1,10 @@
-/** The course's demonstrations on real peers. `quorum-of-two` runs in the test of the report. */
+/** Runs the course scenarios on real servers. The report test covers `quorum-of-two`. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RunRecord } from '../../node/lab/record.ts';
 import { runCourse } from '../helpers/lab/lab-course.ts';
 
-/** Leaves out the kills after the leader's. */
+/** Removes all kills except the leader's. */
 function shortened(text: string): string {
   return text.replace(/ {2}- 3 times:\n(?: {6}.*\n)+/, '').replace('wait 1s to 2s', 'wait 0.5s');
 }
@@ -13,18 +13,18 @@ function verdictsOf({ promises }: RunRecord): string {
   return promises.map(({ verdict }) => verdict).join(', ');
 }
 
-describe('the demonstrations of the course', { concurrency: 2, timeout: 600_000 }, () => {
-  it('the vector keeps its sum with coordination, and only with it', async () => {
+describe('course scenarios', { concurrency: 2, timeout: 600_000 }, () => {
+  it('the vector keeps its sum only with coordination', async () => {
     const run = await runCourse('vector', 'as expected', shortened);
     assert.equal(verdictsOf(run), 'held, held, held, broken');
   });
 
-  it('the replicas of a state machine stay equal while the leader is killed', async () => {
+  it('state machine replicas stay equal when the leader is killed', async () => {
     const run = await runCourse('state-machine', 'as expected', shortened);
     assert.equal(verdictsOf(run), 'held, held, held');
   });
 
-  it('an election begins with board 1 one write ahead', async () => {
+  it('the election starts with board 1 one write ahead', async () => {
     const run = await runCourse('election', 'as expected');
     assert.equal(verdictsOf(run), 'held, held, held');
     const zxidOf = (board: number): number =>
@@ -32,14 +32,14 @@ describe('the demonstrations of the course', { concurrency: 2, timeout: 600_000 
     assert.equal(zxidOf(1) - (zxidOf(2) || zxidOf(3)), 1);
   });
 
-  it('two znodes that are stored without a cut break no promise', async () => {
+  it('two znodes created without a partition break no guarantee', async () => {
     const run = await runCourse('quorum-of-three', 'as expected', (text) =>
       text.replace('boards: 5', 'boards: 2').replace(/ {2}- (cut|wait) .*\n/g, ''),
     );
     assert.equal(verdictsOf(run), 'held, not tried, held');
   });
 
-  it('a wrong value is judged only after the digests are compared, and is no crash', async () => {
+  it('a corrupted value is checked after the digest comparison, and is not a crash', async () => {
     const run = await runCourse(
       'digests',
       'as expected',
@@ -48,7 +48,7 @@ describe('the demonstrations of the course', { concurrency: 2, timeout: 600_000 
     assert.equal(verdictsOf(run), 'held, held, held, held');
   });
 
-  it('digests side with a majority that is wrong', async () => {
+  it('a corrupted majority wins the digest comparison', async () => {
     const run = await runCourse('digests', 'broken', (text) =>
       text.replace('stop a follower', 'stop boards 1 and 2'),
     );

@@ -1,11 +1,11 @@
-/** Only root can make a full disk. Here a peer's writes fail, and the lab reads no free space. */
+/** Filling a disk needs root, so this test fails the server's writes and mocks the free space. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runScenario } from '../../node/lab/run/run-scenario.ts';
 import { parseScenario } from '../../node/lab/scenario/read-scenario.ts';
 import { OsDisk } from '../../node/log/os-disk.ts';
 
-test("a peer that stops on this machine's full disk aborts the lab's run at once", async (t) => {
+test('the run aborts immediately if a server exits because the local disk is full', async (t) => {
   const ignore = (): void => undefined;
   const scenario = parseScenario(
     'f',

@@ -1,4 +1,4 @@
-/** The lab's plain processes behind relays of sockets. */
+/** Tests process boards and their socket relays. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import dgram from 'node:dgram';
@@ -35,7 +35,7 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     return { near, far };
   }
 
-  it('hold megabytes and the end of a stream back, and then deliver them whole', async (t) => {
+  it('buffer megabytes of data and the FIN during a cut, then deliver everything', async (t) => {
     const hardware = await relays(t);
     const { near, far } = await ends(hardware, 'quorumPort');
     await hardware.connect(CUT);
@@ -50,7 +50,7 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     assert.ok(sent.equals(await received));
   });
 
-  it('name a relay as the address to call back', async (t) => {
+  it('rewrite the election callback address to a relay', async (t) => {
     const hardware = await relays(t);
     const { near, far } = await ends(hardware, 'electionPort');
     near.end(encodeInitialMessage(1, `${LOOPBACK}:${hardware.peerAddress(1, 1).electionPort}`));
@@ -58,7 +58,7 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
     assert.deepEqual(readInitialMessage(await buffer(far))?.addresses, [{ host: LOOPBACK, port }]);
   });
 
-  it('pass datagrams on, and drop those that meet a cut', async (t) => {
+  it('forward datagrams, and drop them during a cut', async (t) => {
     const hardware = await relays(t);
     const udp = dgram.createSocket('udp4').bind(hardware.peerAddress(2, 2).electionPort, LOOPBACK);
     t.after(() => udp.close());
@@ -75,19 +75,19 @@ describe('the relays from board 1 to board 2', { timeout: 60_000 }, () => {
   });
 });
 
-it('refuses what cannot be set up, with the remedy', async () => {
+it('rejects invalid setups with a remedy', async () => {
   const open = async (options: Partial<BoardsOptions>): Promise<void> => {
     await (await openBoards({ kind: 'processes', layout: { boards: [{}] }, ...options })).close();
   };
   const withKey = (key: string) => open({ layout: { boards: [{ config: { [key]: 'x' } }] } });
   await assert.rejects(open({ layout: { boards: [] } }), /1 to 9 boards, not 0/);
-  await assert.rejects(withKey('dataLogDir'), /leave dataLogDir out/);
-  await assert.rejects(withKey('a\nb'), /is no key of zoo.cfg/);
+  await assert.rejects(withKey('dataLogDir'), /remove dataLogDir/);
+  await assert.rejects(withKey('a\nb'), /is not a valid zoo.cfg key/);
   const layout: Layout = { boards: [{ program: 'other' }] };
   await assert.rejects(open({ layout }), LayoutError);
   await assert.rejects(
     open({ layout, other: import.meta.dirname }),
-    /has no dist.*name a built Picket/,
+    /has no dist.*specify a built Picket/,
   );
   await assert.rejects(open({ layout, other: import.meta.filename }), /cannot unpack --other/);
 });

@@ -1,4 +1,6 @@
-/** The lab on real boards, by hand. Processes stand for the boards; the test is the person. */
+/**
+ * Tests manual switching of real boards. Processes emulate the boards; the test is the operator.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -66,7 +68,7 @@ describe('real boards, by hand', () => {
       a: { hosts: ['pi1', 'pi2'] },
     };
     const file = path.join(scratch.dir, 'boards.json');
-    // As PowerShell's > writes it.
+    // UTF-16 with a BOM, as written by PowerShell's > operator.
     fs.writeFileSync(
       file,
       `\ufeff${JSON.stringify({ _meta: { hostvars }, ...groups })}`,
@@ -86,7 +88,7 @@ describe('real boards, by hand', () => {
     scratch.remove();
   });
 
-  it('takes names and supplies from an inventory', async () => {
+  it('reads names and power supplies from an inventory', async () => {
     const listed = await open(inventory());
     await listed.close();
     assert.deepEqual(
@@ -95,75 +97,75 @@ describe('real boards, by hand', () => {
     );
   });
 
-  it("does not spread a scenario's supplies over another number of boards", async () => {
+  it("does not apply a scenario's power supplies to a different number of boards", async () => {
     const five = { boards: [...'abbcc'].map((power) => ({ domains: { power } })) };
     const addresses = addressesOf(1, 2, 3);
     await assert.rejects(
       open({ addresses }, five).then((opened) => opened.close()),
-      /are for 5 boards, and you have 3/,
+      /are for 5 boards, but you have 3/,
     );
     await (await open(inventory(), five)).close();
     await (await open({ addresses }, { boards: five.boards.slice(0, 3) })).close();
   });
 
-  it('refuses a list that is not that of the ensemble', async () => {
-    await refused({ addresses: addressesOf(1, 2) }, /servers 1, 2, 3, and you have named 1, 2:/);
+  it('rejects a board list that does not match the ensemble', async () => {
+    await refused({ addresses: addressesOf(1, 2) }, /servers 1, 2, 3, but you listed 1, 2:/);
     await refused({ addresses: addressesOf(1, 1, 2) }, /both server 1/);
     await refused(inventory({ picket_id: 4 }), /pi1 is server 1, not 4/);
     await refused(inventory({ picket_id: '{{ n }}' }), /picket_id of pi1 is a template/);
-    await refused({ inventory: import.meta.filename }, /no inventory in JSON.*ansible-inventory/);
+    await refused({ inventory: import.meta.filename }, /not a JSON inventory.*ansible-inventory/);
   });
 
-  it("refuses a tree with other people's data", async () => {
+  it('rejects a tree with application data', async () => {
     await withClient(boardOf(desk, 1), async (client) => {
       let own = '';
       for (const name of OWN_SERVICE.split('/').slice(1))
         own = await client.create(`${own}/${name}`, '');
       for (const znode of ['/own', `${own}/server1`, `${own}/mine`, '/ISoS/Mine', '/patroni'])
         await client.create(znode, '', { flags: 1 });
-      await refused(inventory(), /other people's data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
+      await refused(inventory(), /application data \(\S+0\/mine, \/ISoS\/Mine, \/patroni\)/);
     });
   });
 
   boardsContract(() => boards);
 
-  it('notices the wrong board, and dates a fault by the silence and not by Enter', async () => {
+  it('detects the wrong board, and timestamps a fault by probing instead of by Enter', async () => {
     const requests: string[] = [];
     let [wrongMs, enterMs] = [0, 0];
     person = async (request) => {
       const isFirst = requests.push(request) === 1;
       await obey(isFirst ? request.replace('board 3', 'board 2') : request);
       if (isFirst) wrongMs = performance.now();
-      // This person makes sure before pressing Enter, which takes half a second.
+      // The operator checks the board before pressing Enter, which takes half a second.
       await wordOf(desk, 3);
       enterMs = performance.now();
     };
     const { atMs, undo } = await boards.inject({ kind: 'cable', sids: [3] });
     assert.match(
       requests[1] ?? '',
-      /still hears board 3.*the wrong one\. Put .* board 2 \S+ back in now/,
+      /still reach board 3.*the wrong board\. Reconnect .* board 2 \S+ now/,
     );
     assert.match(requests[2] ?? '', /^Pull the network cable of board 3/);
     assert.ok(wrongMs < atMs && atMs < enterMs);
     await undo();
   });
 
-  it('ends the run where a board is put back before the lab asks', async () => {
+  it('aborts if a board is restored before the prompt', async () => {
     person = obey;
     const { undo } = await boards.inject({ kind: 'cable', sids: [3] });
     await pulled?.undo();
-    await assert.rejects(undo(), /board 3 .* came back before its time/);
+    await assert.rejects(undo(), /board 3 .* came back online too early/);
   });
 
-  it('ends the run where the wrong board is away as well', async () => {
+  it('aborts if a second board goes offline too', async () => {
     person = async () => {
       pulled = await desk.inject({ kind: 'cable', sids: [2, 3] });
     };
-    await assert.rejects(boards.inject({ kind: 'cable', sids: [3] }), /of board 2 .* either/);
+    await assert.rejects(boards.inject({ kind: 'cable', sids: [3] }), /from board 2 .* either/);
     await pulled?.undo();
   });
 
-  it('counts no write for a fault before its last plug is pulled, and dates each', async () => {
+  it('counts writes only after the last plug is pulled, and timestamps each plug', async () => {
     await leaderAmong(desk);
     const plugs: Injected[] = [];
     let answered = (): number => 0;
@@ -197,7 +199,7 @@ describe('real boards, by hand', () => {
   });
 
   const skip = !isInstalled('script') && 'needs script, for a terminal';
-  it('asks at a terminal, and says after Ctrl-C what is to be put back', { skip }, async (t) => {
+  it('prompts on a terminal, and lists what to restore after Ctrl-C', { skip }, async (t) => {
     await leaderAmong(desk);
     const steps = ['pull the cable of board 3 for 100ms', 'pull the cable of board 2 for 1m'];
     const command = scratch.command(steps, [
@@ -211,7 +213,7 @@ describe('real boards, by hand', () => {
     t.after(() => lab.stop());
     for (const request of [
       /Pull the network cable of board 3/,
-      /Put the network cable of board 3/,
+      /Reconnect the network cable of board 3/,
     ]) {
       await obey((await lab.waitFor(request))[0]);
       lab.write('\n');
@@ -219,10 +221,10 @@ describe('real boards, by hand', () => {
     await lab.waitFor(/Pull the network cable of board 2/);
     await obey('Pull the network cable of board 1');
     lab.write('\n');
-    await lab.waitFor(/the wrong one/);
+    await lab.waitFor(/the wrong board/);
     lab.write('\x03');
-    await lab.waitFor(/picket lab: Put the network cable of board 1 .* back in/);
-    await lab.waitFor(/picket lab: Put the network cable of board 2 .* back in/);
+    await lab.waitFor(/picket lab: Reconnect the network cable of board 1 .*, if you have not/);
+    await lab.waitFor(/picket lab: Reconnect the network cable of board 2 .*, if you have not/);
     assert.equal((await lab.ended).code, 130);
     await scratch.becomesClean();
   });

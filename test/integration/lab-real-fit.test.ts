@@ -1,4 +1,4 @@
-/** Scenarios on real boards that are not those of the file. Processes stand for the boards. */
+/** Tests real boards that differ from the scenario's layout. Processes emulate the boards. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { BoardPlan } from '../../node/lab/boards/boards.ts';
@@ -45,13 +45,13 @@ async function deskOf(t: TestContext, boards: readonly BoardPlan[]): Promise<Ref
   };
 }
 
-test('what a lone real board cannot show is not tried', async (t) => {
+test('scenarios that a single real board cannot run are "not tried"', async (t) => {
   const refuses = await deskOf(t, [{}]);
   await refuses(QUORUM, /needs at least 2 boards.*you have board 1/);
   await refuses('steps: stop a follower', /There is no follower/);
   await refuses('observers: board 3\nsteps: stop an observer', /There is no observer/);
-  await refuses('workload: election\nsteps: wait 1s', /overhears votes/);
-  await refuses('workload: digests\nsteps: wait 1s', /changes a peer's files/);
+  await refuses('workload: election\nsteps: wait 1s', /captures election messages/);
+  await refuses('workload: digests\nsteps: wait 1s', /modifies a server's files/);
 });
 
 test('a real observer is recorded as one, and does not count as a voter', async (t) => {
@@ -63,7 +63,7 @@ test('a real observer is recorded as one, and does not count as a voter', async 
   );
 });
 
-test('real boards may be fewer or have other numbers, where the scenario allows it', () => {
+test('real boards may differ in count or ids if the scenario allows it', () => {
   const misfit = (text: string, ...sids: number[]): string | null =>
     misfitOf(
       parseScenario('f', text),
@@ -73,10 +73,12 @@ test('real boards may be fewer or have other numbers, where the scenario allows 
   assert.equal(misfit(`boards: 2\n${FAILOVER}`, 1, 2), null);
   assert.equal(misfit(FAILOVER.replace('hold', 'break'), 1, 2), null);
   assert.equal(misfit('steps: unplug all boards', 1), null);
-  assert.match(misfit(QUORUM, 2, 3, 4) ?? '', /numbers 1 and 2/);
+  assert.match(misfit(QUORUM, 2, 3, 4) ?? '', /numbered 1 and 2/);
 });
 
-test('the registry runs on boards with the default whitelist of words', async ({ signal }) => {
+test('the registry workload runs with the default four-letter word whitelist', async ({
+  signal,
+}) => {
   const scenario = parseScenario('f', 'boards: 1\nworkload: registry\nsteps: wait 100ms');
   const layout = { ...scenario.layout, config: { '4lw.commands.whitelist': 'srvr' } };
   const record = await runScenario({

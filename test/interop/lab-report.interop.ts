@@ -1,4 +1,4 @@
-/** The lab's report in Chromium: of real runs, and of a record with known times. */
+/** Tests the HTML report in Chromium, with real runs and with a record that has known times. */
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
@@ -14,7 +14,7 @@ const PROJECTOR = { width: 1920, height: 1080 };
 let browser: Browser | undefined;
 after(() => browser?.close());
 
-/** Without the report's own content policy, which would hide a mistake in its escaping. */
+/** Bypasses the report's content security policy, which would hide escaping bugs. */
 async function open(html: string, viewport = PROJECTOR): Promise<Page> {
   browser ??= await openBrowser();
   const page = await browser.newPage({ viewport, bypassCSP: true });
@@ -30,7 +30,7 @@ async function read(page: Page, name: string): Promise<string> {
   return (await page.getByRole('region', { name }).allInnerTexts()).join().replace(/\s+/g, ' ');
 }
 
-interopTest('reports of real runs tell on a phone what was lost', ['chromium'], async () => {
+interopTest('reports of real runs show data loss on a phone screen', ['chromium'], async () => {
   const [two, three, digests, registry] = await Promise.all([
     runCourse('quorum-of-two', 'as expected'),
     runCourse('quorum-of-three', 'as expected'),
@@ -39,7 +39,7 @@ interopTest('reports of real runs tell on a phone what was lost', ['chromium'], 
   ]);
   const split = await open(two.html, PHONE);
   assert.match(await read(split, 'What failed?'), /network splits/);
-  assert.match(await read(split, 'Who led when?'), /two at once/);
+  assert.match(await read(split, 'Who was the leader?'), /two leaders for/);
   assert.match(await read(split, 'Was anything lost?'), /\? Yes .*\/osgi.*boards 1, 2, 3, 4, 5/);
   const right = await open(three.html, PHONE);
   assert.match(await read(right, 'Was anything lost?'), /\? No Board 1 did not acknowledge \/osgi/);
@@ -48,10 +48,13 @@ interopTest('reports of real runs tell on a phone what was lost', ['chromium'], 
   assert.deepEqual(await verdicts.allInnerTexts(), ['held', 'held', 'held']);
 });
 
-interopTest('a report puts each thing at its time, also magnified', ['chromium'], async () => {
+interopTest('the timeline positions events correctly, also when zoomed', ['chromium'], async () => {
   const page = await open(htmlReport(sampleRecord()));
   assert.match(await read(page, 'What failed?'), /4\.0 s to 7\.0 s: Board 3 is unplugged, by hand/);
-  assert.match(await read(page, 'Who led when?'), /4\.0 s: board 3.* 5\.0 s to 10\.0 s: board 2/);
+  assert.match(
+    await read(page, 'Who was the leader?'),
+    /4\.0 s: board 3.* 5\.0 s to 10\.0 s: board 2/,
+  );
   assert.match(await read(page, 'Gaps'), /1\.2 s 4\.0 s to 5\.2 s Board 3 is unplugged/);
   assert.match(await read(page, 'Repeat this run'), /picket lab run sample --seed 7/);
   assert.deepEqual(await page.locator('.verdict').allInnerTexts(), ['broken', 'held', 'not tried']);
@@ -72,7 +75,7 @@ interopTest('a report puts each thing at its time, also magnified', ['chromium']
   assert.notEqual(await page.evaluate(background), light);
 });
 
-interopTest('text from scenarios and boards stays text in a report', ['chromium'], async () => {
+interopTest('the report escapes text from scenarios and boards', ['chromium'], async () => {
   const markup = '" data-x="</title><u>&amp;';
   const page = await open(htmlReport(sampleRecord(markup)));
   assert.equal(await page.locator('u, [data-x], script').count(), 0);

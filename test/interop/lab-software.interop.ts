@@ -1,4 +1,4 @@
-/** Boards of the lab that run another program: Apache's server, or the version of `--other`. */
+/** Tests lab boards that run Apache ZooKeeper or the Picket version given with `--other`. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { interopTest } from './harness.ts';
 
 const GREETING = 'the other version starts';
 
-/** A tarball whose program is this version, with a greeting in its log. */
+/** Packs a tarball that logs a greeting and then runs this version. */
 async function packOther(dir: string): Promise<string> {
   const main = path.join(dir, 'package/dist/node/cli/main.js');
   fs.mkdirSync(path.dirname(main), { recursive: true });
@@ -21,7 +21,7 @@ async function packOther(dir: string): Promise<string> {
   return path.join(dir, 'other.tgz');
 }
 
-interopTest("the lab upgrades a board beside Apache's server", ['zookeeper'], async (t) => {
+interopTest('the lab upgrades a board next to ZooKeeper', ['zookeeper'], async (t) => {
   const scratch = new Scratch();
   t.after(() => scratch.remove());
   const text = 'software: {board 1: other, board 3: apache}\nsteps: wait 1s';

@@ -1,4 +1,4 @@
-/** The lab's boards where they need root or the supervisor's firmware. */
+/** Lab tests that need root or the supervisor firmware. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { describe, it } from 'node:test';
@@ -18,13 +18,13 @@ function skipFor(missing: string | undefined): string | false {
   return PICKET_REQUIRE_INTEROP !== '1' && (missing ?? false);
 }
 
-// These mostly wait, so they do that side by side.
+// These tests mostly wait, so they run concurrently.
 describe('boards that need root', { concurrency: true, skip: skipFor(virtualMissing()) }, () => {
-  it('real peers keep their promises under each fault', { timeout: 300_000 }, async () => {
+  it('real servers keep their guarantees under each fault', { timeout: 300_000 }, async () => {
     const output = await runPlan(eachFaultOnce(1));
-    // Each fault has struck, and where it had to, the peer has ended as it should.
+    // Every fault was injected, and the servers exited with the expected codes.
     for (const kind of KINDS) assert.match(output, new RegExp(`\\b${kind} 1\\b`), output);
-    const ends = output.slice(output.indexOf('; ends'));
+    const ends = output.slice(output.indexOf('; exits'));
     for (const end of ['SIGKILL', '0', '21', '26']) {
       assert.match(ends, new RegExp(`[: ]${end}\\b`), output);
     }
@@ -33,7 +33,7 @@ describe('boards that need root', { concurrency: true, skip: skipFor(virtualMiss
   localBoardsContract('virtual');
   describe('the guardian', () => killedRuns(localSubject('virtual'), 'few'));
 
-  it('names the packages of missing programs', async () => {
+  it('lists the packages that provide missing programs', async () => {
     const args = [PICKET_MAIN, 'lab', 'run', 'leader-unplugged', '--boards', 'virtual'];
     const lab = new Program(process.execPath, args, { env: { PATH: import.meta.dirname } });
     assert.equal((await lab.ended).code, 2);
@@ -41,7 +41,7 @@ describe('boards that need root', { concurrency: true, skip: skipFor(virtualMiss
   });
 
   it('real boards, by relays', { skip: skipFor(supervisorMissing()) }, async () => {
-    // With this variable it would report in the test runner's binary format.
+    // With this variable set, the child would report in the test runner's binary format.
     const args = ['-u', 'NODE_TEST_CONTEXT', process.execPath, BY_RELAYS];
     assert.match(await run('env', args, { timeoutMs: 300_000 }), /fail 0/);
   });

@@ -1,6 +1,6 @@
 /**
- * How long writers on the survivors wait when the leader's cable is pulled without a word, at
- * default settings. Each writer has one write in flight; of each the longest wait is taken.
+ * Measures the write pause on the surviving boards when the leader's cable is pulled, with default
+ * settings. Each writer keeps one write in flight and records its longest wait.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { until } from '../helpers/system/processes.ts';
@@ -10,7 +10,7 @@ import { leaderOf } from './lab-nemesis.ts';
 import type { LabRun } from './lab-run.ts';
 
 const WAIT_MS = 60_000;
-/** Writes of each writer that show that all works. */
+/** The number of writes per writer that confirms a working ensemble. */
 const WRITES = 200;
 
 export async function measureGaps(run: LabRun, rounds: number): Promise<string> {

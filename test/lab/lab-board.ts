@@ -1,4 +1,4 @@
-/** One of the lab's virtual boards, with what only this test does to it and asks of it. */
+/** Wraps a virtual lab board with the faults and queries that only this test needs. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../node/core/system-error.ts';
@@ -15,7 +15,7 @@ const ANSWER_TIMEOUT_MS = 1000;
 const BLOCK_BYTES = 4096;
 const ASKED_ENDS: readonly End[] = [Exit.ok, 'SIGTERM', 'SIGKILL'];
 const DISK_ENDS = [Exit.journalIo, Exit.snapshotIo, Exit.dataDir, Exit.cardFailed];
-/** Node takes a moment to install its handlers; until then a signal ends it. */
+/** SIGPWR kills a server that has not installed its signal handlers yet. */
 const OWN_ENDS: Partial<Record<LabFault['kind'], readonly End[]>> = {
   failStop: [Exit.failStop, 'SIGPWR'],
   fullDisk: DISK_ENDS,
@@ -27,10 +27,10 @@ export class LabBoard {
   readonly local: LocalBoard;
   /** Exit codes and signals, in order. */
   readonly ends: End[] = [];
-  /** Ends that no fault explains. */
+  /** Exits that no fault explains. */
   readonly problems: string[] = [];
   private readonly lasting = new Set<LabFault>();
-  /** Those that the present run of the peer has met. */
+  /** The faults that the current server process has been exposed to. */
   private met: LabFault[] = [];
 
   constructor(local: LocalBoard) {
@@ -60,10 +60,10 @@ export class LabBoard {
     this.ends.push(how);
     if (isAsked && ASKED_ENDS.includes(how)) return;
     if (this.met.some(({ kind }) => OWN_ENDS[kind]?.includes(how))) return;
-    this.problems.push(`peer ${this.sid} ended with ${how}`);
+    this.problems.push(`server ${this.sid} exited with ${how}`);
   }
 
-  /** To the last byte. Returns what frees the card again. */
+  /** Fills the disk completely. Returns a function that frees the space. */
   fillCard(): () => void {
     const filler = path.join(this.local.dataDir, '../filler');
     const { bavail, bsize } = fs.statfsSync(this.local.dataDir);
@@ -75,7 +75,7 @@ export class LabBoard {
     }
     return () => {
       fs.rmSync(filler);
-      // Or the next power cut would bring the file back.
+      // Without the sync, the next power cut would restore the file.
       command('sync', '-f', this.local.dataDir);
     };
   }
@@ -84,7 +84,7 @@ export class LabBoard {
     return this.has('powerCut') ? undefined : parseSrvr(await this.ask('srvr'));
   }
 
-  /** What the peer has noted, by zxid, the present one last; empty while it does not serve. */
+  /** The server's digests by zxid, the current one last. Empty if it is not serving. */
   async digests(): Promise<Map<string, string>> {
     const lines = (await this.ask('hash')).matchAll(/^([0-9a-f]+): (-?\d+)$/gm);
     return new Map(Array.from(lines, ([, zxid = '', digest = '']) => [zxid, digest]));

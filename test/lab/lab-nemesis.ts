@@ -1,4 +1,4 @@
-/** Carries the faults of a plan out, and takes each back when its time is over. */
+/** Injects the faults of a plan and undoes each one after its duration. */
 
 import type { Boards } from '../../node/lab/boards/boards.ts';
 import type { Fault } from '../../node/lab/boards/faults.ts';
@@ -12,7 +12,7 @@ const DISK_KINDS: ReadonlySet<string> = new Set(['powerCut', 'fullDisk', 'readOn
 
 type Undo = () => unknown;
 
-/** The lab's names for faults of the simulator. */
+/** Maps simulator fault kinds to lab fault kinds. */
 const LAB_KINDS = {
   kill: 'kill',
   hang: 'hang',
@@ -32,12 +32,12 @@ export interface LabScene {
 }
 
 export class LabNemesis {
-  /** How often each kind was carried out. */
+  /** How many times each kind was injected. */
   readonly counts = new Map<string, number>();
   private readonly scene: LabScene;
   private readonly undos = new Set<Undo>();
   private isOver = false;
-  /** Faults are begun and taken back one at a time. */
+  /** Serializes injections and repairs. */
   private turn: Promise<void> = Promise.resolve();
   private failure: unknown;
 
@@ -50,14 +50,14 @@ export class LabNemesis {
     }
   }
 
-  /** From here on everything works. */
+  /** Repairs all faults and injects no more. */
   async end(): Promise<void> {
     this.isOver = true;
     await this.turn;
     if (this.failure !== undefined) throw this.failure;
     for (const undo of this.undos) await undo();
     await this.scene.lab.start();
-    this.scene.note('all is healed');
+    this.scene.note('all faults are repaired');
   }
 
   private inTurn(what: () => Promise<void>): void {
@@ -80,7 +80,7 @@ export class LabNemesis {
     });
   }
 
-  /** Null when the fault meets nobody; otherwise what takes it back. */
+  /** Returns the undo function, or null if the fault was skipped or postponed. */
   private async carryOut(fault: TimedLabFault): Promise<Undo | null> {
     const { clients, note, time } = this.scene;
     if (fault.kind === 'moveClients') {
@@ -90,18 +90,18 @@ export class LabNemesis {
     }
     const board = await this.find(fault.target);
     if (board === undefined) {
-      // A fault for the leader waits until there is one.
+      // Postpone a fault that targets the leader until there is one.
       time.at(time.nowMs + NO_LEADER_MS, () => this.inTurn(() => this.begin(fault)));
       return null;
     }
     if (DISK_KINDS.has(fault.kind) && board.has('fullDisk', 'readOnlyDisk')) return null;
-    // The stop would wait for the end of the hang, whose turn comes after it.
+    // The stop would wait for the hang to be undone, which is queued behind it.
     if (fault.kind === 'stop' && board.has('hang')) return null;
-    note(`${fault.kind} of peer ${board.sid}`);
+    note(`${fault.kind} on server ${board.sid}`);
     board.began(fault);
     const undo = await this.strike(fault, board);
     return () => {
-      note(`${fault.kind} of peer ${board.sid} is over`);
+      note(`${fault.kind} on server ${board.sid} is repaired`);
       board.ended(fault);
       return undo();
     };

@@ -1,6 +1,6 @@
 /**
- * One run in the lab, decided before it begins. Faults are the simulator's, as far as there is a
- * way to bring them about on a real machine; disks fill up and turn read-only.
+ * Generates the plan of one run in advance. It uses the simulator's faults that can be injected on
+ * a real machine, plus full and read-only disks.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Fault, Target } from '../sim/plan.ts';
@@ -49,8 +49,8 @@ export const KINDS: ReadonlyArray<LabFault['kind']> = [
 ];
 
 /**
- * So short that the journals still hold every transaction in the end: a first snapshot is taken,
- * and the journal before it given up, after 16 MiB of log.
+ * Short enough that the journals still contain every transaction at the end. After 16 MiB of
+ * journal, a server takes its first snapshot and discards the older segments.
  */
 const DURATION_MS = 30_000;
 const EACH_EVERY_MS = 3500;
@@ -79,7 +79,7 @@ export function labPlanOf(seed: number): LabPlan {
   };
 }
 
-/** Each fault once, one after the other, so that each meets an ensemble that works. */
+/** Injects each fault once, without overlap, so that each one hits a healthy ensemble. */
 export function eachFaultOnce(seed: number): LabPlan {
   const prng = new Prng(seed);
   const faults = KINDS.map((kind, index) => {

@@ -1,6 +1,6 @@
 /**
- * One run on the lab's virtual boards: peers and clients, a phase with faults, then everything is
- * healed and must work within a bound, and the checkers judge what was heard and what is kept.
+ * One run on virtual boards: injects faults under client load, repairs them, and requires recovery
+ * within a time limit. The checkers then verify the client history and the journals.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Zxid } from '../../node/core/zxid.ts';
@@ -19,11 +19,11 @@ import { RealTime, realNetwork } from './real-time.ts';
 import { judge } from './verdict.ts';
 
 const START_TIMEOUT_MS = 60_000;
-/** From the moment when everything is healed: starts, elections, sessions that run out. */
+/** The time allowed after the last repair for restarts, elections and session expiries. */
 const SETTLE_MS = 90_000;
 const LOG_LINES = 60;
 
-/** Resolves to what `play` says. A failure comes with the story of the run and the peers' logs. */
+/** Resolves to the result of `play`. Errors include the run's event log and the server logs. */
 export async function runPlan(
   plan: LabPlan,
   play = (run: LabRun): Promise<string> => run.execute(),
@@ -33,7 +33,7 @@ export async function runPlan(
     kind: 'virtual',
     layout: { boards: Array.from({ length: plan.boards }, () => ({})), config },
     onEvent: (event) => {
-      if (event.type === 'ended') run.note(`peer ${event.sid} has ended with ${event.how}`);
+      if (event.type === 'ended') run.note(`server ${event.sid} exited with ${event.how}`);
       run.boards[event.sid - 1]?.heard(event);
     },
   });
@@ -44,7 +44,7 @@ export async function runPlan(
   } catch (cause) {
     for (const { sid } of lab.all) {
       const log = lab.log(sid, LOG_LINES);
-      story.push(`--- peer ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
+      story.push(`--- server ${sid}:`, ...('value' in log ? log.value : [log.whyNot]));
     }
     throw new Error([...story, String(cause)].join('\n'), { cause });
   } finally {
@@ -61,7 +61,7 @@ export class LabRun implements LabScene {
   readonly time = new RealTime();
   readonly history = new ClientHistory();
   readonly note: (text: string) => void;
-  /** When all worked and the plan began. */
+  /** When the ensemble was ready and the plan started. */
   private startedMs = 0;
   private readonly workload: Workload;
 
@@ -76,7 +76,7 @@ export class LabRun implements LabScene {
     });
   }
 
-  /** What came of it, in one line. Throws a Violation. */
+  /** Resolves to a one-line summary. Throws a Violation. */
   async execute(): Promise<string> {
     await this.begin();
     const nemesis = new LabNemesis(this);
@@ -87,7 +87,7 @@ export class LabRun implements LabScene {
     const healedMs = this.time.nowMs;
     await this.demand('a write of each client', () => this.haveWritten(healedMs));
     this.workload.end();
-    const last = await this.demand('all to be at rest', () => this.zxidAtRest());
+    const last = await this.demand('the ensemble to be idle', () => this.zxidAtRest());
     const settledMs = this.time.nowMs - healedMs;
     await this.compareDigests();
     const ends = this.boards.map(({ sid, ends }) => `${sid}: ${ends.join(' ')}`).join('; ');
@@ -95,12 +95,12 @@ export class LabRun implements LabScene {
     const faults = [...nemesis.counts].map(([kind, n]) => `${kind} ${n}`).join(', ');
     const { length } = this.history.operations;
     return (
-      `${length} operations, ${committed} committed, at rest ${(settledMs / 1000).toFixed(1)} s ` +
-      `after the healing; faults ${faults}; ends ${ends}`
+      `${length} operations, ${committed} committed, idle ${(settledMs / 1000).toFixed(1)} s ` +
+      `after the last repair; faults ${faults}; exits ${ends}`
     );
   }
 
-  /** Peers that serve, clients that work. */
+  /** Starts the servers and clients, and waits for the first writes. */
   async begin(): Promise<void> {
     await this.lab.start();
     await until('a leader', START_TIMEOUT_MS, () => leaderOf(this.boards));
@@ -116,7 +116,7 @@ export class LabRun implements LabScene {
     return this.time.nowMs >= atMs;
   }
 
-  /** A client of some servers, not started yet; `onIdle` runs whenever it has had an answer. */
+  /** Creates a client for these servers without starting it. `onIdle` runs after each response. */
   client(index: number, servers: readonly LabBoard[], onIdle: (client: SimClient) => void) {
     const { plan, time, history } = this;
     const prng = new Prng(plan.seed * 1000 + index);
@@ -164,7 +164,7 @@ export class LabRun implements LabScene {
     return zxid;
   }
 
-  /** Asked until all answer for the present zxid: a session may run out in between. */
+  /** Retries until all servers report the same zxid, because a session may expire in between. */
   private async compareDigests(): Promise<void> {
     const digests = await this.demand('digests of one zxid', async () => {
       const all = await Promise.all(this.boards.map((board) => board.digests()));
@@ -177,7 +177,7 @@ export class LabRun implements LabScene {
         const due = agreed.get(zxid) ?? digest;
         agreed.set(zxid, due);
         if (digest === due) continue;
-        throw new Violation('digests', `peer ${index + 1} has ${digest} at ${zxid}, not ${due}`);
+        throw new Violation('digests', `server ${index + 1} has ${digest} at ${zxid}, not ${due}`);
       }
     }
   }

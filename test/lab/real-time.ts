@@ -1,4 +1,4 @@
-/** Time and network of the simulator's clients, as they are. */
+/** A real clock and network for the simulator's clients. */
 import net from 'node:net';
 import type { Timeline } from '../helpers/sim/virtual-time.ts';
 import type { ClientNetwork } from '../sim/world/sim-client.ts';
@@ -16,7 +16,7 @@ export class RealTime implements Timeline {
   }
 }
 
-/** A server is named by its port on the loopback address. */
+/** A server is identified by its loopback port. */
 export const realNetwork: ClientNetwork = {
   add: () => undefined,
   of: () => ({

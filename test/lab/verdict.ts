@@ -1,4 +1,4 @@
-/** What is judged when a run is over. The journals say what was committed. */
+/** The final checks of a run. The journals determine what was committed. */
 import type { Zxid } from '../../node/core/zxid.ts';
 import type { Journal } from '../../node/lab/boards/boards.ts';
 import { checkDoneOnce, checkNothingLost } from '../../node/lab/checkers/durability.ts';
@@ -8,8 +8,8 @@ import type { ClientHistory } from '../../node/lab/clients/history.ts';
 import type { LabScene } from './lab-nemesis.ts';
 
 /**
- * Ends the peers; rejects with a Violation. `last` is the zxid at which all of them had come to
- * rest, so that everything up to it is committed. Resolves to how many transactions that are.
+ * Kills the servers and resolves to the number of committed transactions, or rejects with a
+ * Violation. `last` is the zxid that all servers have applied, so everything up to it is committed.
  */
 export async function judge(scene: LabScene, history: ClientHistory, last: Zxid): Promise<number> {
   const journals = new Map<number, Journal>();
@@ -23,7 +23,7 @@ export async function judge(scene: LabScene, history: ClientHistory, last: Zxid)
   for (const problem of history.problems) throw new Violation('replies', problem);
   checkJournalsAgree(journals, last);
   const committed = committedIn(journals.values(), last);
-  if (committed === null) throw new Error('no journal goes back to the beginning any more');
+  if (committed === null) throw new Error('no journal contains all transactions');
   checkDoneOnce(history.operations, committed);
   checkNothingLost(history.operations, committed);
   return committed.length;

@@ -1,6 +1,6 @@
 /**
- * The lab with relays: `picket power` on board 1 has the supervisor's firmware switch
- * board 3. With `--all`, runs are cut off in every way, and each relay must be on afterwards.
+ * Tests the lab with relays: `picket power` on board 1 switches board 3 through the supervisor
+ * firmware. With `--all`, runs are interrupted in every way, and all relays must be on afterward.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -12,8 +12,8 @@ import { killedRuns, type Subject } from '../lab/killed/killed-runs.ts';
 import { SupervisedBoards } from './boards.ts';
 import { enter, missing } from './space.ts';
 
-/** The lab's own refusal, which comes before any order to the host. */
-const KEEPS_MAJORITY = /does not take the majority away: run it by hand/;
+/** The lab's own check, which runs before any command is sent to the host agent. */
+const KEEPS_MAJORITY = /refuses to break the quorum: omit --power/;
 
 function trials(): void {
   let desk: SupervisedBoards;
@@ -32,7 +32,7 @@ function trials(): void {
     await desk.stop();
   });
 
-  it('switches neither its own board, nor a majority, nor the relays of another ensemble', async () => {
+  it("refuses to switch its own board, a majority, or another ensemble's relays", async () => {
     await assert.rejects(boards.inject({ kind: 'power', sids: [1] }), /itself runs on board 1/);
     await assert.rejects(boards.inject({ kind: 'power', sids: [2, 3] }), KEEPS_MAJORITY);
     const { configFile } = desk.board(1);
@@ -45,7 +45,7 @@ function trials(): void {
       fs.writeFileSync(`${configFile}.2`, other);
       await assert.rejects(
         open(`${configFile}.2`).then((opened) => opened.close()),
-        /of another ensemble/,
+        /belongs to a different ensemble/,
       );
     }
   });
@@ -53,13 +53,13 @@ function trials(): void {
   it('refuses a board without a relay', async () => {
     await assert.rejects(
       boards.inject({ kind: 'power', sids: [2] }),
-      /no host reaches a relay of board 2: see/,
+      /no host agent can reach a relay for board 2: see/,
     );
   });
 
-  it('does not cut the power where a cable or an orderly stop is asked for', async () => {
+  it('does not cut the power for a cable fault or a graceful stop', async () => {
     for (const kind of ['cable', 'stop'] as const)
-      await assert.rejects(boards.inject({ kind, sids: [3] }), /a relay only cuts the power/);
+      await assert.rejects(boards.inject({ kind, sids: [3] }), /a relay can only cut the power/);
   });
 
   boardsContract(
@@ -67,8 +67,8 @@ function trials(): void {
     () => assert.rejects(boards.inject({ kind: 'power', sids: [2] }), KEEPS_MAJORITY),
   );
 
-  // On a busy machine the simulated chip's clock falls behind, until it refuses every order as too
-  // far ahead. After a reset the hosts read its clock anew.
+  // On a busy machine, the simulated chip's clock lags until it rejects every command as too far in
+  // the future. A reset makes the host agents read its clock again.
   const resetClock = (): void => desk.supervisor.pressReset();
 
   const subject: Subject = {
@@ -87,7 +87,7 @@ function trials(): void {
       resetClock();
     },
   };
-  describe('runs that are cut off', () => {
+  describe('interrupted runs', () => {
     before(resetClock);
     killedRuns(subject, process.argv.includes('--all') ? 'all' : 'few');
   });

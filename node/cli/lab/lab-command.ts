@@ -1,4 +1,4 @@
-/** `picket lab`: lists, shows and runs scenarios, and cleans up after runs that were killed. */
+/** `picket lab`: lists, shows and runs scenarios, and cleans up after killed runs. */
 import { randomInt } from 'node:crypto';
 import os from 'node:os';
 import path from 'node:path';
@@ -30,7 +30,7 @@ import {
 } from './run-options.ts';
 
 const BUNDLED = path.join(PACKAGE_DIR, 'deploy/lab');
-/** A drawn seed is short enough to be read out to a class. */
+/** Random seeds are kept short enough to read out to a class. */
 const SEEDS = 100_000;
 const REFUSALS = [ScenarioError, WrittenFileError, BoardsError, ReportError];
 
@@ -47,7 +47,7 @@ export function runList({ json }: { json: boolean }): Promise<number> {
         process.stdout,
         ...tableLines(all.map(({ name, title }) => [name, title])),
         '',
-        `Begin with: ${ownCommand()} lab run leader-unplugged`,
+        `Start with: ${ownCommand()} lab run leader-unplugged`,
       );
     return ExitCode.ok;
   });
@@ -64,8 +64,8 @@ export function runClean(): Promise<number> {
   return refusing(async () => {
     const { done, left } = await cleanUp();
     for (const line of done) say(process.stdout, line);
-    for (const thing of left) say(process.stderr, `Left: ${thing}`);
-    if (done.length + left.length === 0) say(process.stdout, 'Nothing was left behind.');
+    for (const thing of left) say(process.stderr, `Not cleaned up: ${thing}`);
+    if (done.length + left.length === 0) say(process.stdout, 'Nothing to clean up.');
     return left.length === 0 ? ExitCode.ok : ExitCode.unexpected;
   });
 }
@@ -79,7 +79,8 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       scenario: findScenario(BUNDLED, name),
     }));
     prepareReports(options.reports);
-    // A wrong --other would otherwise end a set minutes later, and Ctrl-C would wait for npm.
+    // Check --other first: a bad path would otherwise fail minutes into the scenarios, and Ctrl-C
+    // would have to wait for npm.
     if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
       await checkOther(options.other, (line) => say(viewOf(options), line));
     }
@@ -92,17 +93,17 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       if (signal.aborted) return signal.reason;
       outcomes.push(outcome);
       rows.push([name, outcome, duration(durationMs), summary]);
-      // Real boards that are in trouble get no further faults.
+      // Inject no more faults into real boards after a failed or aborted run.
       if (options.boards === 'real' && (outcome === 'broken' || outcome === 'aborted')) break;
     }
     if (asked.length > 1) say(viewOf(options), '', ...tableLines(rows));
     if (outcomes.includes('broken')) return ExitCode.promiseBroken;
-    // The whole set always has scenarios that need another kind of board, or another program.
+    // With --all, some scenarios always need another kind of board or another program.
     const isUntried =
       outcomes.includes('aborted') || (outcomes.includes('not tried') && !options.all);
     return isUntried ? ExitCode.notTried : ExitCode.ok;
   }).finally(() => {
-    // A pipe from which Enter was read would keep the process alive until its writer closes it.
+    // If stdin is a pipe, it would keep the process alive until the writer closes it.
     if (options.boards === 'real') process.stdin.destroy();
   });
 }
@@ -139,7 +140,7 @@ async function runOne(
   return record;
 }
 
-/** The reason is the exit code. A second signal ends the process, and the guardian cleans up. */
+/** The abort reason is the exit code. A second signal kills the process; the guardian cleans up. */
 function interruption(): AbortSignal {
   const controller = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)

@@ -1,4 +1,4 @@
-/** Puts the HTML report of a run into a file of its own. */
+/** Writes the HTML report of a run to a new file. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorCode } from '../../core/system-error.ts';
@@ -8,13 +8,13 @@ import { htmlReport } from '../../lab/report/html-report.ts';
 export class ReportError extends Error {
   constructor(directory: string, cause: unknown) {
     super(
-      `No report can be written to ${path.resolve(directory)} (${errorCode(cause)}); ` +
-        'name another directory with --reports.',
+      `Cannot write a report to ${path.resolve(directory)} (${errorCode(cause)}); choose ` +
+        'another directory with --reports.',
     );
   }
 }
 
-/** Called before the first run, so that no run is made in vain. */
+/** Called before the first run, so that an unwritable directory fails early. */
 export function prepareReports(directory: string): void {
   try {
     fs.mkdirSync(directory, { recursive: true });
@@ -24,7 +24,7 @@ export function prepareReports(directory: string): void {
   }
 }
 
-/** Never replaces a file: a repeated run must not destroy the evidence of the first. */
+/** Never overwrites a file: repeating a run must not destroy the first report. */
 export function writeReport(directory: string, record: RunRecord): string {
   const html = htmlReport(record);
   for (let copy = 1; ; copy += 1) {

@@ -1,4 +1,4 @@
-/** The options of `picket lab run`: which go together, and the command line that repeats a run. */
+/** Validates the options of `picket lab run` and builds the command line that repeats a run. */
 
 import { quoted } from '../../config/shell-word.ts';
 import type { Ask, BoardKind, RealOptions } from '../../lab/boards/boards.ts';
@@ -23,21 +23,23 @@ const REAL_ONLY = ['inventory', 'addresses', 'power'] as const;
 export function problemOf(names: readonly string[], options: LabRunOptions): string | undefined {
   const { all, boards, inventory, addresses } = options;
   const lab = `${ownCommand()} lab`;
-  if (all && names.length > 0) return 'Give either --all or names of scenarios, not both.';
+  if (all && names.length > 0) return 'Use either --all or scenario names, not both.';
   if (!all && names.length === 0)
-    return `Name a scenario: ${lab} run leader-unplugged\nTo see them all: ${lab} list`;
+    return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
     const stray = REAL_ONLY.find((name) => options[name] !== undefined);
-    return stray && `--${stray} is for real boards; add --boards real if they are to fail.`;
+    return (
+      stray &&
+      `--${stray} applies only to real boards; add --boards real to inject faults into them.`
+    );
   }
-  if (all)
-    return 'On real boards only scenarios that you name are run; replace --all by their names.';
+  if (all) return '--all is not allowed on real boards; list the scenarios by name.';
   if ((inventory === undefined) === (addresses === undefined))
-    return 'Say where the real boards are, with either --inventory or --addresses.';
+    return 'Specify the real boards with either --inventory or --addresses.';
   return undefined;
 }
 
-/** A real board has to boot. */
+/** The default is longer for real boards, which have to boot. */
 export function patienceMsOf({ patience, boards }: LabRunOptions): number {
   return patience ?? (boards === 'real' ? 300_000 : 60_000);
 }

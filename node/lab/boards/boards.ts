@@ -1,6 +1,6 @@
 /**
- * The boards of a lab as a scenario sees them: one interface for plain processes, virtual boards
- * and real ones. All times are `performance.now()` of this process.
+ * The common interface of the three kinds of lab boards: plain processes, virtual boards and real
+ * boards. All times are `performance.now()` values of this process.
  */
 import { errorCode } from '../../core/system-error.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
@@ -11,20 +11,20 @@ import type { Fault, Program } from './faults.ts';
 
 export interface Boards {
   readonly kind: BoardKind;
-  /** By rising sid. Real boards are as many as there are, whatever the layout says. */
+  /** Sorted by sid. With real boards, the count may differ from the layout. */
   readonly all: readonly Board[];
-  /** Starts the peers, and does not wait until they serve. Faults may be injected before. */
+  /** Starts the servers without waiting for them to serve. Faults may be injected before this. */
   start(): Promise<void>;
   ability(fault: Fault): Ability;
-  /** Faults may overlap, also on one board. Rejects one that these boards cannot do. */
+  /** Faults may overlap, even on the same board. Rejects if the fault is unsupported. */
   inject(fault: Fault): Promise<Injected>;
-  /** The last lines of a peer's log, over all its starts. */
+  /** The last lines of a server's log, across restarts. */
   log(sid: number, lines: number): Readable<readonly string[]>;
-  /** Where this process finds a peer's data. It may be changed while the peer is stopped. */
+  /** A server's data directory as seen from this process. Modify it only while it is stopped. */
   dataDir(sid: number): Readable<string>;
-  /** Ends the peers that the lab has started, all at once, and reads their journals. */
+  /** Kills all servers that the lab started, simultaneously, and reads their journals. */
   journals(): Promise<ReadonlyMap<number, Readable<Journal>>>;
-  /** Gives all boards their power back, and removes what was made. May be called at any time. */
+  /** Restores power to all boards and removes the run's resources. Safe to call at any time. */
   close(): Promise<void>;
 }
 
@@ -32,56 +32,56 @@ export type BoardKind = 'processes' | 'virtual' | 'real';
 
 export interface Board {
   readonly sid: number;
-  /** `board 2`, or the name that the inventory has for it. */
+  /** `board 2`, or the host name from the inventory. */
   readonly name: string;
   readonly isObserver: boolean;
-  /** For clients and four-letter words, by plain TCP. Falls silent with the board. */
+  /** Plain TCP address for clients and four-letter words. Unreachable when the board is. */
   readonly client: HostPort;
-  /** The same for each of `Layout.portKeys`. */
+  /** The address for each key in `Layout.portKeys`. */
   readonly ports: ReadonlyMap<string, HostPort>;
   readonly domains: Domains;
 }
 
-/** Where a board stands, as in `picket.domain.N`: `{ rack: 'a', power: 'ups1' }`. */
+/** A board's failure domains, as in `picket.domain.N`: `{ rack: 'a', power: 'ups1' }`. */
 export type Domains = Readonly<Record<string, string>>;
 
-/** The boards that a scenario asks for. */
+/** The boards that a scenario requires. */
 export interface Layout {
-  /** The first has sid 1. */
+  /** The first board has sid 1. */
   readonly boards: readonly BoardPlan[];
-  /** Keys of every `zoo.cfg`. They override the lab's defaults, such as `tickTime=500`. */
+  /** Settings for every `zoo.cfg`. They override the lab's defaults, such as `tickTime=500`. */
   readonly config?: Readonly<Record<string, string>>;
-  /** Keys of `zoo.cfg` that take a further TCP port for clients. The lab chooses the numbers. */
+  /** `zoo.cfg` keys that open an additional TCP port for clients. The lab assigns the ports. */
   readonly portKeys?: readonly string[];
 }
 
 export interface BoardPlan {
   readonly domains?: Domains;
-  /** `this` unless given. */
+  /** Default: `this`. */
   readonly program?: Program;
-  /** The sids in its `server.N` lines; all unless given. */
+  /** The sids in the board's `server.N` lines. Default: all boards. */
   readonly servers?: readonly number[];
   readonly isObserver?: boolean;
-  /** Keys of this board's `zoo.cfg` alone. */
+  /** Settings for this board's `zoo.cfg` only. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** `why` is a sentence for the report: what is different from the real thing, or is missing. */
+/** `why` appears in the report. It explains what is missing or how the emulation differs. */
 export type Ability =
   | { readonly can: 'fully' }
   | { readonly can: 'partly' | 'not'; readonly why: string };
 
 export interface Injected extends Effect {
-  /** Waits for a real board to answer, but not for a peer to serve. Safe to repeat. */
+  /** Waits until a real board responds, but not until its server serves. Idempotent. */
   undo(): Promise<Effect>;
 }
 
-/** The time between the two is the delay of a relay or of a person. */
+/** `atMs - askedMs` is the delay of the relay or the operator. */
 export interface Effect {
   readonly askedMs: number;
-  /** When it took effect: for a fault at the first board, for a repair at the last. */
+  /** When the fault took effect on the first board, or the repair on the last board. */
   readonly atMs: number;
-  /** By sid, where boards are switched one after the other. */
+  /** The time per sid, if boards are switched one at a time. */
   readonly eachAtMs?: SwitchTimes;
 }
 
@@ -90,20 +90,20 @@ export type SwitchTimes = ReadonlyMap<number, number>;
 export type Readable<T> = { readonly value: T } | { readonly whyNot: string };
 
 export interface Journal {
-  /** What lies up to here is in a snapshot; 0 where the journal goes back to the beginning. */
+  /** Transactions up to this zxid are only in a snapshot; 0 if the journal is complete. */
   readonly base: Zxid;
-  /** The last ones need not be committed. */
+  /** The last entries may be uncommitted. */
   readonly entries: readonly HistoryEntry[];
 }
 
-/** Only boards that the lab has started tell of events. */
+/** Emitted only for boards that the lab started. */
 export type BoardEvent = { readonly atMs: number; readonly sid: number } & (
   | { readonly type: 'started'; readonly program: Program }
-  /** `how` is an exit code or a signal. `isAsked`: the lab ended it, and not the peer itself. */
+  /** `how` is an exit code or a signal. `isAsked` is true if the lab stopped the server. */
   | { readonly type: 'ended'; readonly how: number | string; readonly isAsked: boolean }
 );
 
-/** An election message, as `to` reads it. Those of different readers are ordered by `atMs`. */
+/** An election message as received by `to`. `atMs` orders messages across receivers. */
 export interface OverheardVote {
   readonly atMs: number;
   readonly from: number;
@@ -114,36 +114,36 @@ export interface OverheardVote {
 export interface BoardsOptions {
   readonly kind: BoardKind;
   readonly layout: Layout;
-  /** The folder or tarball of the program `other`. Ignored unless a board begins with it. */
+  /** Directory or tarball of the program `other`. Ignored unless a board starts with it. */
   readonly other?: string | undefined;
-  /** Needed for real boards. */
+  /** Required for real boards. */
   readonly real?: RealOptions | undefined;
   readonly onEvent?: ((event: BoardEvent) => void) | undefined;
-  /** Not called for what real boards or Apache's servers read. */
+  /** Not called for votes received by real boards or Apache ZooKeeper servers. */
   readonly onVote?: ((vote: OverheardVote) => void) | undefined;
 }
 
 export interface RealOptions {
   /** A file with the output of `ansible-inventory --list`, or `host[:port],…`. */
   readonly from: { readonly inventory: string } | { readonly addresses: string };
-  /** `picket power` with this `zoo.cfg`, or a person. */
+  /** Who switches the boards: `picket power` with this `zoo.cfg`, or the operator. */
   readonly switching: { readonly powerConfig: string } | { readonly ask: Ask };
-  /** The znode below which the lab's clients work. A tree with anything else in it is refused. */
+  /** The root znode of the lab's clients. The lab refuses a tree that contains anything else. */
   readonly ownZnode: string;
 }
 
-/** Shows a request to a person. Resolves at Enter, or once `signal` is aborted. */
+/** Prompts the operator. Resolves when Enter is pressed or `signal` is aborted. */
 export type Ask = (request: string, signal: AbortSignal) => Promise<void>;
 
-/** The message is for the user: what is wrong, and what to do. */
+/** The message is shown to the user and states the problem and the remedy. */
 export class BoardsError extends Error {}
 
-/** These boards cannot be laid out as the scenario asks, so it is not tried. */
+/** The boards do not support the scenario's layout, so the outcome is `not tried`. */
 export class LayoutError extends BoardsError {}
 
-export const DISK_REMEDY = 'free some space, or set TMPDIR to another folder';
+export const DISK_REMEDY = 'free some space, or set TMPDIR to another directory';
 
-/** Gives a remedy to the errors of this machine's disk; returns all others as they are. */
+/** Adds a remedy to local disk errors. Returns other errors unchanged. */
 export function explained(error: unknown): unknown {
   const isOfDisk = ['ENOSPC', 'EDQUOT', 'EROFS', 'EACCES'].includes(errorCode(error));
   if (!isOfDisk || !(error instanceof Error)) return error;

@@ -1,4 +1,4 @@
-/** Other programs as the lab calls them: the system's, and those that come with Picket. */
+/** Command lines for system programs and for the helper programs that ship with Picket. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 export type Command = readonly [program: string, ...args: string[]];
 
-/** The same whether this module is a file of its own or part of a bundled command. */
+/** Works whether this module is a separate file or part of a bundle. */
 const COMPILED_DIR = import.meta.url.slice(0, import.meta.url.lastIndexOf('/node/') + 6);
 
 export const PICKET_MAIN = fileURLToPath(`${COMPILED_DIR}cli/main.js`);
@@ -16,7 +16,7 @@ export function programFile(name: 'guardian' | 'gateway' | 'preload'): string {
   return fileURLToPath(`${COMPILED_DIR}lab/boards/programs/${name}.js`);
 }
 
-/** Stops at the first line that fails. Paths go into `args`, which the lines read as `"$1"`…. */
+/** A shell script that stops at the first failure. Pass paths in `args` and read them as `"$1"`. */
 export function script(lines: readonly string[], ...args: readonly string[]): Command {
   return ['sh', '-ec', lines.join('\n'), 'sh', ...args];
 }

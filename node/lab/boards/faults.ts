@@ -1,39 +1,39 @@
-/** What can be done to the boards of a lab, whatever their kind. Boards are named by their sid. */
+/** The faults that the lab can inject, for all kinds of board. Boards are identified by sid. */
 
 export type Fault =
-  /** All at one instant; the others hear nothing, not even a reset. Undone: the boards start. */
+  /** Simultaneous power loss; other boards receive nothing, not even a TCP reset. Undo: boot. */
   | { readonly kind: 'power'; readonly sids: readonly number[] }
-  /** The board runs on, and neither peers nor clients reach it. */
+  /** The board keeps running but is unreachable for servers and clients. */
   | { readonly kind: 'cable'; readonly sids: readonly number[] }
-  /** What `from` sends does not reach `to`. Clients reach all. */
+  /** Drops traffic from `from` to `to`. Clients still reach all boards. */
   | { readonly kind: 'oneWay'; readonly from: readonly number[]; readonly to: readonly number[] }
-  /** Nothing passes between two groups. Clients, and boards in no group, reach all. */
+  /** Drops traffic between groups. Clients and ungrouped boards still reach all boards. */
   | { readonly kind: 'partition'; readonly groups: readonly (readonly number[])[] }
-  /** `kill -9` of the peer: its connections are closed at once. Undone: it starts. */
+  /** `kill -9` of the server, which closes its connections immediately. Undo: start it. */
   | { readonly kind: 'kill'; readonly sids: readonly number[] }
-  /** The peer stands still. Undone: it goes on where it was. */
+  /** Suspends the server process. Undo: resume it. */
   | { readonly kind: 'hang'; readonly sids: readonly number[] }
   /**
-   * An orderly stop. Undone: the peer starts, so the two together are a restart. With `change` it
-   * comes back as another program (an upgrade) or with another list of servers.
+   * Graceful stop. Undo starts the server, so the pair is a restart. With `change`, it restarts as
+   * another program (an upgrade) or with another server list.
    */
   | { readonly kind: 'stop'; readonly sids: readonly number[]; readonly change?: Change }
   | { readonly kind: 'heat'; readonly sids: readonly number[]; readonly celsius: number }
-  /** The date jumps, backwards if negative. Undone: it jumps back. */
+  /** The wall clock jumps, backward if negative. Undo: jump back. */
   | { readonly kind: 'clock'; readonly sids: readonly number[]; readonly byMs: number }
-  /** Undone: the card is repaired, and the board is started again. */
+  /** Undo: repair the SD card and reboot the board. */
   | { readonly kind: 'readOnlyCard'; readonly sids: readonly number[] }
   /** Each flush takes `delayMs` longer. */
   | { readonly kind: 'slowCard'; readonly sids: readonly number[]; readonly delayMs: number }
   /**
-   * From now on the card only pretends to store. Nothing shows until a `power` fault strikes while
-   * this one lasts: the card then falls back to what it held when this one began.
+   * The SD card acknowledges writes without persisting them. If a `power` fault occurs while this
+   * fault is active, the card reverts to its contents at the start of this fault.
    */
   | { readonly kind: 'forgetfulCard'; readonly sids: readonly number[] };
 
 export type FaultKind = Fault['kind'];
 
-/** This Picket, the version that `--other` names, or Apache ZooKeeper's server. */
+/** This version of Picket, the version given with `--other`, or Apache ZooKeeper. */
 export type Program = 'this' | 'other' | 'apache';
 
 export interface Change {
@@ -42,7 +42,7 @@ export interface Change {
   readonly servers?: readonly number[];
 }
 
-/** The boards that a fault names. */
+/** The boards that a fault involves. */
 export function sidsOf(fault: Fault): readonly number[] {
   if (fault.kind === 'oneWay') return [...fault.from, ...fault.to];
   return fault.kind === 'partition' ? fault.groups.flat() : fault.sids;

@@ -1,7 +1,7 @@
-/** Waits for a program to end, and gathers what it prints. */
+/** Waits for a child process to exit and collects its output. */
 import type { ChildProcess } from 'node:child_process';
 
-/** Longer than a board takes to boot, which `picket power on` waits for. */
+/** Must exceed a board's boot time, because `picket power on` waits for the boot. */
 const RUN_MS_MAX = 300_000;
 const OUTPUT_CHARS_MAX = 65_536;
 
@@ -19,7 +19,7 @@ export function finished(child: ChildProcess): Promise<Finished> {
     });
   }
   const timer = setTimeout(() => {
-    output.stderr += `${child.spawnfile} has not ended within ${RUN_MS_MAX / 1000} s`;
+    output.stderr += `${child.spawnfile} did not exit within ${RUN_MS_MAX / 1000} s`;
     child.kill('SIGKILL');
   }, RUN_MS_MAX);
   return new Promise<Finished>((resolve) => {

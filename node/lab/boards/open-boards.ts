@@ -1,9 +1,9 @@
-/** Sets up the boards of a lab, of whichever kind. */
+/** Sets up lab boards of any kind. */
 import { type Boards, type BoardsOptions, explained } from './boards.ts';
 import { openLocal } from './local/open-local.ts';
 import { openReal } from './real/open-real.ts';
 
-/** Rejects with a BoardsError, and has then left nothing behind. */
+/** On failure, cleans up and rejects with a BoardsError. */
 export async function openBoards(options: BoardsOptions): Promise<Boards> {
   try {
     return await (options.kind === 'real' ? openReal(options) : openLocal(options));

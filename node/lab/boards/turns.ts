@@ -1,4 +1,4 @@
-/** Runs steps one after the other: one pair of hands works on the boards. */
+/** A queue that runs operations on the boards one at a time. */
 import { BoardsError, explained } from './boards.ts';
 
 export class Turns {
@@ -12,7 +12,7 @@ export class Turns {
     return result;
   }
 
-  /** Takes no more steps, and resolves when those that were taken are done. */
+  /** Rejects new operations and resolves when the queued ones have finished. */
   async close(): Promise<void> {
     this.isClosed = true;
     await this.last;

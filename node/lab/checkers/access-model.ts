@@ -1,6 +1,6 @@
 /**
- * Who may do what, as ZooKeeper's documentation has it and with nothing of the product's in it: the
- * bits of a permission, the list that is stored for the one that was sent, and what each may see.
+ * A model of ACLs, written from ZooKeeper's documentation and independent of the server code. It
+ * covers permission bits, the ACL that is stored for a request, and what getAcl reveals.
  */
 import type { Acl, AclList } from '../../core/tree/acl/acl.ts';
 import type { Who } from '../clients/who.ts';
@@ -16,7 +16,7 @@ function isMeant({ id: { scheme, id } }: Acl, { address, user }: Who): boolean {
   return id === (scheme === 'ip' ? address : user);
 }
 
-/** `auth` stands for whoever sends the list; null when that is nobody. */
+/** Expands `auth` entries to the sender's user. Null if the ACL is invalid. */
 export function storedFor(acl: AclList | null, { user }: Who): AclList | null {
   const stored: Acl[] = [];
   for (const entry of acl ?? []) {
@@ -31,7 +31,7 @@ export function textOfAcl(acl: AclList | null): string {
   return (acl ?? []).map(({ perms, id }) => `${perms} ${id.scheme} ${id.id}`).join();
 }
 
-/** Hashes of passwords are for those who may change the list. */
+/** Password hashes are visible only with the admin permission. */
 export function shownTo(acl: AclList, who: Who): AclList {
   if (isAllowed(acl, May.admin, who)) return acl;
   return acl.map(({ perms, id: { scheme, id } }) => {

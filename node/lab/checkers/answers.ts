@@ -1,9 +1,8 @@
 /**
- * The witness of ordered sequential consistency, without a search: zxids say in which order the
- * writes happened, so the requests of the clients are carried out once more in that order on an
- * independent model, and every answer must be the model's. Each write has its answer at its own
- * zxid, each read shows the tree of the zxid in its answer. What nobody has asked for does not
- * happen.
+ * Checks ordered sequential consistency without a search. Zxids give the order of the writes, so
+ * the checker replays the client requests in that order on an independent model, and every response
+ * must match the model. A write is checked at its own zxid, and a read against the tree at the zxid
+ * in its response. A transaction that no client requested is a violation.
  */
 import { errorName } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
@@ -27,24 +26,24 @@ export const RULE = 'results';
 
 export interface AnswersOptions {
   readonly history: ClientHistory;
-  /** Every committed transaction since the tree was new. */
+  /** Every committed transaction since the tree was created. */
   readonly committed: readonly HistoryEntry[];
   readonly model?: ZnodeModel;
-  /** Judges creates below a quota, if the clients set any. */
+  /** Checks creates under a quota, if the clients set any. */
   readonly quotas?: {
     stepped(zxid: Zxid): void;
     problemOf(created: string, err: number, zxid: Zxid): string | null;
   };
-  /** Tells transactions of other clients, which leave the znodes of the recorded ones alone. */
+  /** Identifies transactions of other clients, which do not touch the recorded clients' znodes. */
   readonly isForeign?: (header: TxnHeader) => boolean;
 }
 
 export class Answers {
-  /** What the committed transactions have changed, in order. Complete after `finished`. */
+  /** The changes made by the committed transactions, in order. Complete after `finished`. */
   changes: readonly Change[] = [];
-  /** What became of watches that were set again. Complete after `finished`. */
+  /** The expected result of each setWatches request. Complete after `finished`. */
   readonly restored = new Map<Operation, Restored>();
-  /** The writes that took their turn. Complete after `finished`. */
+  /** The zxid of each committed write. Complete after `finished`. */
   readonly zxids = new Map<Operation, Zxid>();
   protected readonly model: ZnodeModel;
   private readonly options: AnswersOptions;
@@ -73,7 +72,7 @@ export class Answers {
       if (read !== undefined)
         this.fail(
           read,
-          `is as of ${formatZxid(zxid)}, which is not among the committed transactions`,
+          `reflects ${formatZxid(zxid)}, which is not among the committed transactions`,
         );
     }
   }
@@ -88,38 +87,41 @@ export class Answers {
     }
   }
 
-  /** The operation that took its place in the order here; null when it is nobody's or moved. */
+  /** Returns the operation that this transaction executed; null if none or its session moved. */
   private replay(header: TxnHeader, txn: Txn, operation: Operation | undefined): Operation | null {
     const { session, cxid } = header;
     const at = (): string => formatZxid(header.zxid);
     if (this.options.isForeign?.(header)) return null;
-    // A peer without a vote has asked for a transaction, whatever it is.
+    // A non-voting server has requested a no-op transaction.
     if (session.isNone && txn.type === OpCode.error) return null;
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);
       if (problem === null) return null;
-      throw new Violation(RULE, `${txn.path} is deleted by the leader at ${at()} and ${problem}`);
+      throw new Violation(
+        RULE,
+        `the leader deleted ${txn.path} at ${at()}, although it ${problem}`,
+      );
     }
     if (txn.type === OpCode.createSession) {
       if (this.model.sessions.has(`${session}`))
-        throw new Violation(RULE, `two ${session} at ${at()}`);
+        throw new Violation(RULE, `session ${session} was created a second time at ${at()}`);
       this.model.sessions.add(`${session}`);
       return null;
     }
     if (operation === undefined) {
-      // The leader itself closes a session whose time is up.
+      // The leader closes expired sessions without a client request.
       if (txn.type === OpCode.closeSession && cxid === 0) this.model.closeSession(header);
-      else throw new Violation(RULE, `nobody asked for ${at()}: ${session} ${cxid}`);
+      else throw new Violation(RULE, `no client requested ${at()}: ${session} ${cxid}`);
       return null;
     }
     const err = errOf(txn);
     if (err === ErrorCode.sessionMoved) {
       if (operation.outcome.type === 'unknown') return null;
-      this.fail(operation, 'was refused by the server to which its session had moved');
+      this.fail(operation, 'was rejected by the server to which its session had moved');
     }
     if (!this.model.sessions.has(`${session}`) && operation.request.type !== OpCode.closeSession) {
       if (err === ErrorCode.sessionExpired) return null;
-      this.fail(operation, `took effect at ${at()}, after the end of its session`);
+      this.fail(operation, `took effect at ${at()}, after its session ended`);
     }
     const { request } = operation;
     if ('flags' in request) {
@@ -133,8 +135,7 @@ export class Answers {
       this.fail(operation, `is ${errorName(err)} at ${at()}, not ${errorName(expected.err)}`);
     const { outcome } = operation;
     if (outcome.type === 'error') {
-      if (outcome.err !== expected.err)
-        this.fail(operation, `was answered ${errorName(outcome.err)}`);
+      if (outcome.err !== expected.err) this.fail(operation, `returned ${errorName(outcome.err)}`);
     } else if (outcome.type === 'ok') {
       const problem = problemOf(operation, outcome.result, expected);
       if (problem !== null) this.fail(operation, problem);
@@ -162,13 +163,16 @@ export class Answers {
     const needed = request.type === OpCode.getAcl ? May.read | May.admin : May.read;
     if (node !== undefined && !isAllowed(node.acl, needed, who)) {
       if (outcome.type === 'error' && outcome.err === ErrorCode.noAuth) return;
-      this.fail(read, 'is answered to somebody who may not read it');
+      this.fail(read, 'succeeded without read permission');
     }
     if (outcome.type === 'error') {
       if (node === undefined && outcome.err === ErrorCode.noNode) return;
-      this.fail(read, `of a znode that is ${node === undefined ? 'not ' : ''}there`);
+      this.fail(
+        read,
+        `failed for a znode that ${node === undefined ? 'does not exist' : 'exists'}`,
+      );
     }
-    if (node === undefined) this.fail(read, 'found a znode that is not there');
+    if (node === undefined) this.fail(read, 'found a znode that does not exist');
     const { stat, data = null, children = [], acl = [] } = outcome.result;
     const difference = stat && differenceOf(stat, this.model.statOf(request.path));
     if (difference) this.fail(read, difference);
@@ -176,7 +180,7 @@ export class Answers {
       this.fail(read, `has data ${textOf(data)}, not ${textOf(node.data)}`);
     }
     if (request.type === OpCode.getAcl && textOfAcl(acl) !== textOfAcl(shownTo(node.acl, who))) {
-      this.fail(read, `has the list ${JSON.stringify(acl)}, not ${JSON.stringify(node.acl)}`);
+      this.fail(read, `has ACL ${JSON.stringify(acl)}, not ${JSON.stringify(node.acl)}`);
     }
     if (request.type !== OpCode.getChildren2) return;
     const names = this.model.children.get(request.path) ?? new Set();
@@ -196,7 +200,7 @@ function errOf(txn: Txn): number {
   return failed?.type === OpCode.error ? failed.err : ErrorCode.ok;
 }
 
-/** What is wrong with the answer to a write, if anything. */
+/** Describes how the response to a write differs from the model; null if it matches. */
 function problemOf(
   { request }: Operation,
   answer: ReplyBody,
@@ -208,15 +212,15 @@ function problemOf(
     for (const [index, result] of results.entries()) {
       const due = expected.results?.[index];
       if (result.err !== due?.err) return `has ${result.err} as result ${index}, not ${due?.err}`;
-      if (result.path !== null && result.path !== due.path) return `made ${result.path}`;
+      if (result.path !== null && result.path !== due.path) return `created ${result.path}`;
       const difference = result.stat && differenceOf(result.stat, due.stat);
       if (difference) return difference;
     }
     return null;
   }
   if (expected.err !== ErrorCode.ok)
-    return `was answered without the error ${errorName(expected.err)}`;
-  if (answer.path !== expected.path) return `made ${answer.path}, not ${expected.path}`;
+    return `succeeded instead of failing with ${errorName(expected.err)}`;
+  if (answer.path !== expected.path) return `created ${answer.path}, not ${expected.path}`;
   return answer.stat ? differenceOf(answer.stat, expected.stat) : null;
 }
 
@@ -234,7 +238,7 @@ const FIELDS = [
 ] as const;
 
 export function differenceOf(stat: Stat, expected: Stat | undefined): string | null {
-  if (expected === undefined) return 'has a stat';
+  if (expected === undefined) return 'has an unexpected stat';
   for (const field of FIELDS) {
     if (stat[field] !== expected[field])
       return `has ${field} ${stat[field]}, not ${expected[field]}`;

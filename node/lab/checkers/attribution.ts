@@ -1,6 +1,7 @@
 /**
- * Which transaction came of which write. Session and cxid tell, except for a client that counts its
- * requests anew on each connection: then the answer tells, and where there was none what was asked.
+ * Matches committed transactions to client writes, normally by session and cxid. For a client that
+ * restarts its xids on each connection, it uses the zxid in the response, or the request contents
+ * if there was no response.
  */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { MultiOp, Request } from '../../core/request/requests.ts';
@@ -21,9 +22,9 @@ interface Uses {
 export class Attribution {
   readonly zxids = new Map<Operation, Zxid>();
   readonly writes = new Map<Zxid, Operation>();
-  /** Transactions whose write has another one already. */
+  /** Transactions whose write already matches another transaction. */
   readonly repeated: { readonly zxid: Zxid; readonly write: Operation }[] = [];
-  /** Failures that may be those of several writes. They have changed nothing. */
+  /** Failed transactions that could match several writes. They changed nothing. */
   readonly unclear = new Set<Zxid>();
 
   constructor(operations: readonly Operation[], committed: readonly HistoryEntry[]) {
@@ -61,7 +62,7 @@ export class Attribution {
       else {
         open.delete(write);
         this.writes.set(entry.zxid, write);
-        // Of several alike it is one, and their order is not known.
+        // With several identical candidates, it is unknown which one got this zxid.
         if (candidates.length === 1) this.zxids.set(write, entry.zxid);
       }
     }
@@ -79,7 +80,7 @@ export class Attribution {
 
 const known = new WeakMap<readonly Operation[], { count: number; attribution: Attribution }>();
 
-/** Several checkers ask, at the end of a run. */
+/** Cached, because several checkers call it at the end of a run. */
 export function attributionOf(
   operations: readonly Operation[],
   committed: readonly HistoryEntry[],
@@ -122,7 +123,7 @@ export function hasFailed(txn: Txn): boolean {
   return txn.txns.some(({ type }) => type === OpCode.error);
 }
 
-/** Whether the transaction can be what the write asked for. */
+/** Whether the transaction could be the result of this write. */
 function fits({ request, session }: Operation, txn: Txn): boolean {
   if (txn.type === OpCode.error) return request.type !== OpCode.multi;
   if (txn.type === OpCode.multi) {
@@ -136,7 +137,7 @@ function fits({ request, session }: Operation, txn: Txn): boolean {
   return txn.type === request.type && isOf(request, txn);
 }
 
-/** Whether both speak of the same path and data: data says which request it came from. */
+/** Whether path and data match. The data is unique per request. */
 function isOf(request: Request | MultiOp, txn: Txn | undefined): boolean {
   if (txn === undefined) return false;
   if ('path' in txn && 'path' in request && !txn.path.startsWith(request.path)) return false;

@@ -1,4 +1,4 @@
-/** What a committed transaction says. Several checkers ask that of each, at the end of a run. */
+/** Caches decoded transactions, because several checkers read each one at the end of a run. */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import { type DecodedTxn, decodeTxn } from '../../jute/txns.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Nothing acknowledged is lost: every write that a client was told of is the transaction of that
- * session and cxid among the committed ones, and no request was carried out twice.
+ * Checks durability: every acknowledged write is among the committed transactions with its session
+ * and cxid, and no request was applied twice.
  */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -18,7 +18,7 @@ export function checkDoneOnce(
   const { repeated, zxids } = attributionOf(operations, committed);
   for (const { write, zxid } of repeated) {
     const both = `${formatZxid(zxids.get(write) ?? 0)} and ${formatZxid(zxid)}`;
-    throw new Violation(RULE, `${nameOf(write)} was carried out twice: as ${both}`, write.doneMs);
+    throw new Violation(RULE, `${nameOf(write)} was applied twice: as ${both}`, write.doneMs);
   }
 }
 

@@ -1,4 +1,4 @@
-/** What the journals of an ensemble at rest say was committed, and whether they agree on it. */
+/** Extracts the committed transactions from an idle ensemble's journals and compares them. */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import type { Journal } from '../boards/boards.ts';
@@ -7,8 +7,9 @@ import { decodedOf } from './decoded.ts';
 import { Violation } from './violation.ts';
 
 /**
- * Zab's agreement: where two journals overlap, up to the committed zxid `last`, they hold the same.
- * A journal may end earlier, because a follower applies what a quorum without it has stored.
+ * Zab's agreement property: journals are identical where they overlap, up to the committed zxid
+ * `last`. A journal may end earlier, because a follower can apply transactions that were stored by
+ * a quorum without it.
  */
 export function checkJournalsAgree(journals: ReadonlyMap<number, Journal>, last: Zxid): void {
   for (const [sid, journal] of journals) {
@@ -21,11 +22,13 @@ export function checkJournalsAgree(journals: ReadonlyMap<number, Journal>, last:
         const theirs = others[index] ?? mine;
         if (mine.zxid === theirs.zxid && isSame(mine, theirs)) continue;
         const instead =
-          mine.zxid === theirs.zxid ? 'another with the same zxid' : formatZxid(theirs.zxid);
+          mine.zxid === theirs.zxid
+            ? 'a different one with the same zxid'
+            : formatZxid(theirs.zxid);
         throw new Violation(
           'agreement',
-          `the journal of board ${sid} has transaction ${formatZxid(mine.zxid)} ` +
-            `where that of board ${otherSid} has ${instead}`,
+          `the journal of board ${sid} has transaction ${formatZxid(mine.zxid)} where the ` +
+            `journal of board ${otherSid} has ${instead}`,
         );
       }
     }
@@ -40,7 +43,7 @@ export function committedIn(journals: Iterable<Journal>, last: Zxid): HistoryEnt
   return whole?.entries.filter(({ zxid }) => zxid <= last) ?? null;
 }
 
-/** Apache's server rewrites a failed multi when it applies it, and sends that form in a DIFF. */
+/** ZooKeeper rewrites a failed multi when it applies it, and sends the new form in a DIFF. */
 function isSame(a: HistoryEntry, b: HistoryEntry): boolean {
   if (Buffer.compare(a.txn, b.txn) === 0) return true;
   const [one, other] = [decodedOf(a), decodedOf(b)];

@@ -1,4 +1,4 @@
-/** Names a request so that a reader can find it in the report and in `picket log dump`. */
+/** Formats a request so that it can be found in the report and in `picket log dump`. */
 import { OpCode } from '../../core/request/op-code.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { Operation } from '../clients/history.ts';

@@ -1,11 +1,11 @@
-/** What a checker throws when a run has broken its rule. */
+/** Thrown by a checker when a run violates its rule. */
 
 export class Violation extends Error {
   /** The checker's name. */
   readonly rule: string;
-  /** What contradicts the rule. */
+  /** A description of the violation. */
   readonly text: string;
-  /** When a client saw it, if one did. */
+  /** When a client observed the violation, if one did. */
   readonly atMs: number | undefined;
 
   constructor(rule: string, text: string, atMs?: number) {

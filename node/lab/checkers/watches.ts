@@ -1,9 +1,9 @@
 /**
- * Watches. A read with a watch registers it at the zxid of its answer, for one event on that
- * connection; the changes that the transactions made (`Answers`) say which events are due, and the
- * client must have got just these, in the order of their zxids, each before any answer that shows
- * what it tells of. Only the end of a connection takes events away; the client may set its watches
- * again on the next one (`restored.ts`). Who may not read a znode hears nothing of it.
+ * Checks watch delivery. A read registers a one-shot watch on its connection at the zxid of its
+ * response. The committed changes (`Answers`) determine which events are due. The client must
+ * receive exactly those events, in zxid order, each before any response that reflects the change.
+ * Events may be lost only when the connection closes; the client may then restore its watches on
+ * the next connection (`restored.ts`). A client without read permission receives no event.
  */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -20,7 +20,7 @@ const RULE = 'watches';
 
 type Outcomes = Pick<Answers, 'changes' | 'restored'>;
 
-/** What happened on one connection. */
+/** The responses and events on one connection. */
 interface Story {
   readonly client: string;
   readonly replies: Operation[];
@@ -58,29 +58,29 @@ export class Watches {
 
 function checkStory({ client, replies, events: all }: Story, results: Outcomes): void {
   const due = dueOf(replies, results);
-  // Watches are set again first of all. Without the answer nobody knows as of when.
+  // setWatches is sent first. Without its response, the zxid at which it applied is unknown.
   const isAnswered = replies.some(({ request }) => request.type === OpCode.setWatches);
   const events = isAnswered ? all : all.filter(({ zxid }) => zxid !== -1);
   for (const [index, event] of events.entries()) {
     const { type, path, zxid } = event;
-    // Of one transaction the events may come in any order.
+    // Events of the same transaction may arrive in any order.
     let found = index;
     while (found < due.length && !isSame(due[found], event)) found += 1;
-    if (found === due.length) fail(client, event, 'was not due');
+    if (found === due.length) fail(client, event, 'was not expected');
     const skipped = due[index];
     if (skipped === undefined) continue;
-    if (skipped.zxid !== zxid) fail(client, skipped, `was left out before ${formatZxid(zxid)}`);
+    if (skipped.zxid !== zxid) fail(client, skipped, `was skipped before ${formatZxid(zxid)}`);
     due.splice(found, 1);
     due.splice(index, 0, { type, path, zxid });
   }
-  // Before an answer all that it shows has been told.
+  // Each event must arrive before any response that reflects its change.
   let told = 0;
   for (const { outcome, order = 0 } of replies) {
     if (!('zxid' in outcome)) continue;
     while ((events[told]?.order ?? Infinity) < order) told += 1;
     const next = due[told];
     if (next !== undefined && next.zxid <= outcome.zxid) {
-      fail(client, next, `was not told before an answer of ${formatZxid(outcome.zxid)}`);
+      fail(client, next, `was not delivered before a response at ${formatZxid(outcome.zxid)}`);
     }
   }
 }
@@ -89,7 +89,7 @@ function isSame(due: Due | undefined, { type, path, zxid }: SeenEvent): boolean 
   return due?.zxid === zxid && due.type === type && due.path === path;
 }
 
-/** The events that fall due on a connection, in order. */
+/** The events expected on a connection, in order. */
 function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): Due[] {
   const who = replies[0]?.session.who ?? NOBODY;
   const data = new Set<string>();
@@ -118,7 +118,7 @@ function dueOf(replies: readonly Operation[], { changes, restored }: Outcomes): 
   return due;
 }
 
-/** The index of the first change behind `zxid`. */
+/** The index of the first change after `zxid`. */
 function firstAfter(changes: readonly Change[], zxid: Zxid): number {
   let low = 0;
   let high = changes.length;
@@ -151,14 +151,14 @@ function fire(change: Change, data: Set<string>, child: Set<string>, who: Who, d
     if (data.delete(path)) tell(EventType.created, path, acl);
   } else {
     const hadData = data.delete(path);
-    // Who watches both hears of the end once.
+    // A client with both a data watch and a child watch gets one deletion event.
     if (child.delete(path) || hadData) tell(EventType.deleted, path, acl);
   }
   const above = parentOf(path);
   if (child.delete(above)) tell(EventType.children, above, aclAbove);
 }
 
-/** Where the answer to a read has registered a watch, if it did. */
+/** The set in which this read registered a watch; null if it registered none. */
 function setOf(
   { request, outcome }: Operation,
   data: Set<string>,

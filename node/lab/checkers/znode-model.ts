@@ -1,7 +1,7 @@
 /**
- * ZooKeeper's tree as its documentation describes it, as plainly as it can be written and with
- * nothing of the product's in it: it carries requests out one after the other and says what each is
- * to be answered. Who may do what stands in access-model.ts.
+ * A minimal model of the data tree, written from ZooKeeper's documentation and independent of the
+ * server code. It executes requests sequentially and returns the expected response to each.
+ * Permissions are modeled in access-model.ts.
  */
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -18,7 +18,7 @@ import { isAllowed, May, storedFor } from './access-model.ts';
 export interface ModelZnode extends Omit<Stat, 'dataLength' | 'numChildren'> {
   readonly data: Data;
   readonly acl: AclList;
-  /** Children ever created: the next sequence number. */
+  /** The number of children ever created, which is the next sequence number. */
   readonly creates: number;
 }
 
@@ -29,26 +29,26 @@ export interface ModelResult {
   readonly results?: readonly ModelResult[];
 }
 
-/** As a watch sees it. */
+/** A change that can trigger watches. */
 export interface Change {
   readonly type: 'created' | 'deleted' | 'changed';
   readonly path: string;
   readonly zxid: Zxid;
-  /** Who may hear of it: of the znode, and of the one above it. */
+  /** The ACLs of the znode and of its parent, which determine who receives the event. */
   readonly acl?: AclList;
   readonly aclAbove?: AclList;
 }
 
-/** Where and when a request is carried out. */
+/** The session, zxid and time with which a request executes. */
 export interface Moment {
   readonly session: SessionId;
   readonly zxid: Zxid;
   readonly timeMs: number;
-  /** Who asks; nobody in particular unless said. */
+  /** The identity of the client. Default: anonymous. */
   readonly who?: Who;
 }
 
-/** The owners that are no sessions: a container has this one. */
+/** Special ephemeralOwner values that mark containers and TTL znodes. */
 const CONTAINER = SessionId.fromBigInt(1n << 63n);
 const TTL = 0xffn << 56n;
 const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
@@ -56,7 +56,7 @@ const OPEN: AclList = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 export class ZnodeModel {
   readonly nodes = new Map<string, ModelZnode>();
   readonly children = new Map<string, Set<string>>();
-  /** Live ones. */
+  /** Open sessions. */
   readonly sessions = new Set<string>();
   changes: Change[] = [];
   private undo: (() => void)[] = [];
@@ -68,7 +68,7 @@ export class ZnodeModel {
       this.children.set(path, new Set());
       if (path !== '/') this.children.get(parentOf(path))?.add(nameOf(path));
     }
-    // A tree begins with these children and has never counted them.
+    // The initial children are not counted in cversion.
     for (const path of ['/', '/zookeeper']) {
       const node = this.nodes.get(path);
       const count = this.children.get(path)?.size ?? 0;
@@ -81,7 +81,7 @@ export class ZnodeModel {
     if (node === undefined) return undefined;
     const { data, creates: _, acl: __, ...stat } = node;
     const numChildren = this.children.get(path)?.size ?? 0;
-    // What marks a container or a TTL znode is not shown.
+    // The stat hides the owner values that mark containers and TTL znodes.
     const ephemeralOwner = isSession(node.ephemeralOwner) ? node.ephemeralOwner : NO_SESSION;
     return { ...stat, ephemeralOwner, dataLength: data?.length ?? 0, numChildren };
   }
@@ -104,7 +104,7 @@ export class ZnodeModel {
       case OpCode.setAcl:
         return this.setAcl(request, moment);
       default:
-        throw new Error(`the model knows no write of type ${request.type}`);
+        throw new Error(`the model does not support writes of type ${request.type}`);
     }
   }
 
@@ -115,13 +115,14 @@ export class ZnodeModel {
     this.sessions.delete(`${moment.session}`);
   }
 
-  /** The leader's own: null, or why this znode must not go. */
+  /** Deletes a container or TTL znode. Returns the reason if it must not be deleted, else null. */
   expire(path: string, moment: Moment): string | null {
     const node = this.nodes.get(path);
-    if (node === undefined) return 'is not there';
+    if (node === undefined) return 'does not exist';
     if (this.childrenOf(path).size > 0) return 'has children';
-    if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner)) return 'is to stay';
-    if (node.ephemeralOwner.equals(CONTAINER) && node.creates === 0) return 'was never used';
+    if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner))
+      return 'is neither a container nor a TTL znode';
+    if (node.ephemeralOwner.equals(CONTAINER) && node.creates === 0) return 'never had children';
     this.undo = [];
     this.drop(path, moment);
     return null;
@@ -290,7 +291,7 @@ function fresh({ zxid, timeMs }: Moment, data: Data, acl: AclList): ModelZnode {
   };
 }
 
-/** Of an operation in a multi whose operation number `failedAt` has failed. */
+/** The error code of operation `index` in a multi that failed at operation `failedAt`. */
 function errOf(index: number, failedAt: number, err: number): number {
   if (index < failedAt) return ErrorCode.ok;
   return index === failedAt ? err : ErrorCode.runtimeInconsistency;

@@ -1,4 +1,4 @@
-/** The record of a successful reply, by the request that it answers. */
+/** Decodes the body of a successful reply according to the type of its request. */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { Request } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';

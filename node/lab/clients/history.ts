@@ -1,4 +1,4 @@
-/** What the clients of a run asked and heard, in order: the evidence that the checkers judge. */
+/** The ordered history of all client requests, responses and events. Input to the checkers. */
 import type { Request } from '../../core/request/requests.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -10,14 +10,14 @@ export interface SessionRecord {
   readonly id: SessionId;
   readonly timeoutMs: number;
   readonly sinceMs: number;
-  /** On each connection of the session. */
+  /** The identity used on every connection of the session. */
   readonly who?: Who;
   end: { readonly how: 'closed' | 'expired'; readonly atMs: number } | null;
 }
 
 export type Outcome =
   | { readonly type: 'pending' }
-  /** The connection ended before a reply. */
+  /** The connection closed before a reply arrived. */
   | { readonly type: 'unknown' }
   | { readonly type: 'ok'; readonly zxid: Zxid; readonly result: ReplyBody }
   | { readonly type: 'error'; readonly zxid: Zxid; readonly err: number };
@@ -25,16 +25,16 @@ export type Outcome =
 export interface Operation {
   readonly client: string;
   readonly session: SessionRecord;
-  /** Of the client: counts up with every connection. */
+  /** A per-client counter that increases with every connection. */
   readonly connection: number;
   readonly xid: number;
   readonly request: Request;
   readonly invokedMs: number;
-  /** The last zxid the session had seen when it asked. */
+  /** The last zxid that the session had seen when the request was sent. */
   readonly seenZxid: Zxid;
-  /** When the reply came, or the connection ended. */
+  /** When the reply arrived or the connection closed. */
   doneMs: number;
-  /** Counts replies and events of all clients in the order in which they came. */
+  /** The position in the arrival order of all clients' replies and events. */
   order?: number;
   outcome: Outcome;
 }
@@ -57,10 +57,10 @@ export interface ConnectionRecord {
   readonly atMs: number;
 }
 
-/** A connection with a session that ended without the client's doing. */
+/** An established connection that closed without the client requesting it. */
 export interface Loss {
   readonly client: string;
-  /** Its address. */
+  /** The address of the server. */
   readonly server: string;
   readonly sinceMs: number;
   readonly atMs: number;
@@ -70,11 +70,11 @@ export class ClientHistory {
   readonly operations: Operation[] = [];
   readonly sessions: SessionRecord[] = [];
   readonly events: SeenEvent[] = [];
-  /** What no client may ever see. */
+  /** Protocol violations that clients observed. */
   readonly problems: string[] = [];
   readonly connections: ConnectionRecord[] = [];
   readonly losses: Loss[] = [];
-  /** Hears of every reply in the moment in which it comes. */
+  /** Called for every reply as it arrives. */
   onReply: ((operation: Operation) => void) | null = null;
   private lastOrder = 0;
 

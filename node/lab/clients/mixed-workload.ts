@@ -1,6 +1,6 @@
 /**
- * The workload of most scenarios. Recording clients fight over a few znodes with random requests,
- * and add entries to a ledger, which shows a lost write even where no journal can be read.
+ * The workload of most scenarios. Recording clients contend for a few znodes with random requests.
+ * They also append entries to a ledger, which reveals lost writes even if no journal is readable.
  */
 import net from 'node:net';
 import { createRequest } from '../../client/create-request.ts';
@@ -19,14 +19,14 @@ import { RecordingClient } from './recording-client.ts';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS = 3000;
-/** Of all clients together. */
+/** The interval for all clients combined. */
 const LEDGER_EVERY_MS = 50;
 const PENDING_MAX = 32;
 
 type Pace = Pick<RandomRequestsOptions, 'thinkMaxMs' | 'window'>;
 
 export const MIXED = workloadOf('mixed', { thinkMaxMs: 100, window: 4 });
-/** Some write is on its way at nearly every moment. */
+/** Keeps a write in flight almost all the time. */
 export const BUSY = workloadOf('busy', { thinkMaxMs: 20, window: 8 });
 
 function workloadOf(name: string, pace: Pace): Workload {
@@ -70,7 +70,7 @@ class MixedClients implements RunningWorkload {
 
   async finish(): Promise<WorkloadResult> {
     const { stage, clients, history } = this;
-    // Others go on writing until each client is back, so that it has something to catch up with.
+    // Keep writing until every client has reconnected, so that each has something to catch up on.
     const areBack = await this.askAll({ type: OpCode.sync, path: OWN_ZNODE });
     this.requests.end();
     this.isWriting = false;
@@ -90,7 +90,7 @@ class MixedClients implements RunningWorkload {
     for (const client of this.clients) client.stop();
   }
 
-  /** Each client sends the request until it has an answer. Null if one gets none. */
+  /** Each client retries the request until it gets a response. Null on timeout. */
   private askAll(request: Request): Promise<boolean | null> {
     let sent: (Operation | null)[] = [];
     return this.stage.until(this.stage.patienceMs, () => {
@@ -108,7 +108,7 @@ class MixedClients implements RunningWorkload {
       const client = this.clients[entry % this.clients.length];
       if (client !== undefined && client.pending < PENDING_MAX)
         client.request(createRequest(OpCode.create2, `${LEDGER}/n`, `${entry}`, { flags }));
-      // By itself a client looks only when a ping is due, which may be too late for its session.
+      // The client itself checks only when a ping is due, which may be too late for its session.
       if (client?.isServerSilent) client.move();
       await this.stage.pause(LEDGER_EVERY_MS);
     }
@@ -133,7 +133,7 @@ class MixedClients implements RunningWorkload {
         later: (delayMs, action) => setTimeout(action, delayMs).unref(),
         connect: (server) => {
           const address = addresses.get(server);
-          invariant(address !== undefined, 'a client dials a board of the lab');
+          invariant(address !== undefined, 'clients connect only to lab boards');
           return net.connect({ ...address, noDelay: true });
         },
       },

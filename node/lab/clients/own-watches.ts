@@ -1,4 +1,4 @@
-/** The watches that a client believes to have, so that it can set them again elsewhere. */
+/** Tracks a client's watches, so that it can restore them on another connection. */
 import { OpCode } from '../../core/request/op-code.ts';
 import type { SetWatchesRequest } from '../../core/request/requests.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -17,7 +17,7 @@ export class OwnWatches {
     if (request.type === OpCode.getChildren || request.type === OpCode.getChildren2) {
       if (isThere) this.child.add(request.path);
     } else if (isThere) this.data.add(request.path);
-    // Who may not read it has no watch either.
+    // Only NoNode sets an exists watch; NoAuth does not.
     else if (request.type === OpCode.exists && outcome.type === 'error' && outcome.err === -101) {
       this.exist.add(request.path);
     }

@@ -1,6 +1,6 @@
 /**
- * What the clients of a run ask for: a few znodes that all of them fight over, sequential and
- * ephemeral ones, multis, reads with and without watches, a sync now and then.
+ * Generates random client requests: writes to a few contended znodes, sequential and ephemeral
+ * creates, multis, reads with and without watches, and an occasional sync.
  */
 import type { Prng } from '../../core/prng.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -14,16 +14,16 @@ const SEQUENTIAL_MAX = 200;
 
 export interface RandomRequestsOptions {
   readonly thinkMaxMs: number;
-  /** Requests that a client may have in flight. */
+  /** The maximum number of requests in flight per client. */
   readonly window: number;
   readonly dataBytesMax: number;
-  /** The znode below which the clients work, if not the root of the tree. */
+  /** The znode under which the clients work. Default: the root. */
   readonly root?: string;
-  /** Otherwise a client closes its session now and then. */
+  /** If not set, clients occasionally close their sessions. */
   readonly keepsSessions?: boolean;
 }
 
-/** What became of one of two such requests with the same number can be told from the tree. */
+/** Drops the version check, so that the tree shows which of two requests with one xid applied. */
 function unconditional(request: Request): Request {
   return 'version' in request ? { ...request, version: -1 } : request;
 }
@@ -56,7 +56,7 @@ export class RandomRequests {
     this.queue = root + SEQUENCE_PARENT;
   }
 
-  /** No further requests. */
+  /** Stops generating requests. */
   end(): void {
     this.isOver = true;
   }
@@ -65,7 +65,7 @@ export class RandomRequests {
     client.surroundings.later(client.prng.below(this.thinkMaxMs), () => this.act(client));
   }
 
-  /** Everything as it is in the end. */
+  /** Reads the final state of every znode. */
   lookAround(client: RecordingClient): void {
     for (const path of this.paths()) {
       client.request({ type: OpCode.exists, path, watch: false });
@@ -92,7 +92,7 @@ export class RandomRequests {
     client.surroundings.later(1 + prng.below(this.thinkMaxMs), () => this.act(client));
   }
 
-  /** What goes together goes at once, even if there is one more in flight then. */
+  /** The returned requests are sent together, even if that exceeds the window. */
   protected requests(prng: Prng): readonly Request[] {
     return [this.next(prng)];
   }
@@ -107,7 +107,7 @@ export class RandomRequests {
       case 2:
         return this.create(path, CreateMode.ephemeral);
       case 3:
-        // They stay, and every list of them is kept for the checkers.
+        // Limit these znodes: they are never deleted, and the history keeps every child list.
         this.sequential += 1;
         if (this.sequential > SEQUENTIAL_MAX) return this.setData(path, -1);
         return this.create(`${this.queue}/n-`, CreateMode.persistentSequential);
@@ -158,11 +158,11 @@ export class RandomRequests {
     return { type: OpCode.setData, path, data: this.data(), version } as const;
   }
 
-  /** Says which request it came from. */
+  /** Data that uniquely identifies its request. */
   protected data(): Uint8Array {
     this.serial += 1;
     const text = `${this.serial} `;
-    // Sizes are spread without a draw.
+    // Vary the size without consuming a random number.
     const length = (this.serial * 7919) % this.dataBytesMax;
     return Buffer.alloc(Math.max(text.length, length), text);
   }

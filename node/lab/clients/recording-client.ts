@@ -1,7 +1,7 @@
 /**
- * The client of the lab and the simulator: one session after the other, taken from server to server
- * over connections that break, with requests in flight. It keeps everything that it asked and heard
- * in its history, and judges nothing: that is for the checkers.
+ * The client used by the lab and the simulator. It pipelines requests, moves its session to another
+ * server when a connection breaks, and opens a new session when the old one ends. It records all
+ * requests, responses and events in a history for the checkers.
  */
 import type { Prng } from '../../core/prng.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -28,7 +28,7 @@ const PING_XID = -2;
 const AUTH_XID = -4;
 const SET_WATCHES_XID = -8;
 
-/** Time and network of a client: real ones in the lab, simulated ones in the simulator. */
+/** A client's clock and network: real in the lab, simulated in the simulator. */
 export interface Surroundings {
   nowMs(): number;
   later(delayMs: number, action: () => void): void;
@@ -40,24 +40,24 @@ export interface RecordingClientOptions {
   readonly address: string;
   readonly surroundings: Surroundings;
   readonly prng: Prng;
-  /** As `Surroundings.connect` takes them. */
+  /** Addresses in the format of `Surroundings.connect`. */
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   readonly history: ClientHistory;
-  /** `name:password`, which it proves on each connection. */
+  /** `name:password`, sent as digest authentication on each connection. */
   readonly credentials?: string | undefined;
-  /** On a new connection it sets the watches again that it had, as ZooKeeper's own clients do. */
+  /** Restore watches on each new connection, as ZooKeeper's clients do. */
   readonly restoresWatches?: boolean;
-  /** It numbers its requests from 1 on each connection, whatever the session. */
+  /** Restart xids at 1 on each connection, even within a session. */
   readonly countsAnew?: boolean;
-  /** The client may send another request. */
+  /** Called when the client may send another request. */
   readonly onIdle?: () => void;
   readonly onConnection?: (state: 'connected' | 'disconnected' | 'expired', server: string) => void;
-  /** Hears of a request when it is sent; what it returns hears how the request ends. */
+  /** Called when a request is sent. The returned callback receives the outcome. */
   readonly onRequest?: (operation: Operation) => (outcome: Outcome) => void;
-  /** The servers are tried in turn from this index; without it, at random. */
+  /** Try servers round-robin from this index. Default: random order. */
   readonly firstServer?: number;
-  /** For connection and handshake together. */
+  /** Covers both the connection and the handshake. */
   readonly connectTimeoutMs?: number;
 }
 
@@ -73,7 +73,7 @@ export class RecordingClient {
   private password = new Uint8Array(PASSWORD_BYTES);
   private isEstablished = false;
   private lastZxid: Zxid = 0;
-  /** Of answers, not of events: what changed with them may not all have been told. */
+  /** Counts responses only: after one event, others of the same zxid may still be undelivered. */
   private answeredZxid: Zxid = 0;
   private readonly watches = new OwnWatches();
   private readonly who: Who;
@@ -103,13 +103,13 @@ export class RecordingClient {
     return this.isEstablished;
   }
 
-  /** After two thirds of the session timeout, ZooKeeper's clients give a server up. */
+  /** ZooKeeper's clients abandon a server after two thirds of the session timeout. */
   get isServerSilent(): boolean {
     if (!this.isEstablished || this.session === null) return false;
     return this.surroundings.nowMs() - this.lastHeardMs > (this.session.timeoutMs * 2) / 3;
   }
 
-  /** It has hung up for good. */
+  /** True after `stop`. */
   get hasLeft(): boolean {
     return this.isStopped;
   }
@@ -122,7 +122,7 @@ export class RecordingClient {
     return this.options.countsAnew === true;
   }
 
-  /** The session as this client knows it; null before the first and after an expiry. */
+  /** The current session; null before the first one and after an expiry. */
   get sessionId(): SessionId | null {
     return this.session?.id ?? null;
   }
@@ -135,20 +135,20 @@ export class RecordingClient {
     this.connect();
   }
 
-  /** Hangs up for good; the session is left to expire. */
+  /** Disconnects permanently and lets the session expire. */
   stop(): void {
     this.isStopped = true;
     this.disconnect();
   }
 
-  /** Hangs up and goes to another server. */
+  /** Disconnects and reconnects to another server. */
   move(): void {
     if (this.socket === null) return;
     this.disconnect();
     this.reconnectSoon();
   }
 
-  /** Sends a request; its fate stands in the history. */
+  /** Sends a request. Its outcome is recorded in the history. */
   request(request: Request): Operation | null {
     if (!this.isEstablished || this.socket === null || this.session === null) return null;
     if (this.isClosing) return null;
@@ -243,7 +243,7 @@ export class RecordingClient {
     this.socket = null;
     this.isEstablished = false;
     socket?.destroy();
-    // Nobody will ever say what became of these.
+    // The outcome of the requests in flight will never be known.
     for (const { operation, onEnd } of this.inFlight.splice(0)) {
       operation.outcome = { type: 'unknown' };
       operation.doneMs = this.surroundings.nowMs();
@@ -266,7 +266,7 @@ export class RecordingClient {
     this.session = null;
     this.password = new Uint8Array(PASSWORD_BYTES);
     this.isClosing = false;
-    // A new session is a new client: it has seen nothing.
+    // A new session starts without any state from the previous one.
     this.lastZxid = 0;
     this.answeredZxid = 0;
     this.watches.clear();
@@ -308,7 +308,7 @@ export class RecordingClient {
     this.pingLater(connection, timeoutMs);
   }
 
-  /** What has to be said on each connection before anything else. */
+  /** Sends the requests that must come first on each connection: auth and setWatches. */
   private introduce(session: SessionRecord): void {
     const { credentials, restoresWatches, countsAnew } = this.options;
     if (countsAnew === true) this.nextXid = 1;
@@ -339,7 +339,8 @@ export class RecordingClient {
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === PING_XID) return;
     if (xid === AUTH_XID) {
-      if (err !== 0) this.history.problems.push(`${this.name} was told ${err} for who it is`);
+      if (err !== 0)
+        this.history.problems.push(`${this.name} failed to authenticate with error ${err}`);
       return;
     }
     if (xid === WATCHER_EVENT_XID) {
@@ -354,7 +355,7 @@ export class RecordingClient {
     const { operation, onEnd } = this.inFlight.shift() ?? {};
     if (operation === undefined || operation.xid !== xid) {
       this.history.problems.push(
-        `${this.name} at ${nowMs}: reply ${xid} where ${operation?.xid ?? 'none'} was due`,
+        `${this.name} at ${nowMs}: got reply ${xid}, expected ${operation?.xid ?? 'none'}`,
       );
       this.lost();
       return;

@@ -1,9 +1,9 @@
-/** Who a recording client is: where it is, and the user that it can prove to be, if any. */
+/** The identity of a recording client for ACL checks: its address and optional digest user. */
 import { createHash } from 'node:crypto';
 
 export interface Who {
   readonly address: string;
-  /** As it stands in access control lists: the name and a hash. */
+  /** In ACL format: `name:hash`. */
   readonly user: string | null;
 }
 

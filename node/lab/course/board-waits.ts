@@ -1,4 +1,4 @@
-/** Lets a demonstration that directs the boards itself wait for their states. */
+/** Helpers for course workloads that control the boards directly and wait for their states. */
 import { BoardsError } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
 import { eventsOf } from '../report/spans.ts';
@@ -9,7 +9,7 @@ export function stateOf({ events }: Stage, board: number | undefined): BoardStat
   return eventsOf(events, 'board').findLast((it) => it.board === board)?.state;
 }
 
-/** The last transaction that the board has applied; 0 if it does not serve. */
+/** The last zxid that the board has applied; 0 if it is not serving. */
 export async function zxidOf(stage: Stage, board: number): Promise<number> {
   return Number(/^Zxid: (\w+)$/m.exec(await stage.askWord(board, 'srvr'))?.[1] ?? 0);
 }
@@ -24,13 +24,13 @@ export async function awaitState(
   );
 }
 
-/** Aborts the run if `what` does not come about. */
+/** Aborts the run if `what` does not happen within the timeout. */
 export async function waitFor<T>(
   stage: Stage,
   what: string,
   look: () => Maybe<T> | Promise<Maybe<T>>,
 ): Promise<T> {
   const found = await stage.until(stage.patienceMs, look);
-  if (found === null) throw new BoardsError(`the lab waited in vain for ${what}`);
+  if (found === null) throw new BoardsError(`timed out waiting for ${what}`);
   return found;
 }

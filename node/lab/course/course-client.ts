@@ -1,6 +1,6 @@
 /**
- * A client of a demonstration. Its requests go into the record of the run, and it takes a new
- * session when its session has expired.
+ * The client of the course workloads. It records its requests in the run record and opens a new
+ * session after an expiry.
  */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -17,14 +17,14 @@ export class CourseClient {
   private readonly boards: readonly number[] | undefined;
   private session: ZooKeeperClient | undefined;
 
-  /** Without `boards` it uses any board. */
+  /** Without `boards`, the client connects to any board. */
   constructor(stage: Stage, name: string, boards?: readonly number[]) {
     this.stage = stage;
     this.name = name;
     this.boards = boards;
   }
 
-  /** Null if no answer came: a write may then have happened or not. Rejects with a refusal. */
+  /** Null if there was no response, so a write may or may not have applied. Rejects on errors. */
   async attempt<T>(type: TimedRequest['type'], call: Call<T>): Promise<T | null> {
     try {
       if (this.session === undefined || this.session.state === 'CLOSED') {
@@ -41,11 +41,11 @@ export class CourseClient {
     }
   }
 
-  /** Repeats the request until it is answered, so it must be safe to repeat. */
+  /** Retries until there is a response, so the request must be idempotent. */
   async insist<T>(type: TimedRequest['type'], call: Call<T>): Promise<T> {
     const boxed: Call<{ value: T }> = async (session) => ({ value: await call(session) });
     const answer = await this.stage.until(this.stage.patienceMs, () => this.attempt(type, boxed));
-    if (answer === null) throw new BoardsError(`${this.name} got no answer from the boards`);
+    if (answer === null) throw new BoardsError(`${this.name} got no response from the boards`);
     return answer.value;
   }
 
@@ -56,7 +56,7 @@ export class CourseClient {
     );
   }
 
-  /** The znode's data after all writes that have been acknowledged; undefined if it is missing. */
+  /** Reads the znode after a sync. Undefined if it does not exist. */
   latest(path: string): Promise<string | undefined> {
     const read: Call<string> = async (zk) => {
       await zk.sync('/');
@@ -70,7 +70,7 @@ export class CourseClient {
   }
 }
 
-/** Undefined if the request is refused with `code`. */
+/** Resolves to undefined if the request fails with `code`. */
 export async function unless<T>(code: ErrorCode, answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;

@@ -1,6 +1,6 @@
 /**
- * The workload `digests`: gives stopped boards a wrong value under right checksums, as faulty
- * memory would, and looks whether the comparison of digests catches them.
+ * The `digests` workload: corrupts a value on stopped boards but keeps the checksums valid, as
+ * faulty memory would, and checks that the digest comparison detects it.
  */
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import type { Finding } from '../record.ts';
@@ -28,14 +28,14 @@ export const DIGESTS: Workload = {
   promises: [IS_CAUGHT, NONE_LOST],
   steps: [FALSIFY, AWAIT_VERDICT],
   writesSeldom: true,
-  localOnly: "changes a peer's files",
+  localOnly: "modifies a server's files",
   async start(stage) {
     const client = new CourseClient(stage, 'client');
     await client.create(ZNODE, RIGHT);
     await client.close();
     const before = await valuesOf(stage);
     const falsified: number[] = [];
-    let whyNot = 'No board was given a wrong value: stop one before that step.';
+    let whyNot = 'No board was given a wrong value: stop a board before that step.';
     return {
       async step(sentence) {
         if (sentence === AWAIT_VERDICT) return await awaitComparison(stage, falsified);
@@ -61,15 +61,16 @@ export const DIGESTS: Workload = {
             String(board),
             String(before.get(board)),
             falsified.includes(board) ? WRONG : '–',
-            stop === undefined ? '–' : `at ${moment(stop.atMs)}`,
+            stop === undefined ? '–' : `${moment(stop.atMs)}`,
             String(after.get(board)),
           ];
         });
         const title = `${ZNODE} on each board`;
         const caption =
-          'Each board tells the leader a digest, a hash of all its data. A board whose digest ' +
-          "differs from the majority's stops, and takes the leader's data when it starts again.";
-        const columns = ['Board', 'Read first', 'Changed to', 'Stopped itself', 'Read last'];
+          'Each board sends the leader a digest, which is a hash of all its data. A board ' +
+          "whose digest differs from the majority's halts, and copies the leader's data when " +
+          'it restarts.';
+        const columns = ['Board', 'Initial value', 'Changed to', 'Halted at', 'Final value'];
         return {
           findings: { [IS_CAUGHT]: judgeStops(falsified, caught), [NONE_LOST]: judgeValues(after) },
           falsified,
@@ -80,7 +81,7 @@ export const DIGESTS: Workload = {
   },
 };
 
-/** Waits until all wrong boards have stopped, or a right one that they have outvoted. */
+/** Waits until all corrupted boards have halted, or they have outvoted a correct board. */
 async function awaitComparison(stage: Stage, falsified: readonly number[]): Promise<void> {
   await stage.until(stage.patienceMs, () => {
     const caught = caughtOn(stage).map(({ board }) => board);
@@ -107,15 +108,17 @@ function caughtOn({ events }: Stage): EventOf<'board'>[] {
 function judgeStops(falsified: readonly number[], caught: readonly EventOf<'board'>[]): Finding {
   const objections = falsified
     .filter((board) => !caught.some((it) => it.board === board))
-    .map((board) => `Board ${board} went on with the wrong value.`);
-  const stops = caught.map((it) => `Board ${it.board} stopped at ${moment(it.atMs)}.`);
+    .map((board) => `Board ${board} kept running with the wrong value.`);
+  const stops = caught.map((it) => `Board ${it.board} halted at ${moment(it.atMs)}.`);
   return findingOf(falsified.length, objections, stops.join(' '));
 }
 
 function judgeValues(values: ReadonlyMap<number, string>): Finding {
   const objections = [...values]
     .filter(([, value]) => value !== RIGHT)
-    .map(([board, value]) => `On board ${board}, ${ZNODE} is ${value}; ${RIGHT} was stored.`);
+    .map(
+      ([board, value]) => `On board ${board}, ${ZNODE} is ${value}, but the client wrote ${RIGHT}.`,
+    );
   const proof = `At the end, ${ZNODE} is ${RIGHT} on all ${values.size} boards.`;
   return { ...findingOf(values.size, objections, proof), isAboutLoss: true };
 }

@@ -1,6 +1,6 @@
 /**
- * The workload `election`: brings three boards into the textbook's position, in which board 1 has
- * logged six transactions and the others five, and lets them elect.
+ * The `election` workload: sets up the textbook case, in which board 1 has logged six transactions
+ * and the other boards five, and then triggers an election.
  */
 import { counterOf } from '../../core/zxid.ts';
 import type { Finding } from '../record.ts';
@@ -23,11 +23,11 @@ const COMMON_COUNTER = 5;
 export const ELECTION: Workload = {
   name: 'election',
   hearsVotes: true,
-  localOnly: 'overhears votes',
+  localOnly: 'captures election messages',
   promises: [BEST_WINS, ONLY_BETTER, NONE_LOST],
   steps: [MAKE_LEADER, ELECT],
   writesSeldom: true,
-  // `makeLeader` needs a minority that becomes a majority with one more board.
+  // `makeLeader` needs a minority that is exactly one board short of a majority.
   needs: (boards) =>
     boards.length > 1 && boards.length % 2 === 1 && !boards.some(({ isObserver }) => isObserver)
       ? null
@@ -43,7 +43,7 @@ export const ELECTION: Workload = {
       },
       async finish() {
         const found = Number(await script.client.latest(ZNODE));
-        const unheard = notTried(`Only the election of the step "${ELECT}" is judged.`);
+        const unheard = notTried(`Only the election in the step "${ELECT}" is checked.`);
         const findings = {
           [BEST_WINS]: ballot === null ? unheard : judgeWinner(ballot),
           [ONLY_BETTER]: ballot === null ? unheard : judgeChanges(ballot),
@@ -55,9 +55,9 @@ export const ELECTION: Workload = {
   },
 };
 
-/** The counter may be ahead: the write that began the election may have been stored, too. */
+/** The counter may be ahead, because the unacknowledged last write may have been committed. */
 export function judgeCounter(acknowledged: number, found: number): Finding {
-  const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and ends at ${found}.`;
+  const fact = `${ZNODE} was acknowledged up to ${acknowledged}, and its final value is ${found}.`;
   return {
     ...findingOf(acknowledged, found >= acknowledged ? [] : [fact], fact),
     isAboutLoss: true,
@@ -74,7 +74,7 @@ class Script {
     this.client = new CourseClient(stage, 'client', [1]);
   }
 
-  /** A minority misses a write. Then it meets nobody but `board`, which has that write. */
+  /** Makes a minority miss a write, then leaves it alone with `board`, which has that write. */
   async makeLeader(board: number): Promise<void> {
     const { stage } = this;
     if ((await this.settledLeader()) === board) return;
@@ -104,7 +104,7 @@ class Script {
     }
     const heal = await stage.inject({ kind: 'partition', groups: boards.map((sid) => [sid]) });
     if (heal === null) return null;
-    stage.note(`Board ${ahead} logs one more write, which cannot reach the others`);
+    stage.note(`Board ${ahead} logs one more write, which does not reach the other boards`);
     const next = String(this.acknowledged + 1);
     const lone = this.client.attempt('write', (zk) => zk.setData(ZNODE, next));
     const [ballot] = await Promise.all([this.meet(heal), lone]);

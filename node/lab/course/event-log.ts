@@ -1,6 +1,6 @@
 /**
- * A log of clock events in znodes, for replicated state machines. Any number of clocks append to
- * it, the ensemble decides the order, and an event that is sent again is not appended again.
+ * A log of clock events stored in znodes, for replicated state machines. Any number of clocks can
+ * append to it. The ensemble orders the events and rejects duplicates.
  */
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -13,7 +13,7 @@ const EVENTS = '/events';
 
 export interface ClockEvent {
   readonly clock: number;
-  /** Each clock counts its events from 1. */
+  /** Each clock numbers its events from 1. */
   readonly tick: number;
   readonly input: string;
 }
@@ -23,8 +23,8 @@ export async function addClock(client: CourseClient, clock: number): Promise<voi
 }
 
 /**
- * True once the event is in the log; false if it has to be sent again. The version of the clock's
- * znode counts its events, so the ensemble refuses one that it has already.
+ * Returns true once the event is in the log, and false if it must be resent. The version of the
+ * clock's znode counts its events, so a duplicate fails the version check.
  */
 export async function append(client: CourseClient, event: ClockEvent): Promise<boolean> {
   const { clock, tick, input } = event;
@@ -42,12 +42,12 @@ export async function append(client: CourseClient, event: ClockEvent): Promise<b
   const answer = client.attempt('write', (zk) => zk.multi(writes));
   const results = await unless(ErrorCode.badVersion, answer);
   if (results !== undefined) return results !== null;
-  // The version is wrong, too, if the boards have lost earlier events. That is no acknowledgement.
+  // BadVersion also occurs if earlier events were lost, which must not count as acknowledged.
   const stat = await client.attempt('read', (zk) => zk.exists(`${CLOCKS}/${clock}`));
   return stat?.version === tick;
 }
 
-/** Adds the events that follow `known` to it. False if an answer did not come. */
+/** Appends the events that follow `known` to it. Returns false if a read got no response. */
 export async function readOn(client: CourseClient, known: ClockEvent[]): Promise<boolean> {
   for (;;) {
     const path = `${EVENTS}/event-${String(known.length).padStart(10, '0')}`;

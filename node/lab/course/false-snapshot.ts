@@ -1,6 +1,6 @@
 /**
- * Gives a peer that does not run a tree that is not the ensemble's: a snapshot as the peer itself
- * would have written it, every checksum right, in which one znode has other data.
+ * Corrupts the data of a stopped server: writes a snapshot with valid checksums in which one znode
+ * has different data.
  */
 import { OsDisk } from '../../log/os-disk.ts';
 import { MetricsRegistry } from '../../metrics/metrics.ts';
@@ -34,7 +34,7 @@ export async function falsify(
   });
   try {
     const node = tree.get(znode);
-    if (node === undefined) throw new BoardsError(`the data of board ${sid} has no ${znode}`);
+    if (node === undefined) throw new BoardsError(`${znode} does not exist on board ${sid}`);
     node.data = Buffer.from(data);
     await new Promise<void>((resolve, reject) => {
       settle = (error) => (error === undefined ? resolve() : reject(error));

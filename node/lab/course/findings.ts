@@ -1,16 +1,16 @@
-/** The verdict on a promise of a demonstration, from what contradicts it. */
+/** Builds the verdict on a course guarantee from a list of violations. */
 import type { Finding } from '../record.ts';
 
 const OBJECTIONS_MAX = 10;
 
-/** `checked` counts what was looked at: a promise about nothing is not tried. */
+/** `checked` is the number of items examined. If it is 0, the verdict is `not tried`. */
 export function findingOf(checked: number, objections: readonly string[], proof: string): Finding {
   if (objections.length > 0) {
     const more = objections.length - OBJECTIONS_MAX;
-    const rest = more > 0 ? [`And ${more} more like these.`] : [];
+    const rest = more > 0 ? [`And ${more} more.`] : [];
     return { verdict: 'broken', evidence: [...objections.slice(0, OBJECTIONS_MAX), ...rest] };
   }
-  if (checked === 0) return notTried('Nothing happened that this promise is about.');
+  if (checked === 0) return notTried('Nothing in this run exercised this guarantee.');
   return { verdict: 'held', evidence: [proof] };
 }
 

@@ -1,4 +1,4 @@
-/** The workload `generals`: armies of four sizes in the model of the Byzantine generals. */
+/** The `generals` workload: runs the Byzantine generals model with four army sizes. */
 import type { Finding } from '../record.ts';
 import type { Exhibit, MessageStep } from '../report/exhibit.ts';
 import { counted, figure } from '../report/words.ts';
@@ -20,7 +20,7 @@ export const GENERALS: Workload = {
   promises: SIZES.map(promiseOf),
   meantToBreak: SIZES.filter(({ generals, traitors }) => generals <= 3 * traitors).map(promiseOf),
   async start(stage) {
-    stage.note('This is a model: the generals are function calls, and no peer runs');
+    stage.note('This is a model: the generals are function calls, and no server runs');
     const campaigns = SIZES.map((size) => campaignOf(size.generals, size.traitors, stage.prng));
     const findings = Object.fromEntries(campaigns.map((it) => [promiseOf(it), judge(it)]));
     const order = 'attack';
@@ -39,13 +39,16 @@ function promiseOf({ generals, traitors }: Size): string {
 
 function judge({ battles, isExhaustive }: Campaign): Finding {
   const failed = battles.filter(({ isAgreed }) => !isAgreed);
-  const lies = isExhaustive ? 'every way to lie' : 'random lies';
-  const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
+  const lies = isExhaustive ? 'all possible lies' : 'random lies';
+  const tried = `${counted(battles.length, 'case')}: every choice of traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
-    return { verdict: 'held', evidence: [`In the model, the loyal ones agreed in all ${tried}`] };
+    return {
+      verdict: 'held',
+      evidence: [`In the model, the loyal generals agreed in all ${tried}`],
+    };
   }
-  const count = `In the model, the loyal ones disagreed in ${figure(failed.length)} of ${tried}`;
+  const count = `In the model, the loyal generals disagreed in ${figure(failed.length)} of ${tried}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 
@@ -57,11 +60,11 @@ function outcomeText({ traitors, order, decisions }: Battle): string {
   return `${start}; ${deeds.join(', ')}.`;
 }
 
-/** For one traitor: each lieutenant then decides by the messages that reach him. */
+/** Only for one traitor, where each lieutenant decides directly from the messages received. */
 function diagramOf(battle: Battle): Exhibit {
   const { generals, traitors, messages, decisions, isAgreed } = battle;
   const sent = messages.map(({ from, to, order, isLie }): MessageStep => {
-    const honest = from === COMMANDER ? 'The commander gives his order.' : 'Passed on as heard.';
+    const honest = from === COMMANDER ? 'The commander gives his order.' : 'Forwarded unchanged.';
     return {
       from,
       to,
@@ -73,8 +76,8 @@ function diagramOf(battle: Battle): Exhibit {
   const decided = [...decisions].map(([general, order]): MessageStep => {
     const heard = messages.filter(({ to }) => to === general).map((message) => message.order);
     const hasMajority = heard.filter((it) => it === order).length * 2 > heard.length;
-    const why = hasMajority ? 'the majority decides' : 'he cannot tell who lies, and retreats';
-    const remark = `He has heard ${heard.join(', ')}: ${why}.`;
+    const why = hasMajority ? 'the majority decides' : 'without a majority, he retreats';
+    const remark = `He received ${heard.join(', ')}: ${why}.`;
     return { from: general, to: general, label: `${order}s`, remark, isStressed: true };
   });
   const liar = traitors.includes(COMMANDER) ? 'the commander' : 'a lieutenant';
@@ -94,11 +97,11 @@ function sizing(): Exhibit {
     type: 'table',
     title: 'Why Picket needs 2f+1 boards',
     caption:
-      'Picket assumes that a board may stop or be cut off, but does not lie. One board that two ' +
-      'majorities share is then enough to carry a write from one to the other. Picket does not ' +
-      'tolerate a traitor, however many boards it has. A board whose data goes wrong by accident ' +
-      'is caught afterwards: picket lab run digests shows that on real peers.',
-    columns: ['Faulty boards, f', 'If they stop: 2f+1 (Picket)', 'If they lie: 3f+1'],
+      'Picket assumes that a board may crash or be disconnected, but never lies. Any two ' +
+      'majorities share a board, and that board carries each write from one to the other. ' +
+      'Picket cannot tolerate a traitor, regardless of the number of boards. Accidental data ' +
+      'corruption is detected afterward: picket lab run digests shows this on real servers.',
+    columns: ['Faulty boards, f', 'If they crash: 2f+1 (Picket)', 'If they lie: 3f+1'],
     rows: [1, 2, 3].map((f) => [
       String(f),
       `${2 * f + 1} boards, quorum ${f + 1}`,

@@ -1,4 +1,4 @@
-/** The work that the clients of a demonstration repeat while the scenario's faults strike. */
+/** Runs the client loops of a course workload while the scenario injects faults. */
 import type { Stage } from '../workload.ts';
 
 export class Loops {
@@ -17,12 +17,12 @@ export class Loops {
         await this.stage.pause(pauseMs);
       }
     })();
-    // `stop` reports a failure. Unhandled until then, it would end the process.
+    // `stop` rethrows failures. Until then, an unhandled rejection would crash the process.
     loop.catch(() => undefined);
     this.running.push(loop);
   }
 
-  /** Lets each loop finish its turn. */
+  /** Waits for each loop to finish its current iteration. */
   async stop(): Promise<void> {
     this.isStopped = true;
     await Promise.all(this.running);

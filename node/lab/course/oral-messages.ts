@@ -1,6 +1,6 @@
 /**
  * A model of the Byzantine generals: the algorithm OM(m) of Lamport, Shostak and Pease (1982), with
- * function calls for messengers. No peer runs this; Zab assumes that no peer lies.
+ * function calls as messages. Picket does not use it; Zab assumes that no server lies.
  */
 import type { Prng } from '../../core/prng.ts';
 
@@ -9,10 +9,10 @@ export type Order = 'attack' | 'retreat';
 export const COMMANDER = 0;
 
 export interface Army {
-  /** The commander included; the lieutenants are numbered from 1. */
+  /** Includes the commander. Lieutenants are numbered from 1. */
   readonly generals: number;
   readonly traitors: readonly number[];
-  /** What a loyal commander orders. */
+  /** The order that a loyal commander gives. */
   readonly order: Order;
 }
 
@@ -25,13 +25,13 @@ export interface OralMessage {
 
 export interface Battle extends Army {
   readonly messages: readonly OralMessage[];
-  /** What each loyal lieutenant does. */
+  /** The decision of each loyal lieutenant. */
   readonly decisions: ReadonlyMap<number, Order>;
-  /** All loyal lieutenants do the same, and that is the commander's order if he is loyal. */
+  /** All loyal lieutenants decided alike, and followed the commander's order if he is loyal. */
   readonly isAgreed: boolean;
 }
 
-/** `lies` says of the traitors' n-th message whether it is the opposite of the truth. */
+/** `lies(n)` decides whether the traitors' n-th message is inverted. */
 export function battleOf(army: Army, lies: (n: number) => boolean): Battle {
   const { generals, traitors, order } = army;
   const messages: OralMessage[] = [];
@@ -52,7 +52,7 @@ export function battleOf(army: Army, lies: (n: number) => boolean): Battle {
 
 type Send = (from: number, to: number, truth: Order) => Order;
 
-/** What each lieutenant concludes that `sender` has ordered, after `m` rounds of passing it on. */
+/** Each lieutenant's conclusion about the order from `sender`, after `m` rounds of forwarding. */
 function oralMessages(
   m: number,
   sender: number,
@@ -78,13 +78,13 @@ export interface Campaign {
   readonly generals: number;
   readonly traitors: number;
   readonly battles: readonly Battle[];
-  /** Every way to lie was tried; otherwise a random sample of them. */
+  /** True if every combination of lies was tried; false for a random sample. */
   readonly isExhaustive: boolean;
 }
 
 const WAYS_MAX = 32;
 
-/** Battles with every choice of traitors and both orders. */
+/** Runs the algorithm with every choice of traitors and both orders. */
 export function campaignOf(generals: number, traitorCount: number, prng: Prng): Campaign {
   const battles: Battle[] = [];
   let isExhaustive = true;

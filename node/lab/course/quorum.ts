@@ -1,6 +1,6 @@
 /**
- * The workload `quorum`: a client on each side of a cut stores a znode, and at the end every board
- * is asked for both. The scenario makes the cut, and says which server lists the boards have.
+ * The `quorum` workload: a client on each side of a partition creates a znode, and at the end both
+ * znodes are read from every board. The scenario defines the partition and the server lists.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -25,7 +25,7 @@ const STORE_OTHER = 'store /other through board 2, and go on writing';
 const MEET = 'let all boards meet with right lists';
 
 const GIVE_UP_MS = 4000;
-/** These give board 2's side the longer history. */
+/** These writes give board 2's side the longer history. */
 const FURTHER_WRITES = 20;
 
 interface Write {
@@ -33,7 +33,7 @@ interface Write {
   readonly board: number;
   /** Null if the write was never acknowledged. */
   readonly storedMs: number | null;
-  /** The cuts that kept the two clients' boards apart meanwhile. */
+  /** The partitions that separated the two clients' boards during the write. */
   readonly cuts: readonly Fault[];
 }
 
@@ -50,7 +50,7 @@ export const QUORUM: Workload = {
   needs: (boards) =>
     [1, 2].every((sid) => boards.some((it) => it.sid === sid))
       ? null
-      : 'at least 2 boards, with the numbers 1 and 2',
+      : 'at least 2 boards, numbered 1 and 2',
   async start(stage) {
     const first = new CourseClient(stage, 'client 1', [1]);
     const second = new CourseClient(stage, 'client 2', [2]);
@@ -58,7 +58,7 @@ export const QUORUM: Workload = {
     const writes: Write[] = [];
     const noteWrite = (path: string, board: number, isStored: boolean): void => {
       writes.push({ path, board, storedMs: isStored ? stage.nowMs() : null, cuts: cutsOf(stage) });
-      const told = isStored ? `is told that ${path} is stored` : `gets no answer for ${path}`;
+      const told = isStored ? `gets an acknowledgment for ${path}` : `gets no response for ${path}`;
       stage.note(`The client of board ${board} ${told}`);
     };
     return {
@@ -88,8 +88,8 @@ export const QUORUM: Workload = {
 };
 
 /**
- * Two sides that have never served together are two ensembles, and refuse each other. As an
- * operator would have to, the lab sets the data of board 1's side aside.
+ * Two sides that have never served together are separate ensembles and reject each other. The lab
+ * therefore moves the data of board 1's side aside, as an operator would have to.
  */
 async function meet(stage: Stage): Promise<void> {
   const servers = stage.boardIds;
@@ -114,10 +114,10 @@ function setAside(stage: Stage, sid: number): void {
     const source = path.join(dataDir.value, name);
     if (fs.existsSync(source)) fs.renameSync(source, path.join(target, name));
   }
-  stage.note(`Board ${sid} has the data of another ensemble, which is set aside`);
+  stage.note(`Board ${sid} has data from another ensemble, which is moved aside`);
 }
 
-/** Waits until the boards agree: one with another history serves until its digest is compared. */
+/** Waits until the boards agree: a diverged board keeps serving until its digest is compared. */
 async function trace(stage: Stage, writes: readonly Write[]): Promise<Traced[]> {
   let traced: (Write & { lacking: number[] })[] = [];
   await stage.until(stage.patienceMs, async () => {
@@ -139,11 +139,11 @@ function judgeLoss(writes: readonly Traced[]): Finding {
   const objections = stored
     .filter(({ lacking }) => lacking.length > 0)
     .map((it) => `${toldText(it)} At the end it is missing on boards ${it.lacking.join(', ')}.`);
-  const proof = `${writes.map(toldText).join(' ')} Every board has what was acknowledged.`;
+  const proof = `${writes.map(toldText).join(' ')} Every board has all acknowledged writes.`;
   return { ...findingOf(stored.length, objections, proof), isAboutLoss: true };
 }
 
-/** A cut that leaves a board out does not count: that board still reaches both sides. */
+/** Ignores partitions that omit a board, because that board still reaches both sides. */
 function cutsOf(stage: Stage): Fault[] {
   return stage
     .lastingFaults()
@@ -163,7 +163,7 @@ function judgeSides(writes: readonly Write[]): Finding {
     .map((cut) => writes.filter(({ cuts }) => cuts.includes(cut)))
     .filter(isTwoSided);
   if (trials.length === 0)
-    return notTried('No cut through the whole ensemble had a write on each side.');
+    return notTried('No partition of the whole ensemble had a write on each side.');
   const failed = trials.filter((trial) => isTwoSided(trial.filter((it) => it.storedMs !== null)));
   return findingOf(trials.length, failed.map(textOf), textOf(trials.flat()));
 }
@@ -176,13 +176,13 @@ function toldText({ path, board, storedMs }: Write): string {
 function tableOf(writes: readonly Traced[], boards: readonly number[]): Exhibit {
   return {
     type: 'table',
-    title: 'What was told, and what is there',
-    caption: 'Each board was asked for both znodes after all boards had met.',
-    columns: ['Znode', 'Its client heard', ...boards.map((board) => `Board ${board}`)],
+    title: 'Acknowledged and stored writes',
+    caption: 'Both znodes were read from each board after the partition was repaired.',
+    columns: ['Znode', 'Acknowledged', ...boards.map((board) => `Board ${board}`)],
     rows: writes.map(({ path, storedMs, lacking }) => [
       path,
-      storedMs === null ? 'nothing' : '"stored"',
-      ...boards.map((board) => (lacking.includes(board) ? 'missing' : 'there')),
+      storedMs === null ? 'no' : 'yes',
+      ...boards.map((board) => (lacking.includes(board) ? 'missing' : 'present')),
     ]),
   };
 }

@@ -1,4 +1,4 @@
-/** Calls the registry over HTTP as the manual does: with a timeout, and then at the next board. */
+/** An HTTP client for the service registry. As in the manual, it fails over after a timeout. */
 import type { Board } from '../boards/boards.ts';
 import type { Stage } from '../workload.ts';
 
@@ -9,7 +9,7 @@ const CES = `${SYSTEM}/CesVector`;
 const SERVICE = `${CES}/SerVector`;
 const TIMEOUT_MS = 1500;
 
-/** Of an answer, the fields that the demonstration reads. */
+/** The response fields that the workload reads. */
 interface Answer {
   readonly ttl?: number;
   readonly instances?: readonly { readonly id: string }[];
@@ -28,7 +28,7 @@ export class RegistryCaller {
     this.boards = boards;
   }
 
-  /** Registers or renews the instance of this name. Resolves to the granted ttl, or to null. */
+  /** Registers or renews this instance. Resolves to the granted TTL, or null on failure. */
   async register(ttlMs: number): Promise<number | null> {
     const body = JSON.stringify({ endpoint: `http://${this.name}.local:2060/Vector` });
     const answer = await this.call(`${SERVICE}/${this.name}?ttl=${ttlMs / 1000}`, {
@@ -38,13 +38,13 @@ export class RegistryCaller {
     return answer?.ttl === undefined ? null : answer.ttl * 1000;
   }
 
-  /** The ids of the instances; null if the board gave no answer. */
+  /** The ids of the instances; null if the board did not respond. */
   async lookUp(): Promise<string[] | null> {
     const answer = await this.call(SERVICE, { method: 'GET' });
     return answer && (answer.instances ?? []).map(({ id }) => id);
   }
 
-  /** Removes these instances and their parents: on real boards they would outlast the run. */
+  /** Removes these instances and their parents, which would outlast the run on real boards. */
   async remove(names: readonly string[]): Promise<void> {
     for (const path of [...names.map((name) => `${SERVICE}/${name}`), SERVICE, CES, SYSTEM]) {
       await this.call(path, { method: 'DELETE' });
@@ -70,7 +70,7 @@ export class RegistryCaller {
   }
 }
 
-/** 404 is an answer: the board says that there is no such service. */
+/** 404 is a valid response: the service does not exist. */
 async function decode(response: Response): Promise<Answer | null> {
   const answer: Answer = JSON.parse((await response.text()) || '{}');
   return response.ok || response.status === 404 ? answer : null;

@@ -1,4 +1,4 @@
-/** The workload `registry`: services renew their entries, and every board is asked who lives. */
+/** The `registry` workload: services renew their entries while clients query every board. */
 import type { Exhibit } from '../report/exhibit.ts';
 import { eventsOf } from '../report/spans.ts';
 import type { RunningWorkload, Stage, Workload, WorkloadResult } from '../workload.ts';
@@ -49,7 +49,7 @@ class RegistryRun implements RunningWorkload {
   private readonly looking: Loops;
   private readonly lookUps: LookUp[] = [];
   private readonly rounds: Round[] = [];
-  /** Null if the boards refuse the word `conf`, as real ones do by default. */
+  /** Null if the boards reject the four-letter word `conf`, as real boards do by default. */
   private tickMs: number | null = null;
 
   constructor(stage: Stage) {
@@ -60,7 +60,7 @@ class RegistryRun implements RunningWorkload {
   async start(): Promise<this> {
     const { stage, services } = this;
     const [first = 1] = stage.boardIds;
-    const conf = await waitFor(stage, `board ${first} to tell its tickTime`, async () => {
+    const conf = await waitFor(stage, `board ${first} to report its tickTime`, async () => {
       const answer = await stage.askWord(first, 'conf');
       return /^tickTime=|not in the whitelist/m.test(answer) && answer;
     });
@@ -68,7 +68,7 @@ class RegistryRun implements RunningWorkload {
     for (let number = 1; number <= stage.clientCount; number += 1) this.addService(`pi${number}`);
     await waitFor(stage, 'the services to register', () => services.every((it) => it.renewals > 1));
     for (const board of stage.boards) {
-      const caller = new RegistryCaller(stage, `look-up ${board.sid}`, [board]);
+      const caller = new RegistryCaller(stage, `lookup ${board.sid}`, [board]);
       this.looking.repeat(LOOK_MS, async () => {
         const askedMs = stage.nowMs();
         const names = await caller.lookUp();
@@ -88,18 +88,18 @@ class RegistryRun implements RunningWorkload {
       await last.loops.stop();
       last.silentMs = Math.min(last.silentMs, stage.nowMs());
       stage.recorder.connection(last.name, 'closed');
-      return stage.note(`The service ${last.name} falls silent`);
+      return stage.note(`The service ${last.name} stops renewing its entry`);
     }
     const isGone = (): boolean => this.lookUps.at(-1)?.names.includes(last.name) === false;
     if (await stage.until(stage.patienceMs, isGone))
-      stage.note(`The entry of ${last.name} is gone`);
+      stage.note(`The entry of ${last.name} has expired`);
   }
 
   async finish(): Promise<WorkloadResult> {
     const { stage, services, lookUps } = this;
     await this.looking.stop();
     await Promise.all(services.map(({ loops }) => loops.stop()));
-    await new RegistryCaller(stage, 'clean-up', stage.boards).remove(services.map((it) => it.name));
+    await new RegistryCaller(stage, 'cleanup', stage.boards).remove(services.map((it) => it.name));
     const last = services.at(-1);
     const electionsMs = eventsOf(stage.events, 'board')
       .filter(({ state }) => state === 'leading')
@@ -121,7 +121,7 @@ class RegistryRun implements RunningWorkload {
     const service = { name, ttlMs: TTL_MS, silentMs, renewals: 0, loops: new Loops(stage) };
     this.services.push(service);
     let pauseMs = 0;
-    // The pause comes first, so a loop that is stopped ends with a call, and its silence is exact.
+    // Pause first, so that a stopped loop ends with a renewal and `silentMs` is exact.
     service.loops.repeat(0, async () => {
       await stage.pause(pauseMs);
       const grantedMs = await caller.register(TTL_MS);
@@ -151,8 +151,8 @@ function curveOf(lookUps: readonly LookUp[]): Exhibit {
   const points = lookUps.map(({ answeredMs, names }) => [answeredMs, names.length] as const);
   return {
     type: 'curves',
-    title: 'Services in the look-up',
-    caption: 'The number should fall when a service is silent, and never when a board fails.',
-    curves: [{ name: 'instances of SerVector, at any board that answers', points }],
+    title: 'Registered services over time',
+    caption: 'The count should drop when a service stops renewing, but never when a board fails.',
+    curves: [{ name: 'instances of SerVector, as listed by any responding board', points }],
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The workload `state-machine`: clocks step a turnstile, of which each board feeds a replica. The
- * turnstile's state depends on the order of its inputs, so replicas agree only if that is the same.
+ * The `state-machine` workload: clocks send inputs to a turnstile that has one replica per board.
+ * The state depends on the order of the inputs, so replicas agree only if they see the same order.
  */
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
@@ -28,7 +28,7 @@ interface Turnstile {
   readonly passed: number;
 }
 
-/** A coin opens the turnstile. A push lets one person pass if it is open, and locks it. */
+/** A coin unlocks the turnstile. A push lets one person through if it is open, then locks it. */
 function nextState({ isOpen, passed }: Turnstile, { input }: ClockEvent): Turnstile {
   if (input === 'coin') return { isOpen: true, passed };
   return { isOpen: false, passed: isOpen ? passed + 1 : passed };
@@ -51,7 +51,7 @@ export const STATE_MACHINE: Workload = {
     return {
       async finish() {
         await loops.stop();
-        // The others would not notice the loss of an event that they had read before.
+        // A fresh replica detects the loss of events that the others have already read.
         replicas.push(replicaOf('new replica'));
         const behind: string[] = [];
         const catchingUp = replicas.map(async ({ name, client, steps }) => {
@@ -64,7 +64,7 @@ export const STATE_MACHINE: Workload = {
         await Promise.all(catchingUp);
         const findings = judgeReplicas(replicas, sent);
         if (behind.length > 0) {
-          const why = `${behind.join(', ')} could not read the log to its end.`;
+          const why = `${behind.join(', ')} could not read the whole log.`;
           findings[NONE_LOST] = { ...notTried(why), isAboutLoss: true };
         }
         return { findings, exhibits: exhibitsOf(replicas) };
@@ -75,7 +75,7 @@ export const STATE_MACHINE: Workload = {
 
 interface Sent {
   readonly acknowledged: ClockEvent[];
-  /** How often a clock got no answer, and had to send its event again. */
+  /** How many times a clock had to resend an event. */
   repetitions: number;
 }
 
@@ -117,12 +117,13 @@ export function judgeReplicas(replicas: readonly Replica[], sent: Sent): Record<
       applied.add(event);
     }
     for (const event of acknowledged) {
-      if (!applied.has(event)) lost.push(`${name} never got ${event}, which was acknowledged.`);
+      if (!applied.has(event))
+        lost.push(`${name} never received ${event}, which was acknowledged.`);
     }
   }
   const compared = `No two replicas differ in any of ${counted(order.length, 'step')}.`;
   const complete = `Each replica has all ${counted(acknowledged.length, 'acknowledged event')}.`;
-  const once = `No step was repeated, with ${counted(sent.repetitions, 'event')} sent again.`;
+  const once = `No step was applied twice, with ${counted(sent.repetitions, 'event')} resent.`;
   return {
     [SAME_ORDER]: findingOf(order.length, differences, compared),
     [NONE_LOST]: { ...findingOf(acknowledged.length, lost, complete), isAboutLoss: true },
@@ -140,7 +141,8 @@ function exhibitsOf(replicas: readonly Replica[]): Exhibit[] {
   });
   const caption =
     'The state of each replica after each step. A coin opens the turnstile; a push lets one ' +
-    'person pass if it is open, and locks it. The new replica read the whole log after the faults.';
+    'person through if it is open, then locks it. The new replica read the whole log after the ' +
+    'faults.';
   const columns = ['Step', 'Event', ...replicas.map(({ name }) => name)];
   return [{ type: 'table', title: 'The last steps', caption, columns, rows }];
 }

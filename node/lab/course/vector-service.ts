@@ -1,6 +1,6 @@
 /**
- * The vector service: four numbers, one znode each, between which writers move amounts. It is
- * written twice, with coordination and without, so that a run shows the difference.
+ * The vector service: four numbers, one per znode, between which writers transfer amounts. There
+ * are two implementations, with and without coordination, so that a run shows the difference.
  */
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -16,13 +16,13 @@ export interface Cell {
 
 export interface VectorService {
   readonly root: string;
-  /** Null if no answer came. */
+  /** Null if there was no response. */
   read(client: CourseClient): Promise<Cell[] | null>;
-  /** Stores new values for cells that were read. True if all of them were acknowledged. */
+  /** Writes new values to cells from an earlier read. True if all writes were acknowledged. */
   write(client: CourseClient, cells: readonly Cell[]): Promise<boolean>;
 }
 
-/** Reads all cells at one instant, and writes all or none, unless one has changed since. */
+/** Reads all cells atomically. Writes atomically, and only if no cell has changed since. */
 export const COORDINATED: VectorService = {
   root: '/vector',
   async read(client) {
@@ -44,7 +44,7 @@ export const COORDINATED: VectorService = {
   },
 };
 
-/** Reads and writes one cell after the other, whatever others do meanwhile. */
+/** Reads and writes one cell at a time and ignores concurrent writers. */
 export const NAIVE: VectorService = {
   root: '/naive-vector',
   async read(client) {

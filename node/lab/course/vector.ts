@@ -1,4 +1,4 @@
-/** The workload `vector`: both vector services side by side, and whether their sums stay. */
+/** The `vector` workload: runs both vector services and checks whether their sums stay constant. */
 import type { Prng } from '../../core/prng.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
@@ -22,15 +22,15 @@ const NAIVE_SUM_STAYS = `without coordination the sum stays ${SUM}`;
 const NONE_LOST = 'with coordination no acknowledged move is lost';
 
 const PAUSE_MS = 40;
-/** A writer computes for this long between reading and writing; others get in between. */
+/** The delay between a writer's read and its write, which lets other writers interleave. */
 const THINK_MS = 10;
 const AMOUNT_MAX = 50;
 
-/** What the clients of one service were told. */
+/** The results that the clients of one service observed. */
 interface Trial {
   readonly name: string;
   readonly readings: { readonly atMs: number; readonly cells: readonly Cell[] }[];
-  /** The acknowledged moves: two cells with their new values, and the versions replaced. */
+  /** The acknowledged moves: two cells each, with their new values and previous versions. */
   readonly moves: (readonly Cell[])[];
   readLast(): Promise<readonly Cell[] | null>;
 }
@@ -104,7 +104,7 @@ function randomMove(cells: readonly Cell[], prng: Prng): Cell[] {
 function judgeSum({ readings, moves }: Trial): Finding {
   const wrong = readings.filter(({ cells }) => sumOf(cells) !== SUM);
   const [first] = wrong;
-  const all = counted(readings.length, 'reading');
+  const all = counted(readings.length, 'read');
   if (first === undefined) {
     const proof = `All ${all} added up to ${SUM}, during ${counted(moves.length, 'move')}.`;
     return findingOf(moves.length, [], proof);
@@ -117,7 +117,7 @@ function judgeSum({ readings, moves }: Trial): Finding {
   return { verdict: 'broken', evidence, atMs };
 }
 
-/** A move makes a new version of two cells. If it is lost, that version is missing or reused. */
+/** A move creates a new version of two cells. If it is lost, that version is missing or reused. */
 export function judgeMoves(moves: Trial['moves'], last: readonly Cell[] | null): Finding {
   if (last === null) return notTried('The vector could not be read at the end.');
   const made = new Set<string>();
@@ -126,7 +126,7 @@ export function judgeMoves(moves: Trial['moves'], last: readonly Cell[] | null):
     if (made.has(name)) return `${name} was acknowledged for two moves, so the first was lost.`;
     made.add(name);
     const isKept = last.some((cell) => cell.path === path && cell.version > version);
-    return isKept ? [] : `${name} was acknowledged, and is not there at the end.`;
+    return isKept ? [] : `${name} was acknowledged but is missing at the end.`;
   });
   const proof = `The coordinated vector holds all ${counted(moves.length, 'acknowledged move')}.`;
   return findingOf(moves.length, objections, proof);
@@ -137,7 +137,7 @@ function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
     {
       type: 'curves',
       title: 'The sum over time',
-      caption: 'What clients got when they added the four numbers up.',
+      caption: 'The sum of the four numbers, as read by the clients.',
       curves: trials.map(({ name, readings }) => {
         return { name, points: readings.map(({ atMs, cells }) => [atMs, sumOf(cells)]) };
       }),
@@ -145,7 +145,7 @@ function exhibitsOf(trials: readonly Trial[]): Exhibit[] {
     {
       type: 'table',
       title: 'The vectors at the end',
-      caption: `Both began as [${FIRST_VALUES.join(', ')}], on the same boards.`,
+      caption: `Both started as [${FIRST_VALUES.join(', ')}], on the same boards.`,
       columns: ['Service', 'Moves', 'Vector', 'Sum'],
       rows: trials.map(({ name, moves, readings }) => {
         const cells = readings.at(-1)?.cells ?? [];

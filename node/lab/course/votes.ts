@@ -1,4 +1,4 @@
-/** Draws and judges an election from the notifications that its peers received. */
+/** Checks and diagrams an election, based on the notifications that the servers received. */
 import { isGreaterVote, PeerState, type Vote } from '../../core/zab/election/vote.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
 import type { OverheardVote } from '../boards/boards.ts';
@@ -11,11 +11,11 @@ export interface Ballot {
   readonly boards: readonly number[];
   /** In order of arrival. */
   readonly heard: readonly OverheardVote[];
-  /** The board that led afterwards. */
+  /** The board that won. */
   readonly leader: number;
 }
 
-/** A better history that the winner's voters never heard of does not count against them. */
+/** A newer history is not a violation if the winner's voters never received a vote for it. */
 export function judgeWinner(ballot: Ballot): Finding {
   const { leader } = ballot;
   const votes = votesOf(ballot);
@@ -23,24 +23,25 @@ export function judgeWinner(ballot: Ballot): Finding {
   const support = votes.filter(({ notification }) => notification.leader === leader);
   const winning = support[0]?.notification;
   if (winning === undefined) {
-    const objections = votes.length > 0 ? [`Board ${leader} leads, but got no vote.`] : [];
+    const objections =
+      votes.length > 0 ? [`Board ${leader} is the leader but received no vote.`] : [];
     return findingOf(0, objections, '');
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);
   const objections = votes
     .filter(({ from, notification }) => voters.has(from) && isGreaterVote(notification, winning))
     .map(({ from, notification }) => {
-      return `Board ${from} knew of ${text(notification)}, and yet ${text(winning)} won.`;
+      return `Board ${from} voted ${text(notification)}, but ${text(winning)} won.`;
     });
   if (voters.size * 2 <= ballot.boards.length) {
-    objections.push(`Board ${leader} leads with ${counted(voters.size, 'vote')}.`);
+    objections.push(`Board ${leader} is the leader with only ${counted(voters.size, 'vote')}.`);
   }
   const names = [...voters].sort().join(', ');
   const proof = `Boards ${names} voted ${text(winning)}, and none of them sent a better vote.`;
   return findingOf(votes.length, [...new Set(objections)], proof);
 }
 
-/** Compared link by link, because only on one link do votes arrive in the order of sending. */
+/** Compares votes per link, because only within a link do they arrive in send order. */
 export function judgeChanges(ballot: Ballot): Finding {
   const votes = votesOf(ballot);
   const text = notationOf(votes);
@@ -49,7 +50,7 @@ export function judgeChanges(ballot: Ballot): Finding {
   for (const [index, { from, to, notification }] of votes.entries()) {
     const before = lastOnLink(votes.slice(0, index), from, to);
     if (before === undefined) continue;
-    const change = `Board ${from} went from ${text(before)} to ${text(notification)}.`;
+    const change = `Board ${from} changed its vote from ${text(before)} to ${text(notification)}.`;
     (isGreaterVote(notification, before) ? changes : objections).add(change);
   }
   const proof = [`${counted(votes.length, 'vote')} arrived.`, ...changes].join(' ');
@@ -92,9 +93,9 @@ export function diagramOf(ballot: Ballot): MessagesExhibit {
     type: 'messages',
     title: 'The election, vote by vote',
     caption:
-      "The peers' own messages, in the order in which they arrived, without repetitions. A vote " +
-      `is (candidate, its last zxid)${isShort ? '; of the zxid only the counter is shown' : ''}. ` +
-      'A board adopts a better vote than its own, and sends that to all others.',
+      "The servers' actual messages in order of arrival, without duplicates. A vote is " +
+      `(candidate, its last zxid)${isShort ? '; only the counter of the zxid is shown' : ''}. ` +
+      'A board that receives a better vote than its own adopts it and sends it to all others.',
     parties: boards.map((board) => `Board ${board}`),
     steps: [...openings, ...messages, own(leader, 'leads', `Board ${leader} is elected${why}.`)],
   };
@@ -111,7 +112,7 @@ function comparison(vote: Vote, current: Vote, board: number, text: Notation): s
   return `${rank} than board ${board}'s ${text(current)}: ${why}.`;
 }
 
-/** The votes of the last round that told their receiver something new. */
+/** The votes of the last round, without consecutive duplicates on a link. */
 function votesOf({ heard, boards }: Ballot): OverheardVote[] {
   const cast = heard.filter(({ notification: { state, leader } }) => {
     return state === PeerState.looking && boards.includes(leader);
@@ -133,7 +134,7 @@ function isSame(a: Vote, b: Vote): boolean {
   return !isGreaterVote(a, b) && !isGreaterVote(b, a);
 }
 
-/** `(1, 6)` as in a lecture, as long as the epochs make no difference. */
+/** Uses the textbook notation `(1, 6)` if all zxids have the same epoch. */
 function notationOf(votes: readonly OverheardVote[]): Notation {
   const epochs = new Set(votes.map(({ notification }) => epochOf(notification.zxid)));
   return ({ leader, zxid }) =>

@@ -1,4 +1,4 @@
-/** The demonstrations of the course, as workloads that a scenario can name. */
+/** The course workloads that a scenario can select. */
 import type { Workload } from '../workload.ts';
 import { DIGESTS } from './digests.ts';
 import { ELECTION } from './election.ts';

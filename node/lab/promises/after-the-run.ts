@@ -1,4 +1,6 @@
-/** Promises that are judged after the last repair, by the boards' trees, journals and logs. */
+/**
+ * Guarantees that are checked after the last repair, using the boards' trees, journals and logs.
+ */
 import type { DataAndStat } from '../../client/zookeeper-client.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -18,7 +20,7 @@ import { broken, held, logLines, notTried, objection } from './findings.ts';
 
 const READINGS_MAX = 3;
 
-/** The exit codes with which a peer rightly stops for a fault of its board. */
+/** The exit codes that are expected for each fault. */
 const RIGHT_ENDINGS: Partial<Record<FaultKind, readonly (number | string)[]>> = {
   heat: [ExitCode.failStop],
   readOnlyCard: [
@@ -44,19 +46,19 @@ export async function recovery(scene: Scene): Promise<Finding> {
       clock.nowMs(),
     );
   }
-  // A leader that has lost its followers without noticing still says that it leads.
+  // A leader that has not noticed the loss of its followers still reports itself as leader.
   for (const board of boards.all) {
     if (await clock.until(patienceMs, () => takesSession(board, clock.signal))) continue;
-    const claim = `board ${board.sid} says that it ${STATE_WORDS[states.stateOf(board.sid)]}`;
-    const text = `${claim}, but gave no client a session in ${duration(patienceMs)}`;
+    const claim = `board ${board.sid} reports that it ${STATE_WORDS[states.stateOf(board.sid)]}`;
+    const text = `${claim}, but did not open a client session within ${duration(patienceMs)}`;
     return broken([text, ...logLines(boards, board.sid)], clock.nowMs());
   }
   return faults.length === 0
-    ? notTried('no fault was made')
-    : held(`every board served again at ${moment(clock.nowMs())}`);
+    ? notTried('no fault was injected')
+    : held(`all boards were serving again at ${moment(clock.nowMs())}`);
 }
 
-/** The clients have stopped. Ends the peers that the lab has started. */
+/** Call after the clients have stopped. Kills the servers that the lab started. */
 export async function judgeBoards(
   scene: Scene,
   result: WorkloadResult,
@@ -74,12 +76,12 @@ export async function judgeBoards(
   const journals = new Map<number, Journal>();
   let whyNot =
     leader === null
-      ? 'no board led in the end, so nobody knows what is committed'
-      : 'no journal reaches from the first transaction to the last; ' +
-        'the lab reads a journal only from its last snapshot on, so try a shorter run';
+      ? 'there was no leader at the end, so the committed transactions are unknown'
+      : 'no journal contains all transactions; the lab reads a journal only from its last ' +
+        'snapshot, so try a shorter run';
   for (const [sid, journal] of await boards.journals()) {
     if ('whyNot' in journal) whyNot = journal.whyNot;
-    // A board that has not rejoined may rightly hold proposals that were never committed.
+    // A board that has not rejoined may legitimately hold uncommitted proposals.
     else if (trees.has(sid)) journals.set(sid, journal.value);
   }
   const leaderFirst = [...journals].sort(([a], [b]) => Number(b === leader) - Number(a === leader));
@@ -110,7 +112,7 @@ export async function judgeBoards(
   };
 }
 
-/** Trees that differ are read again: an abandoned write may land between two boards' answers. */
+/** Rereads trees that differ, because an abandoned write may commit between two reads. */
 async function treesOf({ boards, states, clock }: Scene): Promise<Remains['trees']> {
   const root = boards.kind === 'real' ? OWN_ZNODE : '/';
   for (let reading = 1; ; reading += 1) {
@@ -139,12 +141,12 @@ function sameData({ boards }: Scene, trees: Remains['trees'], journals: number):
   const [size = 0] = [...trees.values()].map((tree) => tree.size);
   if (trees.size < 2 || size < 2) return notTried('there was nothing to compare');
   return held(
-    `${counted(size, 'znode')} are alike on ` +
+    `${counted(size, 'znode')} are identical on ` +
       `${counted(trees.size, 'board')}${journals > 1 ? `, and ${journals} journals agree` : ''}`,
   );
 }
 
-/** Ephemeral znodes are left out: their sessions run out while the boards are read. */
+/** Ignores ephemeral znodes, because their sessions may expire while the boards are read. */
 export function differencesOf(trees: Remains['trees']): string[] {
   const lasting = [...trees.values()].flatMap((tree) =>
     [...tree].filter(([, { stat }]) => stat.ephemeralOwner.isNone),
@@ -171,7 +173,8 @@ export function noCrash(
   { boards, endings, faults }: Scene,
   falsified: readonly number[] = [],
 ): Finding {
-  if (boards.kind === 'real') return notTried('the lab does not see the processes of real boards');
+  if (boards.kind === 'real')
+    return notTried('the lab cannot monitor the processes on real boards');
   const crash = endings.find(
     ({ sid, how, atMs }) =>
       !(how === ExitCode.diverged && falsified.includes(sid)) &&
@@ -183,23 +186,23 @@ export function noCrash(
   if (crash !== undefined)
     return broken(
       [
-        `the peer of board ${crash.sid} ended by itself with ${endingText(crash.how)}`,
+        `the server on board ${crash.sid} exited unexpectedly with ${endingText(crash.how)}`,
         ...crash.log,
       ],
       crash.atMs,
     );
   const stops = new Set(
     endings.map(
-      ({ sid, how }) => `board ${sid} stopped for its fault, as it should (${endingText(how)})`,
+      ({ sid, how }) => `board ${sid} halted as expected for its fault (${endingText(how)})`,
     ),
   );
-  return stops.size === 0 ? held('no peer ended unless the lab ended it') : held(...stops);
+  return stops.size === 0 ? held('no server exited unless the lab stopped it') : held(...stops);
 }
 
 function powerCut({ faults }: Scene, loss: Finding | undefined): Finding {
   const cuts = faults.filter(({ fault }) => fault.kind === 'power');
   if (cuts.length === 0) return notTried('no board was unplugged');
-  if (loss === undefined) return notTried('this workload does not look for lost writes');
+  if (loss === undefined) return notTried('this workload does not check for lost writes');
   if (loss.verdict !== 'held') return { ...loss, isAboutLoss: false };
   const caveat = cuts.find((cut) => cut.caveat !== undefined)?.caveat;
   return caveat === undefined
@@ -207,7 +210,7 @@ function powerCut({ faults }: Scene, loss: Finding | undefined): Finding {
     : notTried(caveat);
 }
 
-/** "Nothing was lost" must not be read as more than these boards can show. */
+/** Adds the limits of emulated power cuts to every finding that reports no data loss. */
 function withCaveats(
   { faults }: Scene,
   findings: Record<string, Finding>,

@@ -1,4 +1,4 @@
-/** The promises that a scenario with boards may name, whatever its workload. */
+/** The guarantees that any scenario with boards can list, regardless of its workload. */
 import { Mistake, quote, suggestion } from '../scenario/mistake.ts';
 import { parseTime } from '../scenario/times.ts';
 import type { Workload } from '../workload.ts';
@@ -15,12 +15,12 @@ export const Promised = {
   powerCut: 'acknowledged writes survive a power cut',
 } as const;
 
-/** Stands for the workload's promises, and for those that hold whatever the faults are. */
+/** Shorthand for the workload's guarantees plus those that must hold under any fault. */
 export const USUAL = 'the usual promises';
 
 const ALWAYS = [Promised.sameData, Promised.oneLeader, Promised.noCrash, Promised.recovery];
 
-/** The promises that a sentence of a scenario file stands for. */
+/** The guarantees that a sentence in a scenario file expands to. */
 export function promisesNamed(
   sentence: string,
   { promises, meantToBreak = [], isModel, writesSeldom }: Workload,
@@ -33,7 +33,8 @@ export function promisesNamed(
     (isPause || sentence === Promised.writesGoOn || sentence === Promised.minority)
   )
     throw new Mistake(
-      `this workload does not keep writing; remove ${quote(sentence)}, or use "workload: mixed"`,
+      `this workload does not write continuously; remove ${quote(sentence)}, or use ` +
+        '"workload: mixed"',
     );
   if (isPause) return [sentence];
   const pause = `writes pause for at most ${/\d[\d.]* ?[a-z]+$/.exec(sentence)?.[0] ?? '2s'}`;
@@ -41,11 +42,12 @@ export function promisesNamed(
   const promise = known.find((it) => it.toLowerCase() === sentence);
   if (promise !== undefined) return [promise];
   throw new Mistake(
-    `${quote(sentence)} is no promise of this workload; ${suggestion(sentence, [USUAL, ...known])}`,
+    `${quote(sentence)} is not a guarantee of this workload; ` +
+      `${suggestion(sentence, [USUAL, ...known])}`,
   );
 }
 
-/** Undefined for every other promise. */
+/** The limit in "writes pause for at most ..."; undefined for other guarantees. */
 export function pauseLimitOf(promise: string): number | undefined {
   const [, time] = /^writes pause for at most (.+)$/.exec(promise) ?? [];
   return time === undefined ? undefined : parseTime(time);

@@ -1,4 +1,4 @@
-/** From the findings of a run to the verdict on each promise of its scenario, and on the whole. */
+/** Derives the verdict on each guarantee, and the outcome of the run, from the findings. */
 import type { Finding, JudgedPromise, RunRecord } from '../record.ts';
 import { counted } from '../report/words.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -6,7 +6,7 @@ import type { WorkloadResult } from '../workload.ts';
 import { notTried } from './findings.ts';
 
 export interface Judgement extends Partial<WorkloadResult> {
-  /** Why the scenario was not carried out as it is written. */
+  /** The reason why the scenario could not be executed as written. */
   readonly obstacle?: string | undefined;
   readonly isAborted?: boolean;
 }
@@ -16,13 +16,13 @@ export function conclude(
   { findings = {}, obstacle, isAborted }: Judgement,
 ): Pick<RunRecord, 'promises' | 'outcome' | 'summary'> {
   const promises = scenario.promises.map((named): JudgedPromise => {
-    const found: Finding = findings[named.promise] ?? notTried('the run did not get this far');
-    // What broke is broken. What held has not met all the faults that it was promised against.
+    const found: Finding = findings[named.promise] ?? notTried('the run stopped before this check');
+    // If steps were skipped, a violation still counts, but a guarantee that held is unproven.
     const isUnproven = obstacle !== undefined && found.verdict === 'held';
     return {
       ...named,
       ...found,
-      ...(isUnproven ? notTried('not all steps were carried out') : {}),
+      ...(isUnproven ? notTried('not all steps were executed') : {}),
     };
   });
   const those = (
@@ -37,7 +37,7 @@ export function conclude(
     return {
       promises,
       outcome: 'broken',
-      summary: `${counted(failed.length, 'promise')} broke: ${failed.join(', ')}.`,
+      summary: `${counted(failed.length, 'guarantee')} broke: ${failed.join(', ')}.`,
     };
   if (obstacle !== undefined)
     return { promises, outcome: isAborted ? 'aborted' : 'not tried', summary: obstacle };
@@ -45,7 +45,7 @@ export function conclude(
     return {
       promises,
       outcome: 'not tried',
-      summary: `This run did not break ${unshown.join(', ')}, as the scenario means to.`,
+      summary: `The scenario is meant to break ${unshown.join(', ')}, but this run did not.`,
     };
   const [kept, shown, open] = [
     those('held', 'held').length,
@@ -53,9 +53,9 @@ export function conclude(
     those('held', 'not tried').length,
   ];
   if (kept + shown === 0)
-    return { promises, outcome: 'not tried', summary: 'No promise was put to the test.' };
-  const parts = [`${counted(kept, 'promise')} held`];
-  if (shown > 0) parts.push(`${shown} broke as the lesson says`);
-  if (open > 0) parts.push(`${open} could not be tried`);
+    return { promises, outcome: 'not tried', summary: 'No guarantee was tested.' };
+  const parts = [`${counted(kept, 'guarantee')} held`];
+  if (shown > 0) parts.push(`${shown} broke as intended`);
+  if (open > 0) parts.push(`${open} could not be tested`);
   return { promises, outcome: 'as expected', summary: `${parts.join(', ')}.` };
 }

@@ -1,4 +1,4 @@
-/** Promises about what clients and boards do while a fault lasts, judged from the record. */
+/** Guarantees about the behavior of clients and boards during a fault, checked from the record. */
 import { type FaultKind, sidsOf } from '../boards/faults.ts';
 import { passes, wiringOf } from '../boards/local/wiring.ts';
 import type { Finding, RunEvent, TimedRequest } from '../record.ts';
@@ -10,13 +10,13 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { Promised, pauseLimitOf } from './catalogue.ts';
 import { broken, held, notTried } from './findings.ts';
 
-/** A stall of the lab this long before an expiry may have kept the client from pinging. */
+/** A stall of the lab within this time before an expiry may have delayed the client's pings. */
 const EXPIRY_CAUSE_MS = 15_000;
-/** A fault that is certain this soon does not hide how soon writes went on. */
+/** If a fault is confirmed within this time, the delay until the first write is meaningful. */
 const AT_ONCE_MS = 20;
-/** A leader rightly stays in office with these. */
+/** These faults do not require a new leader. */
 const UNNOTICED: readonly FaultKind[] = ['clock', 'forgetfulCard'];
-/** These take a peer away, although its network works. */
+/** These faults take a server down although its network works. */
 const SILENCING: readonly FaultKind[] = ['kill', 'stop', 'hang', 'readOnlyCard'];
 
 export interface Observed {
@@ -44,7 +44,7 @@ export function judgeFaults(run: Observed): Record<string, Finding> {
   return findings;
 }
 
-/** Whether a promise of the scenario would be broken if the fault were repaired now. */
+/** Whether repairing the fault now would break one of the scenario's guarantees. */
 export function isStillAwaited(run: Observed, made: MadeFault): boolean {
   return run.scenario.promises.some(({ promise, expected }) => {
     if (expected === 'broken') return false;
@@ -59,8 +59,8 @@ export function isStillAwaited(run: Observed, made: MadeFault): boolean {
 }
 
 function writesGoOn({ faults, recorder: { requests } }: Observed): Finding {
-  if (faults.length === 0) return notTried('no fault was made');
-  if (!requests.some(({ type }) => type === 'write')) return notTried('no client wrote');
+  if (faults.length === 0) return notTried('no fault was injected');
+  if (!requests.some(({ type }) => type === 'write')) return notTried('no client sent a write');
   const evidence: string[] = [];
   for (const made of faults) {
     const writes = requests.filter((request) => isWrittenDuring(request, made));
@@ -73,9 +73,9 @@ function writesGoOn({ faults, recorder: { requests } }: Observed): Finding {
     const when =
       made.certainMs - made.fromMs < AT_ONCE_MS
         ? `the first after ${duration(endOf(first) - made.fromMs)}`
-        : `counted from ${moment(made.certainMs)}, when the lab was sure of the fault`;
+        : `counted from ${moment(made.certainMs)}, when the fault was confirmed`;
     evidence.push(
-      `${made.text}: ${counted(writes.length, 'write')} acknowledged meanwhile, ${when}`,
+      `${made.text}: ${counted(writes.length, 'write')} acknowledged during the fault, ${when}`,
     );
   }
   return held(...evidence);
@@ -87,15 +87,15 @@ function newLeader(run: Observed): Finding {
     const next = successorOf(run, made);
     if (next === undefined)
       return broken(
-        [`${made.text}: no other board took the lead in ${duration(made.toMs - made.fromMs)}`],
+        [`${made.text}: no other board became leader within ${duration(made.toMs - made.fromMs)}`],
         made.fromMs,
       );
     evidence.push(
-      `${made.text}: board ${next.board} was seen to lead ` +
+      `${made.text}: board ${next.board} was seen as leader ` +
         `${duration(Math.max(0, next.atMs - made.fromMs))} later`,
     );
   }
-  return evidence.length === 0 ? notTried('no fault called for another leader') : held(...evidence);
+  return evidence.length === 0 ? notTried('no fault required a new leader') : held(...evidence);
 }
 
 function minority({ faults, scenario, recorder }: Observed): Finding {
@@ -113,8 +113,8 @@ function minority({ faults, scenario, recorder }: Observed): Finding {
       );
       const done = sent.filter((request) => isWrittenDuring(request, made));
       const text =
-        `${boardsText(group)}, cut off from the majority, ` +
-        `got ${counted(sent.length, 'write')} and acknowledged ${done.length || 'none'}`;
+        `${boardsText(group)}, cut off from the majority, received ` +
+        `${counted(sent.length, 'write')} and acknowledged ${done.length || 'none'}`;
       if (done[0] !== undefined) return broken([text], endOf(done[0]));
       if (sent.length > 0) evidence.push(text);
     }
@@ -137,10 +137,10 @@ function sessions({ recorder, clock }: Observed): Finding {
     ({ atMs }) => clock.stalledMs(atMs - EXPIRY_CAUSE_MS, atMs) === 0,
   );
   if (unexcused.length === 0)
-    return notTried('a session expired, but this machine had held its client up');
+    return notTried('a session expired, but its client had been stalled by load on this machine');
   return broken(
     unexcused.map(
-      ({ client, atMs }) => `${client} was told at ${moment(atMs)} that its session had expired`,
+      ({ client, atMs }) => `the session of ${client} was reported as expired at ${moment(atMs)}`,
     ),
     unexcused[0]?.atMs,
   );
@@ -167,7 +167,7 @@ function longestPause(
     .filter(({ type, outcome }) => type === 'write' && outcome !== 'unknown')
     .map(endOf);
   if (times.length === 0) return notTried('no write was acknowledged');
-  // Writes that never resume pause until the end.
+  // If writes never resume, the pause lasts until the end of the steps.
   const settlingMs =
     events.find((event) => event.type === 'phase' && event.phase === 'settling')?.atMs ?? 0;
   const pauses = times.map((fromMs, index) => ({
@@ -175,14 +175,14 @@ function longestPause(
     ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
   }));
   const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
-  const text = `the longest pause took ${duration(longest.ms)}, from ${moment(longest.fromMs)}`;
+  const text = `the longest pause lasted ${duration(longest.ms)}, starting at ${moment(longest.fromMs)}`;
   if (longest.ms <= limitMs) return held(text);
   const unexcused = pauses.find(
     ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,
   );
   return unexcused
     ? broken([text], unexcused.fromMs)
-    : notTried(`${text}, but this machine held the lab up meanwhile`);
+    : notTried(`${text}, but the lab itself was stalled by load on this machine`);
 }
 
 function isWrittenDuring(request: TimedRequest, { certainMs, toMs }: MadeFault): boolean {
@@ -202,7 +202,7 @@ function votersOf({ layout }: Observed['scenario']): number[] {
   return layout.boards.flatMap(({ isObserver }, index) => (isObserver ? [] : [index + 1]));
 }
 
-/** A cut counts if it leaves the leader without a majority, whichever side the step names first. */
+/** A cut counts if it leaves the leader without a majority, whichever side the step lists first. */
 function hitsLeader({ scenario, faults }: Observed, { fault, leader, fromMs }: MadeFault): boolean {
   if (leader === undefined || !sidsOf(fault).includes(leader)) return false;
   if ('sids' in fault) return !UNNOTICED.includes(fault.kind);
@@ -221,8 +221,8 @@ function hitsLeader({ scenario, faults }: Observed, { fault, leader, fromMs }: M
 type BoardChange = Extract<RunEvent, { type: 'board' }>;
 
 /**
- * A leader that is asked to stop has a successor before the fault is complete. A board that led
- * only until the last plug was pulled is none.
+ * A leader that stops gracefully has a successor before the fault is complete. A board that led
+ * only until the last plug was pulled does not count as a successor.
  */
 function successorOf(run: Observed, made: MadeFault): BoardChange | undefined {
   const { leader, askedMs, certainMs, toMs } = made;

@@ -1,4 +1,4 @@
-/** Makes findings, and the evidence that several of them share. */
+/** Constructors for findings, and helpers for their evidence. */
 import type { Boards } from '../boards/boards.ts';
 import { Violation } from '../checkers/violation.ts';
 import type { Finding } from '../record.ts';
@@ -22,7 +22,7 @@ export function broken(evidence: readonly string[], atMs?: number): Finding {
   return { verdict: 'broken', evidence: shortened(evidence), ...when };
 }
 
-/** The finding if a checker objects, else null. */
+/** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */
 export function objection(check: () => void): Finding | null {
   try {
     check();
@@ -33,7 +33,7 @@ export function objection(check: () => void): Finding | null {
   }
 }
 
-/** The end of a peer's log, where it can be read. */
+/** The last lines of a server's log, if it is readable. */
 export function logLines(boards: Boards, sid: number): string[] {
   const log = boards.log(sid, LOG_LINES);
   return 'value' in log
@@ -44,7 +44,7 @@ export function logLines(boards: Boards, sid: number): string[] {
     : [];
 }
 
-/** Picket logs JSON. Its message comes first here, and the fields that every line has are left out. */
+/** Formats a JSON log line: the message first, then the fields, without the common ones. */
 function readable(line: string): string {
   try {
     const { msg, ...fields } = JSON.parse(line);
@@ -59,6 +59,6 @@ function shortened(evidence: readonly string[]): string[] {
   const more = evidence.length - EVIDENCE_MAX;
   return [
     ...evidence.slice(0, EVIDENCE_MAX),
-    ...(more > 0 ? [`${more} more lines are left out`] : []),
+    ...(more > 0 ? [`${more} more lines are omitted`] : []),
   ].map(sentence);
 }

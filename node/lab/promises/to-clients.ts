@@ -1,6 +1,6 @@
 /**
- * What ZooKeeper promises its clients, judged by all that the recording clients asked and were
- * told. Loss and order need nothing else but the trees; the rest needs a journal.
+ * ZooKeeper's guarantees to clients, checked against the recorded client history. Durability and
+ * ordering need only the history and the trees; the other checks also need a journal.
  */
 import type { HistoryEntry } from '../../core/zab/history.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -26,13 +26,13 @@ export const ToClients = {
   watches: 'watches fire when they are due',
 } as const;
 
-/** Its children are sequential znodes that nobody changes or deletes, each with data of its own. */
+/** The parent of sequential znodes that have unique data and are never modified or deleted. */
 export const LEDGER = `${OWN_ZNODE}/ledger`;
 
 export function judgeClients(history: ClientHistory, remains: Remains): Record<string, Finding> {
   const writes = history.operations.filter((it) => isWrite(it) && it.outcome.type === 'ok');
   const { committed, isPicketOnly } = remains;
-  const inexact = 'a server of Apache ZooKeeper does not say exactly as of which zxid it answers';
+  const inexact = 'Apache ZooKeeper does not report the exact zxid at which it executed a read';
   const whyNot = notTried('whyNot' in committed ? committed.whyNot : inexact);
   return {
     [ToClients.nothingLost]: { ...nothingLost(history, writes, remains), isAboutLoss: true },
@@ -53,7 +53,7 @@ function nothingLost(
     const { request, outcome } = write;
     const path = outcome.type === 'ok' ? outcome.result.path : undefined;
     if (!path?.startsWith(`${LEDGER}/`) || !('data' in request)) return [];
-    // After a loss, another entry gets the same sequence number.
+    // Compare the data too: after a loss, another entry reuses the sequence number.
     const lacking = [...trees].filter(
       ([, tree]) => !tree.get(path)?.data?.equals(request.data ?? new Uint8Array()),
     );
@@ -72,8 +72,8 @@ function nothingLost(
   if (lost.length > 0)
     return broken(
       [
-        `missing: ${figure(lost.length)} of ` +
-          `${counted(entries.length, 'znode')} that clients created to stay`,
+        `missing: ${figure(lost.length)} of ${counted(entries.length, 'znode')} that clients ` +
+          'created and never deleted',
         ...examples,
       ],
       lost[0]?.write.doneMs,
@@ -82,10 +82,10 @@ function nothingLost(
     'value' in committed && objection(() => checkNothingLost(writes, committed.value));
   if (objected) return objected;
   if (entries.length === 0) return notTried('no write was acknowledged');
-  if (trees.size === 0) return notTried('no board could be read in the end');
+  if (trees.size === 0) return notTried('no board could be read at the end');
   const readBack =
-    `${counted(entries.length, 'znode')} that clients created to ` +
-    `stay were read back from ${boardsText([...trees.keys()])}`;
+    `${counted(entries.length, 'znode')} that clients created and never deleted were read back ` +
+    `from ${boardsText([...trees.keys()])}`;
   return 'value' in committed
     ? held(`all ${counted(writes.length, 'acknowledged write')} are in the journal`, readBack)
     : held(readBack);
@@ -121,8 +121,8 @@ function order(history: ClientHistory, writes: readonly Operation[]): Finding {
   return (
     objection(() => checkClientOrder(history, zxids)) ??
     held(
-      `each of ${counted(zxids.size, 'write')} came after all that had been ` +
-        'answered before it, and no client was shown an older tree than it had seen',
+      `each of ${counted(zxids.size, 'write')} was ordered after all requests that completed ` +
+        'before it, and no client saw the tree go back in time',
     )
   );
 }
@@ -142,7 +142,7 @@ function replay(
     return {
       [ToClients.answers]: wrong,
       [ToClients.watches]: notTried(
-        'after a wrong answer, the lab cannot tell which events were due',
+        'after a wrong response, the expected watch events are unknown',
       ),
     };
   const answered = history.operations.filter(({ outcome }) => 'zxid' in outcome).length;
@@ -150,18 +150,18 @@ function replay(
   return {
     [ToClients.answers]:
       answered === 0
-        ? notTried('no request was answered')
+        ? notTried('no request got a response')
         : held(
-            `${counted(answered, 'answer')} match a model of the ` +
-              `tree that replays the requests in the journal's order`,
+            `${counted(answered, 'response')} match a model of the tree that replays the ` +
+              'requests in journal order',
           ),
     [ToClients.watches]:
       objection(() => new Watches({ history }, answers).finished()) ??
       (fired === 0
-        ? notTried('no watch was due')
+        ? notTried('no watch was triggered')
         : held(
-            `${counted(fired, 'event')} came, ` +
-              'each before any answer that showed its change, and none is missing',
+            `${counted(fired, 'event')} arrived, each before any response that reflected its ` +
+              'change, and none is missing',
           )),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The questions that everybody asks about a run, answered from its record. The report opens with
- * the answers, and the terminal closes with their headlines.
+ * Answers four standard questions about a run from its record. The HTML report opens with these
+ * answers, and the terminal output ends with their headlines.
  */
 import type { RunRecord } from '../record.ts';
 import {
@@ -23,10 +23,10 @@ export interface Answer {
   readonly tone: Tone;
 }
 
-/** A headline lists at most so many faults or leaders; more are counted. */
+/** Above these limits, a headline gives a count instead of listing faults or leaders. */
 const FAULTS_NAMED_MAX = 2;
 const LEADERS_NAMED_MAX = 3;
-/** The lab asks the boards for their roles in turn, so a shorter overlap may not be real. */
+/** The lab polls each board separately, so a shorter overlap may be a sampling artifact. */
 const OVERLAP_MS_MIN = 500;
 
 export function answersOf(record: RunRecord): Answer[] {
@@ -53,10 +53,10 @@ function whatFailed(record: RunRecord): Answer {
       : `${faults.length} faults (${labels})`;
   const stops = record.events.filter(isOwnStop);
   const times = stops.length > 1 ? `, ${stops.length} times` : '';
-  const unasked = stops.length > 0 ? `; a peer stopped by itself${times}` : '';
+  const unasked = stops.length > 0 ? `; a server stopped by itself${times}` : '';
   return {
     question: 'What failed?',
-    headline: capitalised(headline || 'no fault was made') + unasked,
+    headline: capitalised(headline || 'no fault was injected') + unasked,
     details: [
       ...faults.map((fault) => `${period(fault)}: ${storyLine(fault)}`),
       ...stops.map((it) => `${moment(it.atMs)}: ${storyLine(it)}`),
@@ -80,25 +80,25 @@ function whoLed(record: RunRecord): Answer {
   );
   if (overlapMs > 0) {
     details.push(
-      'Where times overlap, two boards each took themselves for the leader. A leader can ' +
+      'Where times overlap, two boards both considered themselves the leader. A leader can ' +
         'acknowledge a write only with a majority of the boards in its server list.',
     );
   }
-  const named = turns.join(', then ') || 'nobody';
-  const many = `${turns.length - 1} changes of leader, ${turns.at(-1)} last`;
-  const both = overlapMs >= OVERLAP_MS_MIN ? `; two at once for ${duration(overlapMs)}` : '';
+  const named = turns.join(', then ') || 'no leader';
+  const many = `${turns.length - 1} leader changes, ending with ${turns.at(-1)}`;
+  const both = overlapMs >= OVERLAP_MS_MIN ? `; two leaders for ${duration(overlapMs)}` : '';
   const headline = capitalised(turns.length > LEADERS_NAMED_MAX ? many : named) + both;
-  return { question: 'Who led when?', headline, details, tone: 'plain' };
+  return { question: 'Who was the leader?', headline, details, tone: 'plain' };
 }
 
-/** A leader that was frozen wakes up in its old epoch, and leads until it notices its successor. */
+/** A frozen leader resumes in its old epoch and acts as leader until it notices its successor. */
 function isDeposed(span: BoardSpan, spans: readonly BoardSpan[]): boolean {
   const before = spans.findLast(({ board, atMs }) => board === span.board && atMs < span.atMs);
   if (before === undefined || (span.epoch ?? before.epoch) !== before.epoch) return false;
   return spans.some((it) => before.atMs < it.atMs && it.atMs < span.atMs && span.endMs <= it.endMs);
 }
 
-/** The successive leaders. Those of a split ensemble lead side by side, and share a turn. */
+/** The sequence of leaders. Concurrent leaders of a split ensemble share one entry. */
 function turnsOf(spans: readonly BoardSpan[]): string[] {
   const turns: BoardSpan[][] = [];
   for (const span of spans) {
@@ -126,10 +126,10 @@ function whatWasLost({ promises }: RunRecord): Answer {
   const about = promises.filter(({ isAboutLoss }) => isAboutLoss);
   const others = promises
     .filter((it) => it.verdict === 'broken' && it.expected === 'held' && !about.includes(it))
-    .map(({ promise }) => `Another promise broke: "${promise}".`);
+    .map(({ promise }) => `Another guarantee broke: "${promise}".`);
   const worstFirst = [
     ['broken', 'Yes', 'bad'],
-    ['not tried', 'This run cannot tell', 'open'],
+    ['not tried', 'This run is inconclusive', 'open'],
     others.length > 0
       ? (['held', 'No, but something else went wrong', 'open'] as const)
       : (['held', 'No', 'good'] as const),
@@ -155,11 +155,12 @@ function whoWaited(record: RunRecord): Answer {
   const [gap] = writeGaps(requests, record);
   const details = [
     wait && `${wait.name} waited from ${period(wait)}`,
-    gap && `all writes stood still for ${duration(lengthOf(gap))}, at ${moment(gap.atMs)}`,
-    medianMs !== undefined && `half of all answers came within ${duration(medianMs)}`,
-    unanswered > 0 && `${counted(unanswered, 'request')} got no answer; that is not a loss`,
+    gap && `all writes stalled for ${duration(lengthOf(gap))}, at ${moment(gap.atMs)}`,
+    medianMs !== undefined && `the median latency was ${duration(medianMs)}`,
+    unanswered > 0 &&
+      `${counted(unanswered, 'request')} got no response, which does not count as data loss`,
   ].flatMap((text) => (text ? sentence(text) : []));
-  // One client at a dead board may wait long while all the others go on.
+  // Name the client: one on a dead board may wait a long time while all others continue.
   const most = wait ? `${duration(lengthOf(wait))} (${wait.name})` : duration(longestMs);
   return { question, headline: `Up to ${most}`, details, tone: 'plain' };
 }

@@ -1,9 +1,9 @@
-/** Draws the exhibits of a demonstration: tables, curves and sequence diagrams. */
+/** Renders exhibits as HTML: tables, line charts and sequence diagrams. */
 import type { Curve, Exhibit, MessageStep, MessagesExhibit } from './exhibit.ts';
 import { type Html, html, percent, table } from './html.ts';
 import { timeAxis } from './time-axis.ts';
 
-/** The steps of a curve from left to right: more than a screen shows apart. */
+/** The horizontal resolution of a chart, finer than a screen can show. */
 const CURVE_COLUMNS = 1000;
 
 export function exhibitHtml(exhibit: Exhibit, durationMs: number): Html {
@@ -33,7 +33,7 @@ function curvesHtml(curves: readonly Curve[], durationMs: number): Html {
     });
     return html`<path class="curve${index % 3}" d="${moves.join('')}"/>`;
   });
-  // The first value gets a label, too, unless that would cover another.
+  // Also label the first value, unless it would overlap another label.
   const first = values.slice(0, 1).filter((value) => Math.abs(depthOf(value) - 0.5) < 0.42);
   const labels = [...new Set([most, least, ...first])].map(
     (value) => html`<span style="top:${percent(depthOf(value))}">${value}</span>`,

@@ -1,12 +1,12 @@
 /**
- * What a demonstration adds to the report of its run: tables, curves and diagrams of messages.
- * Exhibits are plain data, so they are part of `--json`, and no demonstration writes HTML.
+ * Exhibits are the tables, charts and sequence diagrams that a workload adds to its report. They
+ * are plain data, so they are included in `--json` and workloads never generate HTML.
  */
 export type Exhibit = TableExhibit | CurvesExhibit | MessagesExhibit;
 
 interface Titled {
   readonly title: string;
-  /** What to look at, in a sentence or two. */
+  /** One or two sentences that explain what to look for. */
   readonly caption: string;
 }
 
@@ -16,7 +16,7 @@ export interface TableExhibit extends Titled {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Values over the time of the run. */
+/** A line chart of values over the duration of the run. */
 export interface CurvesExhibit extends Titled {
   readonly type: 'curves';
   readonly curves: readonly Curve[];
@@ -24,7 +24,7 @@ export interface CurvesExhibit extends Titled {
 
 export interface Curve {
   readonly name: string;
-  /** In order of time. A value holds until the next point. */
+  /** In chronological order. Each value applies until the next point. */
   readonly points: readonly (readonly [atMs: number, value: number])[];
 }
 
@@ -36,12 +36,12 @@ export interface MessagesExhibit extends Titled {
 }
 
 export interface MessageStep {
-  /** Indexes into `parties`. A step with `from` equal to `to` is a party's own decision. */
+  /** Indexes into `parties`. If `from` equals `to`, the step is a local decision. */
   readonly from: number;
   readonly to: number;
-  /** A few characters, written on the arrow. */
+  /** Short text on the arrow. */
   readonly label: string;
-  /** What follows from the step, written beside it. */
+  /** An explanation shown next to the step. */
   readonly remark: string;
   readonly isStressed: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * The report of a run: one HTML file that has no script and loads nothing. It is written for a
- * reader who has nothing else, so answers come first, evidence next, and its terms are explained.
+ * Generates the report of a run as one self-contained HTML file without scripts. It assumes no
+ * prior knowledge: the summary comes first, then the evidence, then a glossary.
  */
 import type { JudgedPromise, RunEvent, RunRecord, TimedRequest } from '../record.ts';
 import { type Answer, answersOf, period } from './answers.ts';
@@ -25,21 +25,24 @@ import {
   VERDICT_TONES,
 } from './words.ts';
 
-/** Further lines of a list are folded away. */
+/** Longer lists are collapsed. */
 const LINES_MAX = 4;
 const GAPS_MAX = 10;
 
 const TERMS: Readonly<Record<string, string>> = {
-  Board: 'One computer of the cluster. Its peer, the Picket server, keeps a copy of all data.',
+  Board: 'One computer in the cluster. It runs a Picket server, which stores a copy of all data.',
   Leader:
-    'The board that puts writes in order. The others follow it, and elect another if it fails.',
-  Epoch: 'The term of one leader. Each new leader begins an epoch with a higher number.',
-  Quorum: 'Enough boards to decide: more than half of those that vote. Observers do not vote.',
-  Client: 'A program that reads and writes through one board. Its session moves on if that fails.',
-  Acknowledged: 'The client was told that its write is stored. Such a write must never be lost.',
-  'Znode, zxid': 'A znode is one entry of the data. A zxid numbers a write: epoch, then counter.',
-  Journal: 'The list of all writes that a board keeps on its memory card.',
-  'Not tried': 'The run could not put the promise to its test, and does not claim that it holds.',
+    'The board that orders all writes. The others follow it and elect a new leader if it fails.',
+  Epoch: 'The term of one leader. Each new leader starts an epoch with a higher number.',
+  Quorum: 'A majority of the voting boards, required for every decision. Observers do not vote.',
+  Client: 'A program that reads and writes through one board, and switches to another if it fails.',
+  Acknowledged:
+    'The client received confirmation that its write is stored. Such a write must never be lost.',
+  'Znode, zxid':
+    'A znode is one node in the data tree. A zxid identifies a write by epoch and counter.',
+  Journal: 'The log of all writes, which each board stores on its disk.',
+  'Not tried':
+    'The run could not test the guarantee, so it makes no claim that the guarantee holds.',
 };
 
 export function htmlReport(record: RunRecord): string {
@@ -99,8 +102,8 @@ function promisesSection({ promises }: RunRecord): Content {
         <div><b class="verdict">${verdict}</b>${when}</div>
         <div><h3>${promiseText(promise)}</h3>${lines(evidence.map(sentence))}</div></article>`;
     });
-  const caption = 'What the scenario puts to the test, and the evidence for each verdict.';
-  return items.length > 0 && section('Promises', caption, card(items));
+  const caption = 'The guarantees that the scenario tests, with the evidence for each verdict.';
+  return items.length > 0 && section('Guarantees', caption, card(items));
 }
 
 function storySection({ events }: RunRecord): Html {
@@ -109,7 +112,7 @@ function storySection({ events }: RunRecord): Html {
   const story = html`<ol class="story">${events.filter(isHeadline).map(item)}</ol>
     <details><summary>All ${counted(events.length, 'event')}</summary>
     <ol class="story">${events.map(item)}</ol></details>`;
-  return section('What happened', 'Faults, repairs and leaders, in order.', card(story));
+  return section('What happened', 'Faults, repairs and leader changes, in order.', card(story));
 }
 
 function latencySection(record: RunRecord): Content {
@@ -125,10 +128,11 @@ function latencySection(record: RunRecord): Content {
     ...row(html`<b>all reads</b>`, ({ type }) => type === 'read'),
     ...clientNames(record).flatMap((name) => row(name, ({ client }) => client === name)),
   ];
-  const columns = ['Requests', 'Half within', '99 % within', 'Longest', 'Answered', 'No answer'];
+  const columns = ['Requests', 'Median', 'p99', 'Maximum', 'Completed', 'No response'];
   const caption =
-    'The time from a request to its answer. A refusal, such as "the znode exists", is an answer ' +
-    'too, but no acknowledged write. A write that got no answer may have happened or not.';
+    'The time from request to response. Error responses, such as "the znode exists", are ' +
+    'included but are not acknowledged writes. A write without a response may or may not have ' +
+    'been applied.';
   const figures = html`<div class="card figures">${table(columns, rows)}</div>`;
   return rows.length > 0 && section('Latencies', caption, figures);
 }
@@ -141,14 +145,15 @@ function gapsSection(record: RunRecord): Content {
     return [duration(lengthOf(gap)), period(gap), during.map(storyLine).join(' ') || 'none'];
   });
   const caption =
-    `Times of ${duration(WAIT_MS_MIN)} or more in which clients waited and no write was answered` +
+    `Periods of ${duration(WAIT_MS_MIN)} or more in which clients were waiting and no write ` +
+    'completed' +
     (gaps.length > GAPS_MAX ? `: the ${GAPS_MAX} longest of ${gaps.length}.` : '.');
-  const columns = ['Length', 'When', 'Faults at that time'];
+  const columns = ['Length', 'When', 'Active faults'];
   return rows.length > 0 && section('Gaps', caption, card(table(columns, rows)));
 }
 
 function repeatSection({ command, version, scenario }: RunRecord): Html {
-  const caption = `With Picket ${version}. The seed repeats the plan; timing differs in each run.`;
+  const caption = `With Picket ${version}. The seed reproduces the plan, but timing varies between runs.`;
   const body = html`<pre class="command">${command}</pre>
     <details><summary>The scenario file</summary><pre>${scenario.text}</pre></details>`;
   return section('Repeat this run', caption, card(body));
@@ -159,8 +164,8 @@ function termsSection(): Html {
     ([term, meaning]) => html`<div><dt>${term}</dt><dd>${meaning}</dd></div>`,
   );
   const caption =
-    'Picket keeps the same data on several computers, so that some of them may fail. The lab ' +
-    'makes them fail on purpose.';
+    'Picket replicates data across several computers so that some of them can fail. The lab ' +
+    'causes such failures on purpose.';
   return section('Terms', caption, html`<dl>${terms}</dl>`);
 }
 
@@ -169,7 +174,7 @@ function section(title: string, caption: string, body: Content): Html {
     <h2>${title}</h2><p class="soft">${caption}</p>${body}</section>`;
 }
 
-/** A line must not break between a number and its board or unit. */
+/** Prevents line breaks between "board" and its number, and between a number and its unit. */
 function unbroken(text: string): string {
   return text.replace(/(?<=board) (?=\d)|(?<=\d) (?=m?s\b)/gi, '\u00a0');
 }

@@ -1,6 +1,6 @@
 /**
- * Builds HTML in which text stays text: whatever is put into the `html` template is escaped, unless
- * the template has made it.
+ * A template tag for HTML. It escapes every interpolated value, except the results of other `html`
+ * templates.
  */
 import { printableLines } from '../../core/printable.ts';
 
@@ -8,7 +8,7 @@ export interface Html {
   readonly markup: string;
 }
 
-/** `false` stands for nothing, so that `condition && html…` can be put in. */
+/** `false` renders as nothing, so that `condition && html…` can be interpolated. */
 export type Content = Html | string | number | false | readonly Content[];
 
 export function html(literals: TemplateStringsArray, ...contents: readonly Content[]): Html {
@@ -34,7 +34,7 @@ export function table(columns: readonly string[], rows: readonly (readonly Conte
   </table></div>`;
 }
 
-/** A position or length in a drawing. Drawings use shares, so they fit a screen of any width. */
+/** A CSS percentage. Charts use relative positions so that they fit any screen width. */
 export function percent(share: number): string {
   return `${Number((Math.min(1, Math.max(0, share)) * 100).toFixed(2))}%`;
 }

@@ -1,4 +1,4 @@
-/** The lines at the foot of the terminal that change during a run: boards, clients, a request. */
+/** The live status panel at the bottom of the terminal: boards, clients and the operator prompt. */
 import type { BoardState, RunEvent, RunHeading, RunMoment } from '../record.ts';
 import { type BoardSpan, boardSpans, eventsOf, faultSpans, type History } from './spans.ts';
 import { PHASE_WORDS, stateText } from './story.ts';
@@ -10,11 +10,11 @@ export interface PanelState {
   readonly heading: RunHeading;
   readonly events: readonly RunEvent[];
   readonly now: RunMoment;
-  /** What a person is asked to do. */
+  /** The current operator prompt. */
   readonly request: string | null;
 }
 
-/** Each state has a character of its own, so the strip can be read without colour. */
+/** Each state has a distinct character, so the history strip is readable without color. */
 const MARKS: Readonly<Record<BoardState, Piece>> = {
   leading: ['█', 'leader'],
   following: ['─', 'good'],
@@ -27,10 +27,10 @@ const MARKS: Readonly<Record<BoardState, Piece>> = {
 
 const MARK_MS = 500;
 const MARKS_MAX = 30;
-/** What name, state and fault need of a line; the strip gets the rest. */
+/** The columns reserved for name, state and fault. The history strip gets the rest. */
 const WORDS_COLUMNS = 48;
 
-/** Never more lines than the screen has. Clients give way first, the request last. */
+/** Never exceeds the screen height. Client lines are dropped first, the prompt last. */
 export function panelLines(terminal: Terminal, state: PanelState): string[] {
   const { heading, events, now, request } = state;
   const history = { events, durationMs: now.atMs };
@@ -52,7 +52,7 @@ export function requestLines(terminal: Terminal, request: string): string[] {
 function boardLine(terminal: Terminal, history: History, id: number): string {
   const spans = boardSpans(history, id);
   const last = spans.at(-1);
-  const words = last === undefined ? 'starts' : stateText(last);
+  const words = last === undefined ? 'is starting' : stateText(last);
   const faults = faultSpans(history)
     .filter(({ boards, isRepaired }) => !isRepaired && boards.includes(id))
     .map(({ label }) => label)
@@ -65,7 +65,7 @@ function boardLine(terminal: Terminal, history: History, id: number): string {
   );
 }
 
-/** The board's last seconds, the present at the right. */
+/** The board's recent states, with the newest on the right. */
 function strip(spans: readonly BoardSpan[], nowMs: number, length: number): Piece[] {
   if (length <= 0) return [];
   const marks = Array.from({ length }, (_, index): Piece => {
@@ -87,10 +87,10 @@ function clientLines(terminal: Terminal, { clients }: RunMoment, rows: number): 
   const lines = shown.map(({ name, board, answered, waitingMs }) => {
     const isWaiting = waitOf(waitingMs) > 0;
     const style: Style = isWaiting ? 'open' : 'plain';
-    const doing = isWaiting ? `waits ${duration(waitingMs)}` : counted(answered, 'answer');
+    const doing = isWaiting ? `waiting ${duration(waitingMs)}` : counted(answered, 'response');
     return terminal.line(
       [name.padEnd(nameColumns), 'plain'],
-      [`${doing.padEnd(14)} `, style],
+      [`${doing.padEnd(17)} `, style],
       [board === null ? 'no connection' : `on board ${board}`, 'faint'],
     );
   });

@@ -1,6 +1,6 @@
 /**
- * Shows a run while it goes on. On a terminal the main events scroll by above a panel that is drawn
- * again ten times a second. A pipe gets every event as a plain line, and the clients' long waits.
+ * Shows a run in progress. On a terminal, the main events scroll above a panel that is redrawn ten
+ * times a second. On a pipe, every event and every long client wait is printed as a plain line.
  */
 import type { RunEvent, RunHeading, RunListener, RunMoment, RunRecord } from '../record.ts';
 import { panelLines, requestLines } from './live-panel.ts';
@@ -29,7 +29,7 @@ class LiveView implements RunListener {
   private events: RunEvent[] = [];
   private request: string | null = null;
   private timer: NodeJS.Timeout | undefined;
-  /** By client, how long it had been waiting at the last look. */
+  /** Each client's waiting time at the previous poll. */
   private readonly waitsMs = new Map<string, number>();
 
   constructor(screen: Screen) {
@@ -62,7 +62,7 @@ class LiveView implements RunListener {
     if (this.run === null || !this.terminal.canRedraw) {
       return this.print(requestLines(this.terminal, request));
     }
-    // The person may be looking at the boards.
+    // Ring the bell, because the operator may be looking at the boards.
     this.screen.write(BELL);
     this.drawPanel();
   }
@@ -80,7 +80,7 @@ class LiveView implements RunListener {
       const beforeMs = this.waitsMs.get(name) ?? 0;
       this.waitsMs.set(name, waitingMs);
       if (waitingMs >= beforeMs || beforeMs < LONG_WAIT_MS) continue;
-      this.printAt(atMs, [sentence(`${name} has waited about ${duration(beforeMs)}`), 'open']);
+      this.printAt(atMs, [sentence(`${name} waited about ${duration(beforeMs)}`), 'open']);
     }
   }
 
@@ -95,9 +95,9 @@ class LiveView implements RunListener {
   }
 
   /**
-   * The cursor rests on an empty line above the panel. So the echo of a person's Enter, or a window
-   * that changes its size, leaves no copy of the panel behind. No mode of the terminal stays
-   * changed, because a run may be killed at any time.
+   * Leaves the cursor on an empty line above the panel, so that an echoed Enter or a window resize
+   * does not leave a stale copy of the panel. Terminal modes are restored after every draw, because
+   * a run may be killed at any time.
    */
   private drawPanel(): void {
     const { run, terminal, events, request } = this;

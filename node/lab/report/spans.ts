@@ -1,7 +1,7 @@
-/** Turns the events of a run into stretches of time: states of boards, faults, leaders. */
+/** Converts the events of a run into time spans: board states, faults and leader terms. */
 import type { RunEvent } from '../record.ts';
 
-/** Boards are polled ten times a second, so the order of two changes this close is unknown. */
+/** Boards are polled ten times a second, so changes this close together cannot be ordered. */
 const POLLING_ERROR_MS = 250;
 
 export interface Span {
@@ -14,7 +14,7 @@ export type BoardSpan = EventOf<'board'> & Span;
 export type ClientSpan = EventOf<'client'> & Span;
 export type FaultSpan = EventOf<'fault'> & Span & { readonly isRepaired: boolean };
 
-/** A whole run, or a run so far. */
+/** A finished or running run. */
 export interface History {
   readonly events: readonly RunEvent[];
   readonly durationMs: number;
@@ -31,7 +31,7 @@ export function boardSpans({ events, durationMs }: History, id: number): BoardSp
   const all = eventsOf(events, 'board');
   const own = all.filter(({ board }) => board === id);
   const rivals = all.filter(({ board, state }) => board !== id && state === 'leading');
-  // An old leader that is polled just after its successor must not be drawn as a second leader.
+  // Do not draw an old leader as a second leader because it was polled just after its successor.
   const dated = own.map((event, index) => {
     const before = own[index - 1];
     if (before?.state !== 'leading' || ['leading', 'off'].includes(event.state)) return event;
@@ -42,7 +42,7 @@ export function boardSpans({ events, durationMs }: History, id: number): BoardSp
   return untilNext(dated, durationMs);
 }
 
-/** Ends where judging begins: the lab then stops the peers, and no client is at work any more. */
+/** Spans end when the checks start, because the lab then stops the clients and servers. */
 export function clientSpans({ events, durationMs }: History, name: string): ClientSpan[] {
   const judging = eventsOf(events, 'phase').find(({ phase }) => phase === 'judging');
   const endMs = judging?.atMs ?? durationMs;
@@ -59,7 +59,7 @@ export function faultSpans({ events, durationMs }: History): FaultSpan[] {
   }));
 }
 
-/** When boards said that they lead. Spans overlap while a leader has not noticed a cut. */
+/** When each board reported itself as leader. Spans overlap until a leader notices a partition. */
 export function leaderSpans(history: History): BoardSpan[] {
   const spans: BoardSpan[] = [];
   for (const id of new Set(eventsOf(history.events, 'board').map(({ board }) => board))) {
@@ -73,7 +73,7 @@ export function leaderSpans(history: History): BoardSpan[] {
   return spans.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Deals spans, which are in order of time, into as few rows as show them without overlap. */
+/** Packs chronologically sorted spans into as few rows as possible without overlap. */
 export function inRows<T extends Span>(spans: readonly T[]): T[][] {
   const rows: T[][] = [];
   for (const span of spans) {
@@ -84,7 +84,7 @@ export function inRows<T extends Span>(spans: readonly T[]): T[][] {
   return rows;
 }
 
-/** The longest part of `span` that none of `covers` hides. They are in order of time. */
+/** The longest part of `span` outside `covers`, which must be in chronological order. */
 export function longestUncovered(span: Span, covers: readonly Span[]): Span {
   const parts = [span.atMs, ...covers.map(({ endMs }) => endMs)].map((fromMs, index) => ({
     atMs: Math.max(fromMs, span.atMs),

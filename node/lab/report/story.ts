@@ -1,33 +1,33 @@
-/** An event of a run as a sentence, for the terminal and for the report's list of events. */
+/** Formats run events as sentences, for the terminal and the report's event list. */
 import type { Phase, RunEvent } from '../record.ts';
 import type { EventOf } from './spans.ts';
 import { duration, STATE_WORDS, sentence, type Tone } from './words.ts';
 
 export const PHASE_WORDS: Readonly<Record<Phase, string>> = {
-  starting: 'the boards start',
-  running: 'the scenario runs',
-  settling: 'all faults end, and the boards catch up',
-  judging: 'the promises are checked',
+  starting: 'starting the boards',
+  running: 'running the scenario',
+  settling: 'all faults are repaired; waiting for the boards to catch up',
+  judging: 'checking the guarantees',
 };
 
 export function storyLine(event: RunEvent): string {
   return sentence(clauseOf(event));
 }
 
-/** Whether the event belongs to the short version of the story. */
+/** Whether the event appears in the short event list. */
 export function isHeadline(event: RunEvent): boolean {
   if (event.type === 'board') return event.state === 'leading' || isOwnStop(event);
   if (event.type === 'client') return event.state === 'expired';
   return event.type !== 'phase';
 }
 
-/** A peer has ended by itself, and not because the lab ended it. */
+/** Whether a server exited without being stopped by the lab. */
 export function isOwnStop(event: RunEvent): boolean {
   return event.type === 'board' && event.state === 'stopped' && event.detail !== undefined;
 }
 
 export function stateText({ state, detail }: EventOf<'board'>): string {
-  return state === 'silent' && detail === 'starting' ? 'starts' : STATE_WORDS[state];
+  return state === 'silent' && detail === 'starting' ? 'is starting' : STATE_WORDS[state];
 }
 
 export function toneOf(event: RunEvent): Tone {
@@ -50,15 +50,15 @@ function clauseOf(event: RunEvent): string {
     case 'fault':
     case 'repair':
       if (event.personMs === undefined) return event.text;
-      return `${event.text}, by hand, ${duration(event.personMs)} after the request`;
+      return `${event.text}, by hand, ${duration(event.personMs)} after the prompt`;
     case 'not tried':
       return event.text;
     case 'client': {
       const what = {
-        connected: `is connected to board ${event.board ?? '?'}`,
+        connected: `connects to board ${event.board ?? '?'}`,
         disconnected: 'loses its connection',
         expired: 'loses its session',
-        closed: 'leaves',
+        closed: 'disconnects',
       };
       return `${event.client} ${what[event.state]}`;
     }

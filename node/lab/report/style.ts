@@ -1,6 +1,6 @@
 /**
- * The report's style sheet. Type grows with the window, for a projector. States differ in
- * brightness or pattern as well as in hue, for print and for readers who confuse colours.
+ * The report's style sheet. The font size scales with the window, for projectors. States differ in
+ * brightness or pattern as well as hue, for printing and for color-blind readers.
  */
 import { type Html, html } from './html.ts';
 
@@ -79,7 +79,7 @@ const PAGE = html`
   @media print { section { break-inside: avoid } fieldset { visibility: hidden } }
 `;
 
-/** A label that does not fit its bar wraps behind the bar's `::before`, and so out of sight. */
+/** A label that does not fit its bar wraps after the bar's `::before` and is clipped. */
 const TIMELINE = html`
   fieldset { display: flex; justify-content: end; gap: .9rem; border: 0; padding: 0 0 .6rem;
     font-size: .85rem; color: var(--soft) }

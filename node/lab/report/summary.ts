@@ -1,4 +1,4 @@
-/** What the terminal says when a run has ended: promises, the short answers, the outcome. */
+/** The terminal summary at the end of a run: verdicts, headlines and the outcome. */
 import type { JudgedPromise, RunRecord } from '../record.ts';
 import { answersOf } from './answers.ts';
 import type { Terminal } from './terminal.ts';
@@ -24,8 +24,8 @@ export function summaryLines(terminal: Terminal, record: RunRecord): string[] {
 }
 
 /**
- * Makes one entry of promises that were all left untried for one reason. A screen of them would
- * push away what came before, such as the reminder to plug a board back in.
+ * Merges the guarantees into one entry if all were skipped for the same reason. A full list would
+ * scroll earlier output away, such as the reminder to plug a board back in.
  */
 function folded(promises: readonly JudgedPromise[]): readonly JudgedPromise[] {
   const [first] = promises;
@@ -33,15 +33,15 @@ function folded(promises: readonly JudgedPromise[]): readonly JudgedPromise[] {
   const isAlike = promises.every(
     ({ verdict, evidence }) => verdict === 'not tried' && evidence.join() === first.evidence.join(),
   );
-  return isAlike ? [{ ...first, promise: 'all promises', expected: 'held' }] : promises;
+  return isAlike ? [{ ...first, promise: 'all guarantees', expected: 'held' }] : promises;
 }
 
 function promiseLines(terminal: Terminal, promise: JudgedPromise): string[] {
   const { verdict, isAboutLoss } = promise;
-  // With all evidence, the summary of a good run would not fit a screen.
+  // Omit most evidence for guarantees that held, so that the summary fits on one screen.
   const evidence = verdict === 'held' && !isAboutLoss ? [] : promise.evidence;
   const shown = evidence.slice(0, EVIDENCE_MAX);
-  if (evidence.length > shown.length) shown.push('the report has more');
+  if (evidence.length > shown.length) shown.push('see the report for more');
   return [
     ...terminal.paragraph(
       [promiseText(promise), 'plain'],

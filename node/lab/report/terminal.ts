@@ -1,6 +1,6 @@
 /**
- * Text for a terminal or a pipe: made printable, fitted to the width, and coloured where the
- * terminal and its user want colour (NO_COLOR, TERM).
+ * Formats text for a terminal or a pipe: escapes control characters, fits lines to the width, and
+ * adds color unless it is disabled (NO_COLOR, TERM).
  */
 import process from 'node:process';
 import { printable } from '../../core/printable.ts';
@@ -28,7 +28,7 @@ const CODES: Readonly<Record<Exclude<Style, 'plain'>, string>> = {
 const COLUMNS_MAX = 100;
 
 export class Terminal {
-  /** Whether lines can be drawn again in their place. */
+  /** Whether lines can be redrawn in place. */
   readonly canRedraw: boolean;
   private readonly screen: Screen;
 
@@ -38,7 +38,7 @@ export class Terminal {
     this.canRedraw = screen.isTTY === true && TERM !== 'dumb';
   }
 
-  /** The last column stays free: some terminals start a new line when it is written. */
+  /** Excludes the last column, because writing to it makes some terminals wrap. */
   get columns(): number {
     return Math.min(COLUMNS_MAX, (this.screen.columns || 80) - 1);
   }
@@ -47,7 +47,7 @@ export class Terminal {
     return this.screen.rows || 24;
   }
 
-  /** One line, cut at the edge of the screen. */
+  /** One line, truncated to the screen width. */
   line(...pieces: readonly Piece[]): string {
     let room = this.columns;
     const painted = pieces.map(([text, style]) => {
@@ -58,7 +58,7 @@ export class Terminal {
     return painted.join('').trimEnd();
   }
 
-  /** Text behind a margin, broken between words. In a pipe it stays one line, for `grep`. */
+  /** Word-wraps text after a margin. On a pipe, the text stays on one line for `grep`. */
   paragraph([text, style]: Piece, [margin, marginStyle]: Piece = ['', 'plain']): string[] {
     const width = this.screen.isTTY ? this.columns - margin.length : Number.POSITIVE_INFINITY;
     const lines: string[] = [];

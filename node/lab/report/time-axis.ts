@@ -1,9 +1,9 @@
-/** The axis of seconds below the timeline and below curves. */
+/** The time axis below the timeline and the line charts. */
 import { type Html, html, percent } from './html.ts';
 
 const STEPS_S = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600];
 const TICKS_MAX = 6;
-/** Between two ticks stand finer ones, which show when the timeline is magnified. */
+/** Minor ticks per major tick. They are visible only when the timeline is zoomed. */
 const FINE_TICKS = 5;
 
 export function timeAxis(durationMs: number): Html {

@@ -1,4 +1,4 @@
-/** The report's timeline: faults, leaders, boards, clients and writes, on one axis of time. */
+/** The report's timeline: faults, leaders, boards, clients and writes on one time axis. */
 import type { BoardHeading, RunRecord } from '../record.ts';
 import { period } from './answers.ts';
 import { type Content, type Html, html, percent } from './html.ts';
@@ -21,7 +21,7 @@ import { clientNames, clientWaits, isAnswered, spanOf } from './waits.ts';
 import { duration, figure, STATE_WORDS } from './words.ts';
 
 interface Bar extends Span {
-  /** A class of the style sheet, and a key of the legend. */
+  /** Both a CSS class and a key of `LEGEND`. */
   readonly kind: string;
   readonly label: string;
   readonly explanation: string;
@@ -35,14 +35,14 @@ interface Lane {
 
 const LEGEND: Readonly<Record<string, string>> = {
   fault: 'fault',
-  breach: 'a promise breaks',
+  breach: 'guarantee broken',
   ...STATE_WORDS,
-  silent: 'starts, or does not answer',
+  silent: 'is starting or does not respond',
   connected: 'client is connected',
-  waiting: 'client waits',
+  waiting: 'client is waiting',
 };
 
-/** These two keep the report of a long run small. */
+/** These two limits keep the report of a long run small. */
 const WAITS_MAX = 200;
 const COLUMNS_MAX = 300;
 const COLUMN_MS_MIN = 100;
@@ -62,7 +62,7 @@ export function timeline(record: RunRecord): Html {
       bars.map((bar) => barHtml(bar, record.durationMs)),
     );
   return html`<div class="card timeline">
-    <fieldset><legend>Magnify</legend>
+    <fieldset><legend>Zoom</legend>
       <label><input type="radio" name="zoom" checked> 1×</label>
       <label><input type="radio" name="zoom" id="zoom4"> 4×</label>
       <label><input type="radio" name="zoom" id="zoom16"> 16×</label>
@@ -151,7 +151,7 @@ function writesLane({ requests, durationMs }: RunRecord): Content {
   if (counts.size === 0) return false;
   const most = Math.max(...counts.values());
   const path = [...counts].map(([column, count]) => `M${column} 0v-${count}h1V0z`).join('');
-  const chart = html`<svg class="writes" role="img" aria-label="Answered writes over time"
+  const chart = html`<svg class="writes" role="img" aria-label="Completed writes over time"
     viewBox="0 -${most} ${durationMs / columnMs} ${most}" preserveAspectRatio="none">
     <path d="${path}"/></svg>`;
   return laneHtml('Writes', `up to ${figure(Math.round((most * 1000) / columnMs))}/s`, chart);

@@ -1,9 +1,9 @@
-/** How long the clients of a run waited: latencies, and gaps in which no write was answered. */
+/** Computes client waiting times: latencies, and gaps in which no write completed. */
 import type { RunRecord, TimedRequest } from '../record.ts';
 import { clientSpans, eventsOf, type History, lengthOf, longestFirst, type Span } from './spans.ts';
 import { byName } from './words.ts';
 
-/** A shorter wait is ordinary latency, and is not shown by itself. */
+/** Shorter waits are normal latency and are not shown individually. */
 export const WAIT_MS_MIN = 100;
 
 export function clientNames({ events, requests }: RunRecord): string[] {
@@ -20,8 +20,9 @@ export function spanOf({ atMs, tookMs }: TimedRequest): Span {
 }
 
 /**
- * When a client waited for an answer or a connection, in order of time. Requests that overlap are
- * one wait, until one of them is answered. Where waits overlap, the longer one stays whole.
+ * The spans in which a client waited for a response or a connection, in chronological order.
+ * Overlapping requests merge into one wait until one of them gets a response. If two waits overlap,
+ * the shorter one is trimmed.
  */
 export function clientWaits(record: RunRecord, name: string): Span[] {
   const slow = record.requests
@@ -44,7 +45,7 @@ export function clientWaits(record: RunRecord, name: string): Span[] {
     .filter((wait) => lengthOf(wait) >= WAIT_MS_MIN);
 }
 
-/** Shortens the last waits where `span` is longer and overlaps them. Returns where it can begin. */
+/** Trims the last waits if `span` overlaps them and is longer. Returns its adjusted start. */
 function makeWayFor(span: Span, waits: { atMs: number; endMs: number }[]): number {
   for (let last = waits.at(-1); last !== undefined && last.endMs > span.atMs; last = waits.at(-1)) {
     if (lengthOf(last) >= lengthOf(span)) return last.endMs;
@@ -61,8 +62,8 @@ function cutOffSpans(history: History, name: string): Span[] {
 }
 
 /**
- * The times in which clients waited and no write of any client was answered, the longest first.
- * A time in which nobody asked is no gap. `requests` are in the order in which they ended.
+ * The spans in which clients were waiting and no write completed, longest first. Idle time is not a
+ * gap. `requests` must be in order of completion.
  */
 export function writeGaps(
   requests: readonly TimedRequest[],
@@ -73,7 +74,7 @@ export function writeGaps(
   let askedMs = Number.POSITIVE_INFINITY;
   const writers = new Set(requests.filter(({ type }) => type === 'write').map((it) => it.client));
   for (const request of requests.filter(({ client }) => writers.has(client)).reverse()) {
-    // A writer that is stuck in a read does not get to its next write, so that read counts.
+    // Slow reads count, because a writer that is stuck in a read cannot send its next write.
     if (request.type === 'read' && isAnswered(request) && request.tookMs < WAIT_MS_MIN) continue;
     const endedMs = spanOf(request).endMs;
     if (request.type === 'write') endMs ??= endedMs;
@@ -96,7 +97,7 @@ export function writeGaps(
   return longestFirst(parts.filter(isLong));
 }
 
-/** A client that has lost a request goes on waiting until it asks again or its state changes. */
+/** After a lost request, a client counts as waiting until its next request or state change. */
 function waitingSpans(requests: readonly TimedRequest[], history: History, name: string): Span[] {
   const own = requests.filter(({ client }) => client === name);
   const states = clientSpans(history, name);
@@ -110,7 +111,7 @@ function waitingSpans(requests: readonly TimedRequest[], history: History, name:
   return [...spans, ...cutOffSpans(history, name)];
 }
 
-/** A pause shorter than a wait does not end one. */
+/** Merges spans that are at most `WAIT_MS_MIN` apart. */
 function joined(spans: readonly Span[]): Span[] {
   const all: { atMs: number; endMs: number }[] = [];
   for (const { atMs, endMs } of spans.toSorted((a, b) => a.atMs - b.atMs)) {

@@ -1,12 +1,12 @@
-/** How the terminal and the report write times, numbers and states, so that both read alike. */
+/** Formats times, numbers and states consistently for the terminal and the HTML report. */
 import type { BoardState, JudgedPromise, RunHeading, RunRecord } from '../record.ts';
 
 export const STATE_WORDS: Readonly<Record<BoardState, string>> = {
-  leading: 'leads',
-  following: 'follows',
-  observing: 'observes',
+  leading: 'is the leader',
+  following: 'is a follower',
+  observing: 'is an observer',
   looking: 'has no leader',
-  silent: 'does not answer',
+  silent: 'does not respond',
   stopped: 'is stopped',
   off: 'has no power',
 };
@@ -18,7 +18,7 @@ export const OUTCOME_WORDS: Readonly<Record<RunRecord['outcome'], string>> = {
   aborted: 'Aborted',
 };
 
-/** Chooses a colour. Colour only repeats what the words say. */
+/** Selects a color. Color never carries information that the text lacks. */
 export type Tone = 'good' | 'bad' | 'open' | 'plain';
 
 export const OUTCOME_TONES: Readonly<Record<RunRecord['outcome'], Tone>> = {
@@ -42,10 +42,10 @@ export function settingText({ kind, boards }: RunHeading): string {
   if (kind === 'model') return 'a model, without boards';
   if (boards.length === 0) return 'no board was used';
   if (kind === 'virtual' || kind === 'real') return counted(boards.length, `${kind} board`);
-  return `${counted(boards.length, 'board')}, played by processes`;
+  return `${counted(boards.length, 'board')}, emulated by processes`;
 }
 
-/** A moment of the run. */
+/** Formats a time since the start of the run. */
 export function moment(atMs: number): string {
   return `${(atMs / 1000).toFixed(1)} s`;
 }
@@ -63,7 +63,7 @@ export function counted(count: number, noun: string): string {
   return `${figure(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Puts `client 2` before `client 10`. */
+/** Sorts `client 2` before `client 10`. */
 export function byName(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }
@@ -76,7 +76,7 @@ export function sentence(text: string): string {
   return capitalised(/[.!?]$/.test(text) ? text : `${text}.`);
 }
 
-/** Empty lines divide paragraphs; other line ends are only those of the scenario file. */
+/** Splits at empty lines and unwraps the other line breaks of the scenario file. */
 export function paragraphsOf(text: string): string[] {
   return text.split(/\n\s*\n/).map((paragraph) => paragraph.trim().replace(/\s*\n\s*/g, ' '));
 }

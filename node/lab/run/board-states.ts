@@ -1,6 +1,6 @@
 /**
- * Keeps track of what each board does. Roles come from `srvr`, which every ZooKeeper server
- * answers; that a board is off or its peer has ended, the lab knows without asking.
+ * Tracks the state of each board. Roles come from polling `srvr`, which every ZooKeeper server
+ * supports. Power and process state come from the lab's own events.
  */
 import { askWord } from '../../client/four-letter-word.ts';
 import { epochOf, type Zxid } from '../../core/zxid.ts';
@@ -22,13 +22,13 @@ const ROLES: ReadonlyMap<string, BoardState> = new Map([
 interface Seen {
   readonly state: BoardState;
   readonly event: RunEvent & { epoch?: number };
-  /** Of the last answer. */
+  /** When the last successful poll was sent. */
   askedMs: number;
   zxid: Zxid | undefined;
 }
 
 export class BoardStates {
-  /** Boards that are being unplugged: the end of their peers is no event of its own. */
+  /** Boards that are being unplugged. The exit of their servers is not recorded separately. */
   unplugging: readonly number[] = [];
   private readonly seen = new Map<number, Seen>();
   private readonly clock: RunClock;
@@ -44,24 +44,24 @@ export class BoardStates {
     return this.seen.get(sid)?.state ?? 'stopped';
   }
 
-  /** Whether the board served when it was last asked, which was not before `sinceMs`. */
+  /** Whether the board was serving at its last poll, and that poll was not before `sinceMs`. */
   serves(sid: number, sinceMs = 0): boolean {
     const seen = this.seen.get(sid);
     return seen?.zxid !== undefined && seen.askedMs >= sinceMs;
   }
 
-  /** The newest one, if a deposed leader has not noticed yet. */
+  /** The current leader. If a deposed leader still reports itself as leader, the newer one. */
   leader(sinceMs = 0): number | undefined {
     const leaders = [...this.seen].filter(
       ([sid, { state }]) => state === 'leading' && this.serves(sid, sinceMs),
     );
-    // A frozen leader that wakes up is the last to be seen leading, but in an older epoch.
+    // Sort by epoch first: a frozen leader that resumes is seen last, but has an older epoch.
     const epoch = ({ zxid = 0 }: Seen): number => epochOf(zxid);
     leaders.sort(([, a], [, b]) => epoch(b) - epoch(a) || b.event.atMs - a.event.atMs);
     return leaders[0]?.[0];
   }
 
-  /** The newest transaction that a board which serves has applied. */
+  /** The highest zxid that any serving board has applied. */
   lastZxid(): Zxid {
     return Math.max(0, ...[...this.seen.values()].map(({ zxid = 0 }) => zxid));
   }
@@ -78,7 +78,7 @@ export class BoardStates {
     }
   }
 
-  /** Keeps the states as they are, while the lab ends the peers. */
+  /** Stops recording state changes, so that the lab can kill the servers. */
   freeze(): void {
     this.isOver = true;
   }
@@ -110,7 +110,7 @@ export class BoardStates {
     this.change(sid, role ?? 'looking', nowMs);
     const seen = this.seen.get(sid);
     if (seen === undefined || role === undefined || this.isOver) return;
-    // Until it has committed something, a new leader shows a zxid of its predecessor's epoch.
+    // Until its first commit, a new leader reports a zxid from the previous epoch.
     const hasCommitted =
       seen.zxid !== undefined && zxid > seen.zxid && epochOf(zxid) === epochOf(seen.zxid);
     if (role === 'leading' && hasCommitted) seen.event.epoch = epochOf(zxid);

@@ -1,4 +1,4 @@
-/** Carries out the steps of a plan on the boards: makes faults, waits, and repairs them. */
+/** Executes the steps of a plan on the boards: injects faults, waits, and repairs them. */
 import { Prng } from '../../core/prng.ts';
 import type { Effect, Injected } from '../boards/boards.ts';
 import { type Fault, sidsOf } from '../boards/faults.ts';
@@ -10,11 +10,11 @@ import { absentOf, resolveTarget, type Situation } from '../scenario/targets.ts'
 import { boardsText, faultText, repairText } from './fault-text.ts';
 import { awaitAllBoards, type MadeFault, type Scene } from './scene.ts';
 
-/** A fault that outlasts its time by more than this gets a note that says why. */
+/** If a fault is extended by more than this, the record gets a note with the reason. */
 const QUIET_OVERTIME_MS = 2000;
 
 export class Director {
-  /** Why a step was not carried out. The steps after it would mean something else, and are left. */
+  /** The reason why a step failed. Later steps depend on it, so they are skipped. */
   obstacle: string | undefined;
   private readonly scene: Scene;
   private readonly isByHand: boolean;
@@ -26,7 +26,7 @@ export class Director {
     this.isByHand = isByHand;
   }
 
-  /** Looks for a fault that these boards cannot make, before anything is done to them. */
+  /** Checks that the boards support every fault in the plan, before any is injected. */
   rehearse(plan: readonly PlannedStep[]): void {
     const { boards } = this.scene;
     const sids = boards.all.map(({ sid }) => sid);
@@ -57,15 +57,15 @@ export class Director {
     else if (action.type === 'wait for a leader') {
       const sinceMs = clock.nowMs();
       const leader = await clock.until(patienceMs, () => states.leader(sinceMs));
-      if (leader === null) this.giveUp(action.sentence, `no board led ${waited}`);
+      if (leader === null) this.giveUp(action.sentence, `there was no leader ${waited}`);
     } else if (action.type === 'wait for all boards') {
       const missing = await awaitAllBoards(this.scene);
       if (missing.length > 0)
-        this.giveUp(action.sentence, `${boardsText(missing)} did not serve ${waited}`);
+        this.giveUp(action.sentence, `${boardsText(missing)} still did not serve ${waited}`);
     }
   }
 
-  /** For a workload that makes faults of its own. */
+  /** For workloads that inject faults themselves. */
   async inject(fault: Fault): Promise<(() => Promise<void>) | null> {
     await this.make(faultText(fault, undefined).text, fault, sidsOf(fault), undefined);
     const made = [...this.lasting.keys()].findLast((it) => it.fault === fault);
@@ -83,7 +83,7 @@ export class Director {
       const now = this.situation(board === undefined ? this.named : [board]);
       const sids = resolveTarget(action.target, now, prng);
       if (sids === null) return null;
-      // "The others" are the rest, and "a follower" is drawn from the rest.
+      // Exclude the first side's boards when resolving "the others" or "a follower".
       const boards = now.boards.map((it) =>
         sids.includes(it.sid) ? { ...it, isStruck: true } : it,
       );
@@ -95,7 +95,7 @@ export class Director {
       return (others.length > 0 || action.other.length === 0) && { sids, others };
     });
     if (sides === null)
-      return this.giveUp(action.sentence, `there was no such board for ${duration(patienceMs)}`);
+      return this.giveUp(action.sentence, `no board matched within ${duration(patienceMs)}`);
     this.named = sides.sids;
     await this.make(action.sentence, action.faultOf(sides.sids, sides.others), sides.sids, ms);
   }
@@ -152,7 +152,7 @@ export class Director {
     await this.repair([made]);
   }
 
-  /** On a slow machine an election may outlast the fault. That must not read as a broken promise. */
+  /** Extends faults on a slow machine, where a late election would look like a violation. */
   private async awaitPromised(due: readonly MadeFault[]): Promise<void> {
     const { clock, recorder, patienceMs } = this.scene;
     const isKept = (): boolean => !due.some((made) => isStillAwaited(this.scene, made));
@@ -160,8 +160,8 @@ export class Director {
     if ((await clock.until(quietMs, isKept)) || quietMs === patienceMs || clock.signal.aborted)
       return;
     const text =
-      `The fault lasts up to ${duration(patienceMs)} longer (--patience): ` +
-      'the lab waits for the write or the new leader that the scenario promises.';
+      `The fault lasts up to ${duration(patienceMs)} longer (--patience): the lab is waiting ` +
+      'for the write or the new leader that the scenario expects.';
     recorder.add({ type: 'note', text });
     await clock.until(patienceMs - quietMs, isKept);
   }
@@ -216,7 +216,7 @@ export class Director {
 
   private giveUp(step: string, why: string): void {
     if (this.obstacle !== undefined) return;
-    this.obstacle = `The step "${step}" was not carried out. ${sentence(why)}`;
+    this.obstacle = `The step "${step}" was not executed. ${sentence(why)}`;
     this.scene.recorder.add({ type: 'not tried', text: this.obstacle });
   }
 }

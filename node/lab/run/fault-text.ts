@@ -1,4 +1,4 @@
-/** A fault and its repair in the words of the terminal and the report. */
+/** Describes faults and repairs for the terminal and the report. */
 import { type Fault, sidsOf } from '../boards/faults.ts';
 import { capitalised, counted, duration } from '../report/words.ts';
 
@@ -15,12 +15,12 @@ export function faultText(fault: Fault, leader: number | undefined): FaultText {
   return { label, text: capitalised(text), repair: capitalised(repair) };
 }
 
-/** The end of `fault`, without calling a board repaired that a `lasting` fault keeps as it was. */
+/** Describes the repair of `fault`, noting where a fault in `lasting` still has the same effect. */
 export function repairText(fault: Fault, lasting: readonly Fault[]): string {
   if (!('sids' in fault))
     return lasting.every((other) => 'sids' in other)
       ? faultText(fault, undefined).repair
-      : 'One cut of the network ends, but another still lasts';
+      : 'One network cut is repaired, but another is still active';
   const isStop = fault.kind === 'stop' || fault.kind === 'kill';
   const kinds: readonly Fault['kind'][] = isStop ? ['stop', 'kill', 'power'] : [fault.kind];
   const struck = lasting.filter(({ kind }) => kinds.includes(kind)).flatMap(sidsOf);
@@ -28,7 +28,8 @@ export function repairText(fault: Fault, lasting: readonly Fault[]): string {
   const sids = fault.sids.filter((sid) => !struck.includes(sid));
   const parts: string[] = [];
   if (sids.length > 0) parts.push(faultText({ ...fault, sids }, undefined).repair);
-  if (kept.length > 0) parts.push(`one fault of ${boardsText(kept)} ends, but another still lasts`);
+  if (kept.length > 0)
+    parts.push(`one fault on ${boardsText(kept)} is repaired, but another is still active`);
   return capitalised(parts.join('; '));
 }
 
@@ -44,7 +45,8 @@ function wordsOf(
   const sids = sidsOf(fault);
   const [who, them] = [boardsText(sids, leader), boardsText(sids)];
   const [is, s] = sids.length === 1 ? ['is', ''] : ['are', 's'];
-  const part = (noun: string, boards: string): string => `the ${noun}${s} of ${boards} ${is}`;
+  const part = (noun: string, boards: string): string =>
+    `the ${noun}${s} ${noun === 'server' ? 'on' : 'of'} ${boards} ${is}`;
   switch (fault.kind) {
     case 'power':
       return ['no power', `${who} ${is} unplugged`, `${them} ${is} plugged in again`];
@@ -52,25 +54,25 @@ function wordsOf(
       return [
         'no cable',
         `${part('network cable', who)} pulled`,
-        `${part('network cable', them)} back`,
+        `${part('network cable', them)} reconnected`,
       ];
     case 'oneWay':
       return [
         'one-way cut',
         `messages from ${boardsText(fault.from, leader)} ` +
           `to ${boardsText(fault.to, leader)} are dropped`,
-        `messages from ${boardsText(fault.from)} arrive again`,
+        `messages from ${boardsText(fault.from)} are delivered again`,
       ];
     case 'partition':
       return [
         fault.groups.length === 2 ? `cut from ${boardsText(fault.groups[1] ?? [])}` : 'cut off',
         splitText(fault.groups.map((group) => boardsText(group, leader))),
-        'the split of the network ends',
+        'the network partition is repaired',
       ];
     case 'kill':
-      return ['killed', `${part('peer', who)} killed`, `${part('peer', them)} started again`];
+      return ['killed', `${part('server', who)} killed`, `${part('server', them)} restarted`];
     case 'hang':
-      return ['frozen', `${part('peer', who)} frozen`, `${part('peer', them)} running again`];
+      return ['frozen', `${part('server', who)} frozen`, `${part('server', them)} resumed`];
     case 'stop': {
       const { program, servers } = fault.change ?? {};
       const [label, version] =
@@ -78,12 +80,12 @@ function wordsOf(
       const how = program
         ? `with ${version} version of Picket`
         : servers
-          ? 'with the right server list'
+          ? 'with the correct server list'
           : 'again';
       return [
         program ? label : 'stopped',
-        `${part('peer', who)} asked to stop`,
-        `${part('peer', them)} started ${how}`,
+        `${part('server', who)} stopped gracefully`,
+        `${part('server', them)} started ${how}`,
       ];
     }
     case 'heat':
@@ -97,25 +99,25 @@ function wordsOf(
         'wrong clock',
         `${part('clock', who)} set ${fault.byMs < 0 ? 'back' : 'forward'} ` +
           `by ${jumpText(Math.abs(fault.byMs))}`,
-        `${part('clock', them)} right again`,
+        `${part('clock', them)} corrected`,
       ];
     case 'readOnlyCard':
       return [
         'read-only card',
-        `${part('card', who)} made read-only`,
-        `${part('card', them)} repaired`,
+        `${part('SD card', who)} made read-only`,
+        `${part('SD card', them)} repaired`,
       ];
     case 'slowCard':
       return [
         'slow card',
-        `${part('card', who)} slowed by ${duration(fault.delayMs)} a flush`,
-        `${part('card', them)} fast again`,
+        `${part('SD card', who)} slowed by ${duration(fault.delayMs)} per flush`,
+        `${part('SD card', them)} back to normal speed`,
       ];
     case 'forgetfulCard':
       return [
         'forgetful card',
-        `${part('card', who)} only pretending to store`,
-        `${part('card', them)} storing again`,
+        `${part('SD card', who)} acknowledging writes without storing them`,
+        `${part('SD card', them)} storing writes again`,
       ];
   }
 }

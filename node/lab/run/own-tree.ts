@@ -1,34 +1,34 @@
-/** The part of the tree that the lab's clients write: reads it from one board, and removes it. */
+/** Reads and removes the subtree that the lab's clients write to. */
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import { formatHostPort } from '../../client/connect-string.ts';
 import { type DataAndStat, ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import type { Board } from '../boards/boards.ts';
 
-/** On real boards, the lab writes below this znode only. */
+/** On real boards, the lab writes only under this znode. */
 export const OWN_ZNODE = '/picket-lab';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const IN_FLIGHT_MAX = 200;
 
-/** By path, parents first. */
+/** Indexed by path, with parents before their children. */
 export type Znodes = ReadonlyMap<string, DataAndStat>;
 
 export function addressOf({ client }: Board): string {
   return formatHostPort(client);
 }
 
-/** As of all that is committed. Null if the board does not answer. */
+/** Reads the subtree after a sync. Null if the board does not respond. */
 export function readTree(board: Board, root: string, signal: AbortSignal): Promise<Znodes | null> {
   return withClient([board], signal, (client) => znodesOf(client, root));
 }
 
-/** Whether the board opens a session, which takes a commit. */
+/** Whether the board can open a session, which requires a commit. */
 export function takesSession(board: Board, signal: AbortSignal): Promise<true | null> {
   return withClient([board], signal, async () => true as const);
 }
 
-/** Leaves the lab's znode absent or empty. Null if the boards do not answer, or refuse. */
+/** Deletes or empties the lab's znode. Null if the boards do not respond or return an error. */
 export function resetOwnTree(
   boards: readonly Board[],
   to: 'absent' | 'empty',
@@ -57,7 +57,7 @@ async function znodesOf(client: ZooKeeperClient, root: string): Promise<Znodes> 
   return znodes;
 }
 
-/** Uses `paths` up; `visit` may add to them. Ephemeral znodes may vanish meanwhile. */
+/** Consumes `paths`; `visit` may append to it. Ignores ephemeral znodes that have disappeared. */
 async function forEachPath(paths: string[], visit: (path: string) => Promise<void>): Promise<void> {
   const unlessGone = (error: unknown): void => {
     if (!hasCode(error, ErrorCode.noNode)) throw error;

@@ -1,14 +1,14 @@
-/** A scenario file is checked against the boards that it describes. Real boards may be others. */
+/** Checks a scenario against real boards, which may differ from the layout in its file. */
 import type { Board, BoardPlan } from '../boards/boards.ts';
 import { Promised } from '../promises/catalogue.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { boardsText } from './fault-text.ts';
 
-/** Fewer voters lose their majority with any one of them. */
+/** With fewer voters, a single failure breaks the quorum. */
 const VOTERS_MIN = 3;
 const NEED_A_MAJORITY: readonly string[] = [Promised.writesGoOn, Promised.newLeader];
 
-/** Why the scenario cannot be tried on these real boards; null if it can. */
+/** The reason why the scenario cannot run on these real boards; null if it can. */
 export function misfitOf(
   { workload, layout, promises }: Scenario,
   boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
@@ -25,8 +25,9 @@ export function misfitOf(
   );
   if (atRisk === undefined || voters >= Math.min(VOTERS_MIN, planned)) return null;
   return (
-    `The scenario promises "${atRisk.promise}" for ${planned} voting boards. You have ${voters}, ` +
-    'so no majority is left when one fails: add boards, or use a copy without that promise.'
+    `The scenario expects "${atRisk.promise}" for ${planned} voting boards. You have ` +
+    `${voters}, so one failure breaks the quorum: add boards, or use a copy without that ` +
+    'guarantee.'
   );
 }
 

@@ -1,4 +1,4 @@
-/** Collects the events and requests of a run, and knows at each moment which client waits. */
+/** Collects the events and requests of a run, and tracks which clients are waiting. */
 import type { Happening, RunEvent, RunMoment, TimedRequest } from '../record.ts';
 import type { RunClock } from './run-clock.ts';
 
@@ -7,9 +7,9 @@ type ClientState = Extract<Happening, { type: 'client' }>['state'];
 interface Client {
   board: number | null;
   answered: number;
-  /** Since when it has been without a connection, or without the answer that it lost with it. */
+  /** When the client started waiting: at the disconnect, or at its oldest request in flight. */
   cutOffMs: number | null;
-  /** Oldest first. */
+  /** Requests in flight, oldest first. */
   readonly open: Set<Omit<TimedRequest, 'tookMs' | 'outcome'>>;
 }
 
@@ -25,7 +25,7 @@ export class Recorder {
     this.onEvent = onEvent;
   }
 
-  /** Events after the end of the run come from its cleaning up, and are dropped. */
+  /** Drops events after the end of the run, because they are caused by the cleanup. */
   add(happening: Happening, atMs = this.clock.nowMs()): RunEvent {
     const event = { ...happening, atMs: rounded(atMs) };
     if (this.clock.signal.aborted) return event;
@@ -48,7 +48,7 @@ export class Recorder {
     });
   }
 
-  /** A request is sent now. The result is to be called when it ends. */
+  /** Records the start of a request. Call the returned function when it completes. */
   request(name: string, type: TimedRequest['type']): (outcome: TimedRequest['outcome']) => void {
     const client = this.clientOf(name);
     const sent = {
@@ -65,7 +65,7 @@ export class Recorder {
     };
   }
 
-  /** The requests that still wait, as if they were given up now. */
+  /** The requests still in flight, as if they timed out now. */
   unanswered(): TimedRequest[] {
     const nowMs = this.clock.nowMs();
     const open = [...this.clients.values()].flatMap((client) => [...client.open]);

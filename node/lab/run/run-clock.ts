@@ -1,6 +1,6 @@
 /**
- * The time of one run, and waiting in it. The clock notices when the lab itself could not run, on a
- * machine that is overloaded or suspended. That time is never held against the boards.
+ * The clock and timers of a run. The clock detects stalls of the lab process on an overloaded or
+ * suspended machine, and stalled time never counts against the boards.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Maybe } from '../workload.ts';
@@ -14,7 +14,7 @@ export class RunClock {
   private readonly stalls: { readonly fromMs: number; readonly toMs: number }[] = [];
   private lastBeatMs = 0;
 
-  /** All waiting ends when `signal` is aborted. */
+  /** Aborting `signal` cancels all waits. */
   constructor(signal: AbortSignal) {
     this.signal = signal;
     const timer = setInterval(() => this.beat(), POLL_MS).unref();
@@ -29,7 +29,7 @@ export class RunClock {
     return performanceMs - this.originMs;
   }
 
-  /** For how long the lab was held up between two moments. */
+  /** The total time for which the lab was stalled in an interval. */
   stalledMs(fromMs: number, toMs: number): number {
     this.beat();
     return this.stalls.reduce(
@@ -43,7 +43,7 @@ export class RunClock {
     await sleep(ms, undefined, { signal: this.signal }).catch(() => undefined);
   }
 
-  /** Null if the condition has given nothing within the time, or the run has ended. */
+  /** Polls `condition` until it returns a value. Null on timeout or when the run is aborted. */
   async until<T>(
     timeoutMs: number,
     condition: () => Maybe<T> | Promise<Maybe<T>>,

@@ -1,6 +1,6 @@
 /**
- * One run of a scenario: boards start, clients work while the steps are carried out, everything is
- * repaired, and the promises are judged. However the run ends, its boards are closed.
+ * Runs one scenario: starts the boards, executes the steps under client load, repairs all faults
+ * and checks the guarantees. The boards are always closed afterward.
  */
 import { setMaxListeners } from 'node:events';
 import {
@@ -34,7 +34,7 @@ import { RunClock } from './run-clock.ts';
 import { awaitAllBoards, type Scene } from './scene.ts';
 import { stageOf } from './stage.ts';
 
-/** Every request stays in memory until it is judged. */
+/** All requests are kept in memory until the final checks. */
 const REQUESTS_MAX = 400_000;
 
 export interface RunOptions extends Pick<RunHeading, 'version' | 'seed' | 'command'> {
@@ -46,7 +46,7 @@ export interface RunOptions extends Pick<RunHeading, 'version' | 'seed' | 'comma
   readonly signal: AbortSignal;
 }
 
-/** Throws BoardsError if there are no boards to begin with. */
+/** Throws BoardsError if the boards cannot be set up. */
 export function runScenario(options: RunOptions): Promise<RunRecord> {
   return new Run(options).execute();
 }
@@ -97,7 +97,7 @@ class Run {
     return record;
   }
 
-  /** Resolves to the reason if this kind of board cannot be laid out as the scenario asks. */
+  /** Resolves to the reason if this kind of board does not support the scenario's layout. */
   private async open(): Promise<string | undefined> {
     const { scenario, boards } = this.options;
     if (scenario.workload.isModel) return undefined;
@@ -123,7 +123,7 @@ class Run {
     try {
       checkDiskSpace(this.boards.all.length, 'toGoOn');
     } catch (error) {
-      // A peer that stops because this machine's disk is full has not crashed.
+      // A server that exits because the local disk is full does not count as a crash.
       this.fullDisk = abortedBy(error);
       return;
     }
@@ -144,9 +144,7 @@ class Run {
         this.recorder.requests.length > REQUESTS_MAX,
     );
     if (this.fullDisk !== undefined) return this.fullDisk;
-    const tooLong =
-      `A run records at most ${figure(REQUESTS_MAX)} requests; ` +
-      'shorten it, or use fewer clients.';
+    const tooLong = `A run can record at most ${figure(REQUESTS_MAX)} requests; shorten it, or use fewer clients.`;
     return { obstacle: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
   }
 
@@ -190,7 +188,7 @@ class Run {
     try {
       return await this.work(scene, director, stage, plan);
     } catch (error) {
-      // A crashed peer may be the reason why the run cannot go on.
+      // A server crash may be the cause of the error.
       const crash = noCrash(scene);
       const findings = crash.verdict === 'broken' ? { [Promised.noCrash]: crash } : {};
       return { ...abortedBy(error), findings };
@@ -207,7 +205,7 @@ class Run {
     const workload = await scenario.workload.start(stage).catch((error: unknown) => {
       if (!(error instanceof BoardsError) || scenario.firstFaults.length === 0) throw error;
       throw new BoardsError(
-        `${sentence(error.message)} A new ensemble begins only when all its boards are there; ` +
+        `${sentence(error.message)} A new ensemble starts only when all its boards are online; ` +
           'move the faults under "from the start" to "steps".',
       );
     });
@@ -223,7 +221,7 @@ class Run {
     this.enter('judging');
     const findings = { ...(await judgeBoards(scene, result)), [Promised.recovery]: recovered };
     if (boards.kind === 'real' && !(await resetOwnTree(boards.all, 'absent', clock.signal))) {
-      stage.note(`${OWN_ZNODE} could not be removed; the next run removes it.`);
+      stage.note(`${OWN_ZNODE} could not be removed; the next run will remove it.`);
     }
     return { ...result, findings, obstacle: director.obstacle };
   }
@@ -233,7 +231,7 @@ class Run {
     await boards.start();
     for (const board of boards.all) void states.watch(board);
     let missing: number[] | undefined;
-    // Behind a fault that is there from the start, some boards may never serve.
+    // With faults that are active from the start, some boards may never serve.
     if (faults.length > 0) missing = [];
     else
       void awaitAllBoards(scene).then((sids) => {
@@ -241,12 +239,12 @@ class Run {
       });
     await clock.until(Number.POSITIVE_INFINITY, () => missing ?? endings[0]);
     for (const { sid, log } of endings) {
-      throw new BoardsError([`The peer of board ${sid} did not start.`, ...log].join(' '));
+      throw new BoardsError([`The server on board ${sid} did not start.`, ...log].join(' '));
     }
     for (const sid of missing ?? []) {
       const text =
-        `${boardsText(missing ?? [])} did not serve within ${duration(patienceMs)}, ` +
-        'before any fault; on a slow machine, raise --patience.';
+        `${boardsText(missing ?? [])} did not start serving within ${duration(patienceMs)}, ` +
+        'before any fault was injected; on a slow machine, increase --patience.';
       throw new BoardsError([text, ...logLines(boards, sid)].join(' '));
     }
     if (boards.kind === 'real' && !(await resetOwnTree(boards.all, 'empty', clock.signal))) {
@@ -274,7 +272,7 @@ class Run {
   }
 }
 
-/** Trouble with the boards, a client or this machine ends a run with a record; a bug is thrown. */
+/** Converts a board, client or system error into an aborted run. Rethrows programming errors. */
 function abortedBy(error: unknown): Judgement {
   if (!(error instanceof BoardsError || (error instanceof Error && 'code' in error))) throw error;
   return { obstacle: sentence(error.message), isAborted: true };

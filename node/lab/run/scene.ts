@@ -1,4 +1,4 @@
-/** What the steps and the judges of a run with boards both look at. */
+/** The state of a run with boards, shared by step execution and the guarantee checks. */
 import type { BoardEvent, Boards } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -12,10 +12,10 @@ export interface Scene {
   readonly recorder: Recorder;
   readonly boards: Boards;
   readonly states: BoardStates;
-  /** How long the lab waits for something that has to happen, such as an election. */
+  /** The timeout for anything that must eventually happen, such as an election. */
   readonly patienceMs: number;
   readonly faults: MadeFault[];
-  /** Peers that the lab did not end, with the last lines of their logs. */
+  /** Server exits that the lab did not request, each with the last lines of the log. */
   readonly endings: (Extract<BoardEvent, { type: 'ended' }> & {
     readonly log: readonly string[];
   })[];
@@ -23,23 +23,23 @@ export interface Scene {
 
 export interface MadeFault {
   readonly fault: Fault;
-  /** The boards that it was aimed at. */
+  /** The boards that the fault targets. */
   readonly sids: readonly number[];
   readonly text: string;
-  /** Who led just before. */
+  /** The leader just before the fault. */
   readonly leader: number | undefined;
-  /** How it differs from the real thing on this kind of board. */
+  /** How the emulation on this kind of board differs from the real fault. */
   readonly caveat: string | undefined;
   readonly askedMs: number;
-  /** When it began to take effect. */
+  /** When the fault started to take effect. */
   readonly fromMs: number;
-  /** When the lab knew that it had, on all its boards. On real boards that is seconds later. */
+  /** When the fault was confirmed on all its boards. On real boards, this is seconds later. */
   readonly certainMs: number;
-  /** When its repair began; infinite until then. */
+  /** When the repair started; Infinity until then. */
   toMs: number;
 }
 
-/** Waits until every board says anew that it serves. Resolves to those that do not. */
+/** Waits until a new poll shows every board serving. Resolves to the boards that are not. */
 export async function awaitAllBoards({
   clock,
   boards,

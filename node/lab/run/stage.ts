@@ -1,4 +1,4 @@
-/** The stage that a run lends to its workload: clients, time and the record. */
+/** Builds the context that a run passes to its workload: clients, clock and recorder. */
 import { ZooKeeperError } from '../../client/client-error.ts';
 import { askWord } from '../../client/four-letter-word.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -47,7 +47,7 @@ export function stageOf(options: StageOptions): Stage {
     note: (text) => recorder.add({ type: 'note', text }),
     connect(name, sids) {
       const chosen = all.filter(({ sid }) => sids?.includes(sid) ?? true);
-      // Clients begin at different boards, so that a fault of any board meets one.
+      // Spread the clients over the boards, so that a fault on any board affects a client.
       const first = turn++ % chosen.length;
       return connect(name, [...chosen.slice(first), ...chosen.slice(0, first)], options);
     },
@@ -105,5 +105,7 @@ async function connect(
   )
     return client;
   await client.close();
-  throw new BoardsError(`${name} got no session from ${boardsText(chosen.map(({ sid }) => sid))}`);
+  throw new BoardsError(
+    `${name} could not open a session on ${boardsText(chosen.map(({ sid }) => sid))}`,
+  );
 }

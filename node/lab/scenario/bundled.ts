@@ -1,4 +1,4 @@
-/** Finds a scenario by its name among those that come with the program, or by its file. */
+/** Finds a scenario by the name of a bundled scenario or by file path. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { didYouMean, quote, suggestion } from './mistake.ts';

@@ -1,6 +1,6 @@
 /**
- * The plan of one run: a scenario's steps in a row, with everything drawn that the file leaves to
- * chance. A seed gives the same plan each time; what the peers make of it differs from run to run.
+ * Expands a scenario's steps into a flat plan and resolves its random choices. The same seed always
+ * gives the same plan, but the servers' behavior still varies between runs.
  */
 import { Prng } from '../../core/prng.ts';
 import type { Action, Step } from './scenario.ts';
@@ -9,9 +9,9 @@ export interface PlannedStep {
   readonly action: Action;
   /** How long to wait, or how long the fault lasts. */
   readonly ms: number | undefined;
-  /** Draws "a follower" and "any board" when the step is due. */
+  /** Seeds the choice of "a follower" and "any board" when the step executes. */
   readonly seed: number;
-  /** Within `for each board`: what "that board" means. */
+  /** Inside `for each board`, the board that "that board" refers to. */
   readonly board: number | undefined;
 }
 
@@ -40,7 +40,7 @@ export function planOf(
   return unfold(steps);
 }
 
-/** Upper bounds for the number of steps and the sum of their times, whatever the seed. */
+/** Upper bounds for the number of steps and their total duration, for any seed. */
 export function sizeOf(steps: readonly Step[], boards: number): { count: number; ms: number } {
   const size = { count: 0, ms: 0 };
   for (const step of steps) {

@@ -1,4 +1,4 @@
-/** The keys of a scenario file that describe its boards: how many, where, and what they run. */
+/** Parses the scenario keys that describe the boards: count, failure domains and software. */
 
 import { findKnownKey, nearestKnownKey } from '../../config/keys/known-keys.ts';
 import type { BoardPlan, Layout } from '../boards/boards.ts';
@@ -21,8 +21,8 @@ const BOARDS_DEFAULT = 3;
 const PROGRAMS = ['this', 'other', 'apache'] as const;
 
 /**
- * Scenario files are passed around and run as root, so they may set times and limits, but no key
- * that names a file, a program, an address or a port.
+ * Scenario files are shared and may be run as root. They may therefore set timeouts and limits, but
+ * no key that specifies a file, a program, an address or a port.
  */
 const SETTABLE =
   /^(tickTime|(init|sync)Limit|m(in|ax)SessionTimeout|forceSync|picket\.fault\.[\w.]+|picket\.[\w.]+(Ms|Max|Bytes))$/;
@@ -31,7 +31,7 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
   const given = yaml.read(keys.get('boards'), (value) =>
     countOf(sentenceOf(value), '"boards"', BOARDS_MAX),
   );
-  // After a wrong count, no board number is reported as a second mistake.
+  // After an invalid count, allow the maximum, to avoid follow-up errors about board numbers.
   const length = given ?? (keys.has('boards') ? BOARDS_MAX : BOARDS_DEFAULT);
   const boards = Array.from({ length }, (): BoardPlan => ({}));
   const listed = (value: Value | undefined): number[] =>
@@ -55,11 +55,11 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
   yaml.read(keys.get('observers'), (value) => {
     const names = yaml.list(value, sentenceOf).join(', ');
     if (/^\d+$/.test(names))
-      throw new Mistake(`say which boards observe, not how many: "board ${length}"`);
+      throw new Mistake(`list which boards are observers, not how many: "board ${length}"`);
     if (names === '') return;
     change(numbersOf(names, boards), () => ({ isObserver: true }));
     if (boards.filter(({ isObserver }) => !isObserver).length < 2)
-      throw new Mistake('observers need an ensemble; leave at least two boards to vote');
+      throw new Mistake('observers need an ensemble; keep at least two voting boards');
   });
   for (const [key, domain] of [
     ['racks', DOMAIN.rack],
@@ -68,11 +68,12 @@ export function readLayout(yaml: YamlValues, keys: ReadonlyMap<string, Value>): 
     eachEntry(key, 'a: boards 1 and 2', (name, value) => {
       if (!/^[\w-]{1,32}$/.test(name))
         throw new Mistake(
-          `${quote(name)} is no name; use one word of up to 32 letters (a to z) and digits`,
+          `${quote(name)} is not a valid name; use one word of up to 32 letters (a to z) and ` +
+            'digits',
         );
       change(listed(value), ({ domains = {} }, sid) => {
         if (domain in domains)
-          throw new Mistake(`board ${sid} is under "${key}" twice; keep one of the two`);
+          throw new Mistake(`board ${sid} is listed twice under "${key}"; remove one entry`);
         return { domains: { ...domains, [domain]: name } };
       });
     });
@@ -102,11 +103,11 @@ function readSettings(yaml: YamlValues, settings: Value | undefined): Record<str
       if (findKnownKey(key) === undefined) {
         const nearest = nearestKnownKey(key);
         const remedy = nearest === undefined ? 'remove it' : `did you mean "${nearest}"?`;
-        throw new Mistake(`${quote(key)} is no key of zoo.cfg; ${remedy}`);
+        throw new Mistake(`${quote(key)} is not a zoo.cfg key; ${remedy}`);
       }
       if (!SETTABLE.test(key))
         throw new Mistake(
-          `a scenario may set times, limits and picket.fault keys only; remove ${quote(key)}`,
+          `a scenario may set only timeouts, limits and picket.fault keys; remove ${quote(key)}`,
         );
       const text = sentenceOf(value);
       if (!/^[\w.-]+$/.test(text))
@@ -125,7 +126,7 @@ function numbersOf(text: string, boards: readonly BoardPlan[]): number[] {
     if (typeof part === 'number') return part;
     if (part === 'all boards') return boards.map((_, index) => index + 1);
     throw new Mistake(
-      `${quote(text)} cannot stand here; name boards by number, like "boards 1 and 2"`,
+      `${quote(text)} is not allowed here; list boards by number, like "boards 1 and 2"`,
     );
   });
 }

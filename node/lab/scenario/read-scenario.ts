@@ -1,4 +1,4 @@
-/** Reads a scenario file. Every mistake in it is named, with its line and a remedy. */
+/** Parses a scenario file. Reports every error with its line number and a remedy. */
 import path from 'node:path';
 import { templateIn } from '../../config/near-misses.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
@@ -33,7 +33,7 @@ const CLIENTS_MAX = 16;
 const STEPS_MAX = 1000;
 const MINUTES_MAX = 30;
 
-/** The message is for the user, and has a line for each mistake. */
+/** The message is shown to the user and has one line per error. */
 export class ScenarioError extends Error {}
 
 /** Throws ScenarioError or WrittenFileError. */
@@ -49,7 +49,7 @@ export function parseScenario(file: string, text: string): Scenario {
   const mistakes = yaml.mistakes.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
   const said = mistakes.map((it) => {
-    // Single braces and brackets belong to YAML.
+    // Single braces and brackets are YAML syntax, not template placeholders.
     const template = templateIn(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
     return `${file}:${it.line}: ${template ?? it.text}`;
   });
@@ -61,10 +61,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   const workload = yaml.read(keys.get('workload'), workloadOf) ?? MIXED;
   for (const [key, value] of keys) {
     if (!SCENARIO_KEYS.includes(key))
-      yaml.refuse(
-        value,
-        `${quote(key)} is no key of a scenario; ${suggestion(key, SCENARIO_KEYS)}`,
-      );
+      yaml.refuse(value, `${quote(key)} is not a scenario key; ${suggestion(key, SCENARIO_KEYS)}`);
     else if (workload.isModel && LAYOUT_KEYS.includes(key))
       yaml.refuse(
         value,
@@ -72,10 +69,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
       );
   }
   if (!keys.has('steps') && !workload.isModel && yaml.mistakes.length === 0) {
-    yaml.refuse(
-      yaml.root,
-      'nothing happens in this scenario; add "steps: unplug the leader for 3s"',
-    );
+    yaml.refuse(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
   }
   const { boards, config } = workload.isModel ? { boards: [], config: {} } : readLayout(yaml, keys);
   yaml.read(keys.get('workload'), () => {
@@ -90,7 +84,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   yaml.read(keys.get('steps'), () => {
     const { count, ms } = sizeOf(steps, boards.length);
     if (count > STEPS_MAX)
-      throw new Mistake(`these are more than ${STEPS_MAX} steps; repeat them less often`);
+      throw new Mistake(`the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`);
     if (ms > MINUTES_MAX * 60_000)
       throw new Mistake(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
   });
@@ -120,7 +114,7 @@ function workloadOf(value: Value): Workload {
   const workload = WORKLOADS.find((known) => known.name === name);
   if (workload !== undefined) return workload;
   throw new Mistake(
-    `${quote(name)} is no workload; ${suggestion(
+    `${quote(name)} is not a workload; ${suggestion(
       name,
       WORKLOADS.map((known) => known.name),
     )}`,
@@ -141,14 +135,14 @@ function promisesOf(
       const sentence = sentenceOf(value);
       const named = promisesNamed(sentence, workload);
       if (sentence === USUAL || !named.some((promise) => broken.includes(promise))) return named;
-      throw new Mistake(`${quote(sentence)} is under "must break" too; keep one of the two`);
+      throw new Mistake(`${quote(sentence)} is also listed under "must break"; remove one entry`);
     })
     .flat();
   const all = new Set([
     ...(keys.has('must hold') ? held : promisesNamed(USUAL, workload)),
     ...broken,
   ]);
-  // Where a power cut is only a kill, the report has to say that this part was not tried.
+  // If a power cut is emulated by a kill, the report must show that this was not tested.
   const { nothingLost } = ToClients;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
     all.add(Promised.powerCut);
@@ -163,7 +157,7 @@ class StepReader {
   private readonly yaml: YamlValues;
   private readonly boards: readonly BoardPlan[];
   private readonly workload: Workload;
-  /** "That board" needs an earlier step that names one. */
+  /** "That board" requires an earlier step that specifies a board. */
   private isBoardNamed = false;
 
   constructor(yaml: YamlValues, boards: readonly BoardPlan[], workload: Workload) {
@@ -187,10 +181,10 @@ class StepReader {
     const step = this.action(value);
     if (step.type !== 'fault' || step.time !== undefined)
       throw new Mistake(
-        'only faults without a time can be there from the start; move this to "steps"',
+        '"from the start" allows only faults without a duration; move this to "steps"',
       );
     if (/leader|follower|observer/.test(step.sentence))
-      throw new Mistake('no board has a role before the start; name boards by number');
+      throw new Mistake('boards have no roles before the start; list them by number');
     return step;
   }
 
@@ -203,11 +197,11 @@ class StepReader {
       return {
         type: 'repeat',
         steps: this.steps(body),
-        times: countOf(times, 'the number of times', STEPS_MAX),
+        times: countOf(times, 'the repeat count', STEPS_MAX),
       };
     throw new Mistake(
-      `${quote(head)} takes no colon; write a step as one sentence, ` +
-        'or begin a block with "3 times:", "one of:" or "for each board:"',
+      `${quote(head)} takes no colon; write a step as one sentence, or start a block with "3 ` +
+        'times:", "one of:" or "for each board:"',
     );
   }
 
@@ -217,7 +211,7 @@ class StepReader {
     const unclear = step.target.find((part) => part === 'that board' || part === 'the others');
     if (unclear !== undefined && !this.isBoardNamed && this.yaml.mistakes.length === 0) {
       throw new Mistake(
-        `no earlier step names a board, so "${unclear}" is unclear; name the board`,
+        `no earlier step specifies a board, so "${unclear}" is ambiguous; specify the board`,
       );
     }
     this.isBoardNamed = true;

@@ -1,4 +1,4 @@
-/** A scenario as its file says it: boards are still "the leader", and times may be ranges. */
+/** A parsed scenario. Targets such as "the leader" and time ranges are not resolved yet. */
 import type { Layout } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
 import type { Workload } from '../workload.ts';
@@ -14,7 +14,7 @@ export interface Scenario {
   readonly layout: Layout;
   readonly clients: number;
   readonly workload: Workload;
-  /** Made before the peers start. */
+  /** Injected before the servers start. */
   readonly firstFaults: readonly FaultStep[];
   readonly steps: readonly Step[];
   readonly promises: readonly { readonly promise: string; readonly expected: 'held' | 'broken' }[];
@@ -25,7 +25,7 @@ export type Step =
   | { readonly type: 'repeat'; readonly times: number; readonly steps: readonly Step[] }
   | { readonly type: 'for each board' | 'one of'; readonly steps: readonly Step[] };
 
-/** A step of one sentence. */
+/** A step that consists of one sentence. */
 export type Action =
   | FaultStep
   | { readonly type: 'wait'; readonly sentence: string; readonly time: TimeRange }
@@ -43,9 +43,9 @@ export interface FaultStep {
   readonly type: 'fault';
   readonly sentence: string;
   readonly target: Target;
-  /** The far side of a cut; empty for other faults. */
+  /** The other side of a cut; empty for other faults. */
   readonly other: Target;
   readonly faultOf: (sids: readonly number[], others: readonly number[]) => Fault;
-  /** Without a time, the fault lasts until everything is repaired. */
+  /** Without a duration, the fault lasts until all faults are repaired. */
   readonly time?: TimeRange;
 }

@@ -1,4 +1,4 @@
-/** The sentences that a scenario may have as steps, and the fault that each of them stands for. */
+/** Parses the step sentences of a scenario and maps them to faults. */
 import { isTypo } from '../../config/spelling.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
@@ -11,15 +11,15 @@ const CARD_DELAY_MS_MAX = 10_000;
 const CLOCK_JUMP_MS_MAX = 3650 * 86_400_000;
 const WORDS_MAX = 30;
 const WAIT = /^wait (?:for )?([\d.-].*)$/;
-/** Attempts to end a fault. */
+/** Matches unsupported repair steps, to give a specific error. */
 const REPAIR = /^(?:plug|replug|reconnect|start|resume|unfreeze|thaw|heal|restore|repair) /;
 
 interface FaultSentence {
   readonly example: string;
-  /** Groups: `who` is struck, `other` is the far side of a cut, `amount` goes to `read`. */
+  /** Named groups: `who` is the target, `other` the other side of a cut, `amount` for `read`. */
   readonly pattern: RegExp;
   readonly read: (amount: string, boards: readonly BoardPlan[]) => FaultStep['faultOf'];
-  /** Repaired at once, unless the sentence gives a time. */
+  /** Repaired immediately, unless the sentence gives a duration. */
   readonly isBrief?: true;
 }
 
@@ -131,7 +131,7 @@ export const STEP_EXAMPLES: readonly string[] = [
   ...FAULT_SENTENCES.map(({ example }) => example),
 ];
 
-/** `own` are the steps of the scenario's workload. */
+/** `own` lists the steps that the scenario's workload defines. */
 export function parseAction(
   sentence: string,
   boards: readonly BoardPlan[],
@@ -143,7 +143,8 @@ export function parseAction(
   if (time !== undefined) return { type: 'wait', sentence, time: parseTimeRange(time) };
   if (boards.length === 0) {
     throw new Mistake(
-      `${quote(sentence)} is no step of this model; ${suggestion(sentence, ['wait 2s', ...own])}`,
+      `${quote(sentence)} is not a step of this model; ` +
+        `${suggestion(sentence, ['wait 2s', ...own])}`,
     );
   }
   const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
@@ -170,22 +171,26 @@ function parseFault(
     };
     const twice = step.other.find((part) => typeof part === 'number' && step.target.includes(part));
     if (twice === undefined) return step;
-    throw new Mistake(`board ${twice} is on both sides of the cut; name it on one side only`);
+    throw new Mistake(`board ${twice} is on both sides of the cut; list it on one side only`);
   }
   if (REPAIR.test(deed)) {
-    const remedy = 'to end a fault, give it a time such as "for 3s", or write "repair everything"';
-    throw new Mistake(`${quote(deed)} is no step; ${remedy}`);
+    const remedy =
+      'to repair a fault, give it a duration such as "for 3s", or write "repair everything"';
+    throw new Mistake(`${quote(deed)} is not a valid step; ${remedy}`);
   }
   const meant = correctedStep(deed) ?? correctedStep(sentence);
-  if (meant !== undefined) throw new Mistake(`${quote(deed)} is no step; ${didYouMean(meant)}`);
-  // With the author's own board in the examples, the nearest one can be pasted.
+  if (meant !== undefined)
+    throw new Mistake(`${quote(deed)} is not a valid step; ${didYouMean(meant)}`);
+  // Put the user's target into the examples, so that the suggestion can be pasted as is.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
-  throw new Mistake(`${quote(deed)} is no step; ${suggestion(deed, [...examples, ...own])}`);
+  throw new Mistake(
+    `${quote(deed)} is not a valid step; ${suggestion(deed, [...examples, ...own])}`,
+  );
 }
 
-/** The step with one word corrected. Its boards and amounts stay as the author wrote them. */
+/** The step with one typo corrected. Its targets and amounts are left unchanged. */
 function correctedStep(text: string): string | undefined {
   const [, unplugged] = /^pull the plugs? (?:of|on) (.+)$/.exec(text) ?? [];
   if (unplugged !== undefined) return `unplug ${unplugged}`;
@@ -210,6 +215,6 @@ function clockJump(amount: string, sign: number): FaultStep['faultOf'] {
 }
 
 function atMost(value: number, max: number, maxText: string): number {
-  if (value > max) throw new Mistake(`that is more than the lab can do; write at most ${maxText}`);
+  if (value > max) throw new Mistake(`this value is too large; the maximum is ${maxText}`);
   return value;
 }

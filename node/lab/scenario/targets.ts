@@ -1,6 +1,6 @@
 /**
- * The boards that a sentence names: "board 2", "rack a", "the leader and a follower". Numbers are
- * checked when the file is read; who leads or follows is looked up when the step is due.
+ * Parses and resolves step targets: "board 2", "rack a", "the leader and a follower". Board numbers
+ * are validated when the file is read. Roles are resolved when the step executes.
  */
 import type { Prng } from '../../core/prng.ts';
 import type { Board, BoardPlan, Domains } from '../boards/boards.ts';
@@ -20,7 +20,7 @@ const PHRASES = [
   "the leader's supply",
 ] as const;
 
-/** The names that `picket.domain.N` has for racks and supplies. */
+/** The names that `picket.domain.N` uses for racks and power supplies. */
 export const DOMAIN = { rack: 'rack', supply: 'power' } as const;
 
 type Part = number | (typeof PHRASES)[number] | { readonly domain: string; readonly name: string };
@@ -34,7 +34,7 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
   const [, number] = /^(?:boards? ?)?(\d+)$/.exec(text) ?? [];
   if (number !== undefined) {
     if (boards[Number(number) - 1] !== undefined) return Number(number);
-    throw new Mistake(`there is no board ${number}; name one from 1 to ${boards.length}`);
+    throw new Mistake(`there is no board ${number}; use a number from 1 to ${boards.length}`);
   }
   const [, word, name] = /^(?:the leader's )?(rack|supply)(?: (\S+))?$/.exec(text) ?? [];
   if (word === 'rack' || word === 'supply') {
@@ -47,17 +47,17 @@ function parsePart(text: string, boards: readonly BoardPlan[]): Part {
     if (name !== undefined) return { domain, name };
   }
   if (text === 'an observer' && !boards.some(({ isObserver }) => isObserver)) {
-    throw new Mistake('there is no observer; name one under "observers"');
+    throw new Mistake('there is no observer; list one under "observers"');
   }
   const phrase = PHRASES.find((known) => known === text);
   if (phrase !== undefined) return phrase;
-  // No phrase stands for all observers, and the singular would strike only one of them.
-  if (text.endsWith('observers')) throw new Mistake('name the observers by their numbers');
+  // There is no phrase for all observers, and suggesting "an observer" would target only one.
+  if (text.endsWith('observers')) throw new Mistake('list the observers by number');
   const choices = [`board ${/\d+/.exec(text)?.[0] ?? 1}`, ...PHRASES];
-  throw new Mistake(`${quote(text)} names no board; ${suggestion(text, choices)}`);
+  throw new Mistake(`${quote(text)} does not identify a board; ${suggestion(text, choices)}`);
 }
 
-/** What the target names and these boards can never have, such as `board 4` or `follower`. */
+/** The part of the target that can never match these boards, such as `board 4` or `follower`. */
 export function absentOf(
   target: Target,
   boards: readonly Pick<Board, 'sid' | 'isObserver'>[],
@@ -71,21 +71,21 @@ export function absentOf(
   return undefined;
 }
 
-/** The boards at the moment of a step. */
+/** The state of the boards when a step executes. */
 export interface Situation {
   readonly boards: readonly {
     readonly sid: number;
     readonly state: BoardState;
     readonly domains: Domains;
-    /** A fault that was aimed at it still lasts, so it is not drawn for another one. */
+    /** The board has an active fault, so random targets skip it. */
     readonly isStruck: boolean;
   }[];
   readonly leader: number | undefined;
-  /** What "that board" means. "The others" are all but these. */
+  /** The boards that "that board" refers to. "The others" are all remaining boards. */
   readonly named: readonly number[];
 }
 
-/** Null if a part names no board at present. */
+/** Null if some part of the target currently matches no board. */
 export function resolveTarget(target: Target, now: Situation, prng: Prng): number[] | null {
   const sids: number[] = [];
   for (const part of target) {

@@ -1,7 +1,7 @@
-/** Times in the sentences of a scenario: `500ms`, `1.5 seconds`, `1s to 3s`. */
+/** Parses durations in scenario sentences: `500ms`, `1.5 seconds`, `1s to 3s`. */
 import { Mistake, quote } from './mistake.ts';
 
-/** The seed chooses a time within it. */
+/** The plan picks a random duration from this range. */
 export interface TimeRange {
   readonly minMs: number;
   readonly maxMs: number;
@@ -19,12 +19,15 @@ export function parseTime(text: string): number {
   const [, count = '', unit = ''] = /^(\d{1,6}(?:\.\d+)?) ?([a-z]+)$/.exec(text) ?? [];
   const [, unitMs] = UNITS.find(([name]) => name.test(unit)) ?? [];
   if (unitMs !== undefined) return Math.round(Number(count) * unitMs);
-  throw new Mistake(`${quote(text)} is not a time; write number and unit, like 500ms, 1.5s or 2m`);
+  throw new Mistake(
+    `${quote(text)} is not a duration; write a number and unit, like 500ms, 1.5s or 2m`,
+  );
 }
 
 export function parseTimeRange(text: string): TimeRange {
   const [, from = text, to = from] = /^(.+?) to (.+)$/.exec(text) ?? [];
   const [minMs, maxMs] = [parseTime(from), parseTime(to)];
-  if (minMs > maxMs) throw new Mistake(`${quote(text)} runs backwards; write "${to} to ${from}"`);
+  if (minMs > maxMs)
+    throw new Mistake(`the range ${quote(text)} is reversed; write "${to} to ${from}"`);
   return { minMs, maxMs };
 }

@@ -1,6 +1,6 @@
 /**
- * The values of a YAML file, each with its line. Mistakes are collected, so that the author of a
- * file hears of all of them at once.
+ * Reads YAML values with their line numbers. Errors are collected, so that all of them can be
+ * reported together.
  */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import { plainPunctuation } from '../../config/written-text.ts';
@@ -8,13 +8,13 @@ import { Mistake, quote } from './mistake.ts';
 
 const SENTENCE_MAX = 200;
 
-const COLON = 'check the indentation, and put a text that has ": " in it in quotes';
-/** By the parser's error code. */
+const COLON = 'check the indentation, and quote any text that contains ": "';
+/** Indexed by the YAML parser's error code. */
 const REMEDIES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'indent with spaces',
   BLOCK_AS_IMPLICIT_KEY: COLON,
-  BAD_INDENT: 'indent the items of a list alike, and close every bracket',
-  MULTIPLE_DOCS: 'keep one scenario in a file',
+  BAD_INDENT: 'indent all items of a list equally, and close every bracket',
+  MULTIPLE_DOCS: 'put only one scenario in a file',
 };
 
 export interface Value {
@@ -28,11 +28,11 @@ export class YamlValues {
   private readonly lines = new LineCounter();
 
   constructor(text: string) {
-    // Text pasted from a web page has no-break spaces, long dashes, or a code fence around it.
+    // Text pasted from a web page may contain no-break spaces, long dashes or a code fence.
     const typed = text
       .replace(/^[\p{Zs}\p{Pd}\p{Cf}]+|:\xa0/gmu, plainPunctuation)
       .replace(/^```.*/gm, '');
-    // In the failsafe schema every value is text: a rack may be called `no` or `1e3`.
+    // The failsafe schema reads every scalar as a string, so a rack can be named `no` or `1e3`.
     const { contents, errors } = parseDocument(typed, {
       schema: 'failsafe',
       lineCounter: this.lines,
@@ -40,23 +40,23 @@ export class YamlValues {
       uniqueKeys: false,
     });
     this.root = this.valueOf(contents, 1);
-    // Further syntax errors mostly follow from the first.
+    // Later syntax errors are usually caused by the first.
     for (const { code, message, pos } of errors.slice(0, 1)) {
       const remedy = REMEDIES[code] ?? 'write "key: value" or "- item", and close every quote';
       const cause = message.replace(/;.*/s, '');
       this.mistakes.push({
         line: this.lines.linePos(pos[0]).line,
-        text: `this is not YAML (${cause}); ${remedy}`,
+        text: `invalid YAML (${cause}); ${remedy}`,
       });
     }
   }
 
-  /** Undefined if there is no value, or if `read` throws a Mistake, which is then noted. */
+  /** Undefined if the value is absent or `read` throws a `Mistake`, which is recorded. */
   read<T>(value: Value | undefined, read: (value: Value) => T): T | undefined {
     if (value === undefined) return undefined;
     try {
       if (isAlias(value.node))
-        throw new Mistake('a text that begins with * needs quotes; aliases are not read');
+        throw new Mistake('quote text that starts with *; YAML aliases are not supported');
       return read(value);
     } catch (error) {
       if (!(error instanceof Mistake)) throw error;
@@ -69,7 +69,7 @@ export class YamlValues {
     this.mistakes.push({ line, text });
   }
 
-  /** Each value has the line of its key. `example` shows a right entry. */
+  /** Each value gets the line number of its key. `example` is a valid entry for error messages. */
   entries(value: Value | undefined, example: string, keyOf = sentenceOf): Map<string, Value> {
     const entries = new Map<string, Value>();
     this.read(value, ({ node, line }) => {
@@ -79,7 +79,7 @@ export class YamlValues {
           const first = entries.get(keyOf(key));
           if (first !== undefined)
             throw new Mistake(
-              `${quote(keyOf(key))} is in line ${first.line} already; keep one of the two`,
+              `${quote(keyOf(key))} is already set on line ${first.line}; remove one entry`,
             );
           entries.set(keyOf(key), { line: key.line, node: pair.value });
         });
@@ -108,9 +108,9 @@ export function hasEntries({ node }: Value): boolean {
   return isMap(node);
 }
 
-/** On one line. */
+/** The scalar as text, with whitespace collapsed. */
 export function textOf({ node }: Value): string {
-  if (isMap(node) || isSeq(node)) throw new Mistake(`a single text belongs here; ${COLON}`);
+  if (isMap(node) || isSeq(node)) throw new Mistake(`expected a single text value; ${COLON}`);
   const text = isScalar(node)
     ? String(node.value ?? '')
         .replace(/\s+/g, ' ')
@@ -120,7 +120,7 @@ export function textOf({ node }: Value): string {
   return text;
 }
 
-/** Capitals, typographic punctuation and a full stop make no difference. */
+/** Normalizes case and typographic punctuation, and drops a trailing period. */
 export function sentenceOf(value: Value): string {
   const text = plainPunctuation(textOf(value))
     .toLowerCase()
@@ -128,7 +128,7 @@ export function sentenceOf(value: Value): string {
     .replace(/\.$/, '');
   if (text.length <= SENTENCE_MAX) return text;
   throw new Mistake(
-    `${quote(text)} is longer than ${SENTENCE_MAX} characters; begin each item with "- "`,
+    `${quote(text)} is longer than ${SENTENCE_MAX} characters; start each item with "- "`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** What tests of the lab's boards ask of them, as any client could. */
+/** Test helpers that query lab boards through their client ports. */
 import assert from 'node:assert/strict';
 import { formatHostPort } from '../../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
@@ -19,7 +19,7 @@ export function wordOf(boards: Boards, sid: number, word = 'srvr'): Promise<stri
   return fourLetter(port, word, ANSWER_MS, host);
 }
 
-/** Resolves when these boards serve, and one of them leads. */
+/** Resolves to the leader once all these boards are serving and exactly one of them leads. */
 export function leaderAmong(boards: Boards, sids: readonly number[] = [1, 2, 3]): Promise<number> {
   return until(`a leader among boards ${sids}`, WAIT_MS, async () => {
     const answers = await Promise.all(sids.map((sid) => wordOf(boards, sid)));

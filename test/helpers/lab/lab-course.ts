@@ -1,4 +1,4 @@
-/** Runs a bundled scenario of the course by the `picket` command, on plain processes. */
+/** Runs a bundled course scenario on process boards through the `picket` command. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
@@ -12,7 +12,7 @@ export interface CourseRun extends RunRecord {
   readonly html: string;
 }
 
-/** `edit` changes the text of the scenario first. */
+/** `edit` modifies the scenario text before the run. */
 export async function runCourse(
   name: string,
   outcome: RunRecord['outcome'],

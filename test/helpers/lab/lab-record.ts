@@ -1,4 +1,4 @@
-/** A made-up record of a lab run with round numbers: the leader is unplugged, a write is lost. */
+/** A synthetic lab record with round numbers: the leader is unplugged and a write is lost. */
 import type { RunRecord, TimedRequest } from '../../../node/lab/record.ts';
 
 export function write(
@@ -9,7 +9,7 @@ export function write(
   return { client: 'client 1', type: 'write', atMs, tookMs, outcome: 'ok', ...more };
 }
 
-/** `extra` is appended to every text that a scenario or a board can influence. */
+/** `extra` is appended to every string that a scenario or a board can influence. */
 export function sampleRecord(extra = ''): RunRecord {
   const client = `client 1${extra}`;
   const titled = { title: `Exhibit${extra}`, caption: extra };
@@ -71,6 +71,6 @@ export function sampleRecord(extra = ''): RunRecord {
       },
     ],
     outcome: 'broken',
-    summary: `1 promise broke${extra}`,
+    summary: `1 guarantee broke${extra}`,
   };
 }

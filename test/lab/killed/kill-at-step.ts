@@ -1,4 +1,4 @@
-/** Preloaded into `picket lab`: kills it after the Nth process, folder or file that it makes. */
+/** Preloaded into `picket lab`: kills it after it creates its Nth process, directory or file. */
 import { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 

@@ -1,4 +1,4 @@
-/** The ways in which a run of `picket lab` can be cut off. After each, nothing may be left. */
+/** Interrupts `picket lab` in various ways and checks that nothing is left behind. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,12 +17,12 @@ export interface Subject {
   readonly flags: () => readonly string[];
   /** A short scenario. */
   readonly steps: readonly string[];
-  /** A fault that would not go away with the lab by itself, and how it is seen. */
+  /** A fault that would outlive the lab process. `hasStruck` detects that it is active. */
   readonly lasting: string;
   readonly hasStruck: (scratch: Scratch) => boolean;
-  /** What the guardian or `picket lab clean` says when it ends that fault. */
+  /** The output of the guardian or `picket lab clean` when it repairs that fault. */
   readonly repairText?: RegExp;
-  /** Further checks when a run has been cleared away. */
+  /** Additional checks after the cleanup. */
   readonly afterwards?: () => Promise<unknown>;
 }
 
@@ -41,7 +41,7 @@ export function localSubject(kind: 'processes' | 'virtual'): Subject {
   };
 }
 
-/** `few` takes seconds; `all` takes minutes, and root. */
+/** `few` takes seconds; `all` takes minutes and needs root. */
 export function killedRuns(subject: Subject, extent: 'few' | 'all'): void {
   const trial = new Trial(subject);
   after(() => trial.scratch.remove());
@@ -50,7 +50,7 @@ export function killedRuns(subject: Subject, extent: 'few' | 'all'): void {
   it('Ctrl-C during a fault', () => trial.signalled('SIGINT'));
   it('kill -9 of lab and guardian, then picket lab clean', () => trial.withoutGuardian());
   it('a disk that fills up', () => trial.onFullDisk());
-  it('kill -9 after each step that makes something, and at random moments', async (t) => {
+  it('kill -9 after each step that creates a resource, and at random times', async (t) => {
     const { steps, wholeMs } = await trial.killedAtEachStep();
     const seed = Date.now() % 100_000;
     t.diagnostic(`${steps} steps; random moments by seed ${seed}`);
@@ -107,7 +107,7 @@ class Trial {
     }
   }
 
-  /** Until a run has fewer steps, and so comes to its end. */
+  /** Increases the step number until a run finishes without being killed. */
   async killedAtEachStep(): Promise<{ steps: number; wholeMs: number }> {
     for (let steps = 0; ; steps += 1) {
       const startMs = Date.now();

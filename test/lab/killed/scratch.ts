@@ -1,6 +1,6 @@
 /**
- * A TMPDIR for runs of `picket lab`, by which all that they leave on the machine can be told from
- * other people's, without relying on the lab's own marks.
+ * A private TMPDIR for `picket lab` runs. It identifies their leftovers on the machine without
+ * relying on the lab's own markers.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -19,7 +19,7 @@ export class Scratch {
     fs.mkdirSync(this.runsDir, { mode: 0o755 });
   }
 
-  /** Node's arguments for a run of these steps. */
+  /** The Node.js arguments that run these steps. */
   command(steps: readonly string[], flags: readonly string[]): string[] {
     const file = path.join(this.dir, 'trial.yaml');
     fs.writeFileSync(file, `clients: 1\nsteps:\n${steps.map((it) => `  - ${it}\n`).join('')}`);

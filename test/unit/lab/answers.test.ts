@@ -10,7 +10,7 @@ import { sampleRecord, write } from '../../helpers/lab/lab-record.ts';
 
 const unknown = { outcome: 'unknown' } as const;
 
-test('a report says that nothing was lost only if a promise about loss has held', () => {
+test('the report claims no data loss only if a guarantee about loss held', () => {
   const promise = (verdict: Verdict, isAboutLoss = true): JudgedPromise => {
     return { promise: 'p', expected: 'held', verdict, evidence: [], isAboutLoss };
   };
@@ -18,7 +18,7 @@ test('a report says that nothing was lost only if a promise about loss has held'
     answersOf({ ...sampleRecord(), promises })[2]?.headline;
   assert.equal(lost(promise('held')), 'No');
   assert.equal(lost(promise('held'), { ...promise('broken'), expected: 'broken' }), 'Yes');
-  assert.equal(lost(promise('held'), promise('not tried')), 'This run cannot tell');
+  assert.equal(lost(promise('held'), promise('not tried')), 'This run is inconclusive');
   assert.equal(lost(promise('held', false)), 'This run did not check');
   assert.equal(
     lost(promise('held'), promise('broken', false)),
@@ -26,7 +26,7 @@ test('a report says that nothing was lost only if a promise about loss has held'
   );
 });
 
-test('a request that still waits when the run ends counts, and its client is named', () => {
+test('a request in flight at the end of the run counts, and its client is named', () => {
   let nowMs = 1000;
   const clock = { nowMs: () => nowMs } as RunClock;
   const recorder = new Recorder(clock, () => undefined);
@@ -36,13 +36,13 @@ test('a request that still waits when the run ends counts, and its client is nam
   assert.equal(answersOf(record)[3]?.headline, 'Up to 2.9 s (client 9)');
 });
 
-test('two leaders at once are named as such', () => {
+test('concurrent leaders are reported', () => {
   const events = sampleRecord().events.filter(({ atMs }) => atMs !== 4000);
   const [, led] = answersOf({ ...sampleRecord(), events });
-  assert.equal(led?.headline, 'Board 3, then board 2; two at once for 3.0 s');
+  assert.equal(led?.headline, 'Board 3, then board 2; two leaders for 3.0 s');
 });
 
-test('an old leader that is polled just after the new one does not lead beside it', () => {
+test('an old leader polled just after the new one is not a concurrent leader', () => {
   const events: RunEvent[] = [
     { atMs: 1000, type: 'board', board: 3, state: 'leading' },
     { atMs: 5000, type: 'board', board: 1, state: 'leading' },
@@ -52,7 +52,7 @@ test('an old leader that is polled just after the new one does not lead beside i
   assert.deepEqual(led?.details, ['1.0 s to 5.0 s: board 3', '5.0 s to 10.0 s: board 1']);
 });
 
-test('a gap lasts from the last answered write to the next, while somebody waits', () => {
+test('a gap spans two completed writes, while a client is waiting', () => {
   assert.deepEqual(writeGaps([write(0, 10), write(5000, 10)]), []);
   const reader = write(20, 3000, { client: 'reader', type: 'read' });
   assert.deepEqual(writeGaps([write(0, 10), reader, write(5000, 10)]), []);
@@ -64,7 +64,7 @@ test('a gap lasts from the last answered write to the next, while somebody waits
   assert.deepEqual(writeGaps(othersGoOn), []);
 });
 
-test('lost requests and the time without a connection are one wait of their client', () => {
+test('lost requests and the following disconnection form one wait', () => {
   const client = 'client 1';
   const events: RunEvent[] = [
     { atMs: 2000, type: 'client', client, state: 'disconnected' },
@@ -81,20 +81,20 @@ test('lost requests and the time without a connection are one wait of their clie
   ]);
 });
 
-test('percentiles are of answered requests, the longest wait of all', () => {
+test('percentiles cover completed requests, and the maximum covers all requests', () => {
   const requests = Array.from({ length: 100 }, (_, index) => write(0, 100 - index));
   const expected = { answered: 100, unanswered: 1, medianMs: 50, p99Ms: 99, longestMs: 900 };
   assert.deepEqual(latenciesOf([...requests, write(0, 900, unknown)]), expected);
 });
 
-test('the report of a long run stays small, and that of an empty one has no holes', () => {
+test('the report of a long run stays small, and that of an empty run has no invalid values', () => {
   const requests = Array.from({ length: 20_000 }, (_, index) => write(index * 200, 150));
   assert.ok(htmlReport({ ...sampleRecord(), requests, durationMs: 4e6 }).length < 100_000);
   const empty = { events: [], requests: [], promises: [], exhibits: [], durationMs: 0 };
   assert.doesNotMatch(htmlReport({ ...sampleRecord(), ...empty }), /NaN|undefined|Infinity/);
 });
 
-/** Each entry is a board, the times from and to which it leads, and its epoch. */
+/** Each term is a board, the start and end of its leadership, and its epoch. */
 function whoLed(...terms: [number, number, number, number?][]): string | undefined {
   const events = terms.flatMap(([board, atMs, endMs, epoch]): RunEvent[] => [
     { type: 'board', board, atMs, state: 'leading', ...(epoch === undefined ? {} : { epoch }) },
@@ -104,7 +104,7 @@ function whoLed(...terms: [number, number, number, number?][]): string | undefin
   return answersOf({ ...sampleRecord(), events })[1]?.headline;
 }
 
-test('a deposed leader that wakes up is not the next leader', () => {
+test('a deposed leader that resumes is not the next leader', () => {
   assert.equal(
     whoLed([3, 0, 2000, 1], [2, 2500, 9000, 2], [3, 5000, 5200]),
     'Board 3, then board 2',
@@ -115,23 +115,23 @@ test('a deposed leader that wakes up is not the next leader', () => {
   );
 });
 
-test('leaders of a split ensemble are named together, with their longest overlap', () => {
+test('leaders of a split ensemble are listed together, with their longest overlap', () => {
   assert.equal(
     whoLed([3, 0, 5000], [5, 100, 5400], [4, 6000, 9000]),
-    'Boards 3 and 5, then board 4; two at once for 4.9 s',
+    'Boards 3 and 5, then board 4; two leaders for 4.9 s',
   );
   assert.equal(
     whoLed([3, 0, 9000], [5, 1000, 2000], [4, 3000, 8000]),
-    'Boards 3, 5 and 4; two at once for 5.0 s',
+    'Boards 3, 5 and 4; two leaders for 5.0 s',
   );
 });
 
-test('idle time after a slow read or a lost write is no wait', () => {
+test('idle time after a slow read or a lost write is not a wait', () => {
   const waited = (requests: TimedRequest[], events: RunEvent[] = []) => {
     const { headline, details } = answersOf({ ...sampleRecord(), events, requests })[3] ?? {};
     return [headline, details?.find((line) => line.startsWith('All writes'))];
   };
-  const expected = ['Up to 600 ms (client 1)', 'All writes stood still for 600 ms, at 0.0 s.'];
+  const expected = ['Up to 600 ms (client 1)', 'All writes stalled for 600 ms, at 0.0 s.'];
   assert.deepEqual(waited([write(0, 600, { type: 'read' }), write(2290, 10)]), expected);
   const lost = write(0, 600, unknown);
   assert.deepEqual(waited([lost, write(2290, 10, { client: 'client 2' })]), expected);
@@ -142,13 +142,13 @@ test('idle time after a slow read or a lost write is no wait', () => {
   assert.deepEqual(waited([write(0, 300, unknown), write(2290, 10)], events), expected);
 });
 
-test('the longest wait of the headline is one bar of the timeline', () => {
+test('the longest wait in the headline matches one bar in the timeline', () => {
   const record = { ...sampleRecord(), events: [], requests: [write(0, 3100), write(50, 3500)] };
   assert.deepEqual(clientWaits(record, 'client 1'), [{ atMs: 50, endMs: 3550 }]);
   assert.equal(answersOf(record)[3]?.headline, 'Up to 3.5 s (client 1)');
 });
 
-test('a fault that is made twice is counted twice', () => {
+test('a fault that is injected twice is counted twice', () => {
   const fault = { type: 'fault', boards: [1], label: 'no power', text: '' } as const;
   const events = [1, 2].map((id) => ({ ...fault, id, atMs: 1000 * id }));
   assert.equal(answersOf({ ...sampleRecord(), events })[0]?.headline, 'Board 1: no power, twice');

@@ -8,7 +8,7 @@ import { Recorder } from '../../../node/lab/run/recorder.ts';
 import { RunClock } from '../../../node/lab/run/run-clock.ts';
 import { until } from '../../helpers/system/processes.ts';
 
-test('"the leader" is not a deposed one that has just woken up', async (t) => {
+test('"the leader" is not a deposed leader that has just resumed', async (t) => {
   const clock = new RunClock(t.signal);
   const states = new BoardStates(clock, new Recorder(clock, () => undefined));
   t.after(() => states.freeze());

@@ -1,4 +1,4 @@
-/** The promises of the course that sound peers keep, each broken by a made-up history. */
+/** Tests the course checkers with synthetic histories that correct servers never produce. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -23,7 +23,7 @@ import {
   judgeWinner,
 } from '../../../node/lab/course/votes.ts';
 
-test('generals always agree if, and only if, they are more than three times the traitors', () => {
+test('generals always agree if and only if there are more than 3 per traitor', () => {
   for (const traitors of [1, 2]) {
     for (let generals = traitors + 2; generals <= 7; generals += 1) {
       const { battles } = campaignOf(generals, traitors, new Prng(1));
@@ -35,7 +35,7 @@ test('generals always agree if, and only if, they are more than three times the 
   assert.equal(new Set(battles.map((it) => JSON.stringify(it))).size, 2 * (8 + 3 * 4));
 });
 
-test('a move of the vector is lost if its version is missing, or was made again', () => {
+test('a vector move is lost if its version is missing or reused', () => {
   const at = (version: number): Cell[] => [{ path: '/vector/0', value: 1, version }];
   assert.equal(judgeMoves([at(0), at(1)], at(2)).verdict, 'held');
   assert.equal(judgeMoves([at(0), at(1)], at(1)).verdict, 'broken');
@@ -43,7 +43,7 @@ test('a move of the vector is lost if its version is missing, or was made again'
   assert.equal(judgeMoves([], at(0)).verdict, 'not tried');
 });
 
-test('replicas break their promises by another order, a missing step, a repeated step', () => {
+test('the replica checker detects reordered, missing and repeated steps', () => {
   const events = (ticks: number[]): ClockEvent[] =>
     ticks.map((tick) => ({ clock: 1, tick, input: 'coin' }));
   const broken = (...all: number[][]): string[] => {
@@ -68,7 +68,7 @@ function ballotOf(votes: string, winner: number): Ballot {
   return { boards: [1, 2, 3], heard, leader: winner };
 }
 
-test('an election is wrong if a voter goes back to an older history, or a minority wins', () => {
+test('the election checker detects a vote for an older history and a minority winner', () => {
   const verdicts = (votes: string, winner: number): string[] =>
     [judgeWinner, judgeChanges].map((judge) => judge(ballotOf(votes, winner)).verdict);
   assert.deepEqual(verdicts('2>1:2 1>2:1 2>1:1', 1), ['held', 'held']);
@@ -77,12 +77,12 @@ test('an election is wrong if a voter goes back to an older history, or a minori
   assert.deepEqual(verdicts('1>2:1 2>1:2', 1), ['broken', 'held']);
 });
 
-test('an election has lost a write if the counter is behind, or missing', () => {
+test('the election checker detects a counter that is behind or missing', () => {
   const verdicts = [5, 4, 3, Number.NaN].map((found) => judgeCounter(4, found).verdict);
   assert.deepEqual(verdicts, ['held', 'held', 'broken', 'broken']);
 });
 
-test('the diagram of an election explains each vote once', () => {
+test('the election diagram explains each vote once', () => {
   const { steps } = diagramOf(ballotOf('2>1:2 2>1:2 3>2:3 1>2:1 2>1:1', 1));
   assert.deepEqual(
     steps.filter(({ from, to }) => from !== to).map(({ label, remark }) => `${label} ${remark}`),
@@ -95,7 +95,7 @@ test('the diagram of an election explains each vote once', () => {
   );
 });
 
-test('a registry breaks its promises by a missing entry, a stale one, and by writing', () => {
+test('the registry checker detects missing entries, stale entries and renewals that write', () => {
   const service = { name: 'pi1', ttlMs: 6000, silentMs: 1000 };
   const saw = (atMs: number, ...names: string[]): LookUp => {
     return { board: 2, askedMs: atMs, answeredMs: atMs, names };

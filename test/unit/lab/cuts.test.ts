@@ -7,7 +7,7 @@ import { faultText, repairText } from '../../../node/lab/run/fault-text.ts';
 
 const cut: Fault = { kind: 'partition', groups: [[3], [2]] };
 
-test('a cut stops both directions between its sides, and nothing else', () => {
+test('a cut blocks both directions between its sides, and nothing else', () => {
   assert.deepEqual(
     wiringOf([cut]).cuts.map((it) => it.join(' to ')),
     ['3 to 2', '2 to 3'],
@@ -18,7 +18,10 @@ test('the label of a cut names the other side', () => {
   assert.equal(faultText(cut, 3).label, 'cut from board 2');
 });
 
-test('the network is not called whole while another cut lasts', () => {
-  assert.match(repairText(cut, [{ kind: 'partition', groups: [[3], [1]] }]), /another still lasts/);
-  assert.equal(repairText(cut, [{ kind: 'kill', sids: [3] }]), 'The split of the network ends');
+test('the network is not reported as repaired while another cut is active', () => {
+  assert.match(
+    repairText(cut, [{ kind: 'partition', groups: [[3], [1]] }]),
+    /another is still active/,
+  );
+  assert.equal(repairText(cut, [{ kind: 'kill', sids: [3] }]), 'The network partition is repaired');
 });

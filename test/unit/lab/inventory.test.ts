@@ -1,4 +1,4 @@
-/** What the lab takes from the variables of an Ansible inventory. */
+/** Tests how the lab reads the variables of an Ansible inventory. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';

@@ -18,7 +18,7 @@ interface Watched {
   shown(): string;
 }
 
-/** The sample run at its fifth second: board 3 is unplugged, and board 2 has taken over. */
+/** The sample run after five seconds: board 3 is unplugged and board 2 is the new leader. */
 function watch(context: TestContext, screen: Omit<Screen, 'write'>, extra = ''): Watched {
   context.mock.timers.enable({ apis: ['setInterval'] });
   const record = sampleRecord(extra);
@@ -31,18 +31,22 @@ function watch(context: TestContext, screen: Omit<Screen, 'write'>, extra = ''):
   return { view, output, client, shown: () => screenOf(output.join('').replaceAll('\n', '\r\n')) };
 }
 
-test('a terminal has one line a board, the clients below, and a summary at the end', (context) => {
+test('a terminal shows one line per board, then the clients, and a final summary', (context) => {
   const { view, client, shown } = watch(context, TERMINAL);
   assert.deepEqual(
     shown()
       .match(/^board .*/gm)
       ?.map((line) => line.replace(/ +/g, ' ')),
-    ['board 1 ───────── follows', 'board 2 ────────█ leads', 'board 3 ██████___ has no power'],
+    [
+      'board 1 ───────── is a follower',
+      'board 2 ────────█ is the leader',
+      'board 3 ██████___ has no power',
+    ],
   );
-  assert.match(shown(), /^client 1 +waits 1\.0 s +on board 1$/m);
+  assert.match(shown(), /^client 1 +waiting 1\.0 s +on board 1$/m);
   client.waitingMs = 0;
   context.mock.timers.tick(100);
-  assert.match(shown(), /^client 1 +7 answers +on board 1$/m);
+  assert.match(shown(), /^client 1 +7 responses +on board 1$/m);
   view.ended(sampleRecord());
   context.mock.timers.tick(100);
   assert.doesNotMatch(shown(), /^board /m);
@@ -50,7 +54,7 @@ test('a terminal has one line a board, the clients below, and a summary at the e
   assert.match(shown(), /^Was anything lost\? +Yes$/m);
 });
 
-test('a request to a person fits a tiny screen, and their Enter leaves nothing behind', (context) => {
+test('a prompt fits a tiny screen and is erased after Enter', (context) => {
   const { view, output, shown } = watch(context, { isTTY: true, columns: 30, rows: 9 });
   view.asks('Unplug board 2 now, and press Enter.');
   assert.match(shown(), /has no power\n\n>>> Unplug board 2 now, and\n {4}press Enter\.$/m);
@@ -58,25 +62,25 @@ test('a request to a person fits a tiny screen, and their Enter leaves nothing b
   output.push('\n');
   view.asks(null);
   assert.doesNotMatch(shown(), /Enter/);
-  assert.equal(shown().match(/the scenario runs/g)?.length, 1);
+  assert.equal(shown().match(/running the scenario/g)?.length, 1);
 });
 
-test('a pipe gets plain lines: every change, requests and long waits', (context) => {
+test('a pipe gets plain lines for all events, prompts and long waits', (context) => {
   const { view, output, client } = watch(context, {});
   client.waitingMs = 0;
   context.mock.timers.tick(300);
   view.asks('Plug board 3 in.');
   assert.deepEqual(output.slice(-5), [
-    '  4.0 s  Board 3 is unplugged, by hand, 2.5 s after the request.\n',
+    '  4.0 s  Board 3 is unplugged, by hand, 2.5 s after the prompt.\n',
     '  4.0 s  Board 3 has no power.\n',
-    '  5.0 s  Board 2 leads in epoch 2.\n',
-    '  5.0 s  Client 1 has waited about 1.0 s.\n',
+    '  5.0 s  Board 2 is the leader in epoch 2.\n',
+    '  5.0 s  Client 1 waited about 1.0 s.\n',
     '>>> Plug board 3 in.\n',
   ]);
 });
 
 for (const hasColors of [true, false]) {
-  test(`text cannot command a terminal ${hasColors ? 'with' : 'without'} colour`, (context) => {
+  test(`control sequences are escaped ${hasColors ? 'with' : 'without'} color`, (context) => {
     const command = '\x1b]0;title';
     const { view, output } = watch(context, { ...TERMINAL, hasColors: () => hasColors }, command);
     view.asks(command);

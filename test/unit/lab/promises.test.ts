@@ -1,4 +1,4 @@
-/** The lab's verdicts on made-up runs: when a promise is held, broken or not tried. */
+/** Tests the lab's verdicts (held, broken, not tried) on synthetic runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRequest } from '../../../node/client/create-request.ts';
@@ -64,7 +64,7 @@ function verdict(...run: Parameters<typeof observed>): Verdict | undefined {
   return judgeFaults(observed(...run))[run[0]]?.verdict;
 }
 
-/** For each board, the data of its ledger's entries. No journal can be read, as on real boards. */
+/** Takes the ledger entries of each board. No journal is readable, as on real boards. */
 function remainsOf(...ledgers: string[][]): Remains {
   const stat = new ZnodeModel().statOf('/');
   assert.ok(stat);
@@ -77,7 +77,7 @@ function remainsOf(...ledgers: string[][]): Remains {
   };
 }
 
-test('a run in which nothing happened holds no promise', () => {
+test('no guarantee is reported as held for an empty run', () => {
   const findings = {
     ...judgeFaults({ ...observed(PAUSE, []), faults: [] }),
     ...judgeClients(new Told().history, { ...remainsOf([]), committed: { value: [] } }),
@@ -88,7 +88,7 @@ test('a run in which nothing happened holds no promise', () => {
   );
 });
 
-test('only a write that is sent and acknowledged within a fault counts for it', () => {
+test('a write counts only if it is sent and acknowledged during the fault', () => {
   const around = [write(995, 3), write(2000, 3, 'unknown'), write(4995, 3)];
   assert.equal(verdict(Promised.writesGoOn, around), 'broken');
   assert.equal(verdict(Promised.writesGoOn, [write(2000, 1)]), 'held');
@@ -97,7 +97,7 @@ test('only a write that is sent and acknowledged within a fault counts for it', 
   assert.equal(verdict(Promised.minority, [write(2000, 3)]), 'broken');
 });
 
-test('leaders are judged by board, time and epoch', () => {
+test('leader checks use board, time and epoch', () => {
   assert.equal(verdict(Promised.newLeader, [leads(2000, 2, 2)]), 'held');
   assert.equal(
     verdict(Promised.newLeader, [leads(0, 1, 1), leads(2000, 3, 2), leads(6000, 2, 3)]),
@@ -107,7 +107,7 @@ test('leaders are judged by board, time and epoch', () => {
   assert.equal(verdict(Promised.oneLeader, [leads(0, 3, 1), leads(2000, 2, 1)]), 'broken');
 });
 
-test('a board that led only between two pulled plugs has not taken the lead', () => {
+test('a board that led only between two pulled plugs is not a new leader', () => {
   const off: RunEvent = { type: 'board', state: 'off', atMs: 2500, board: 2 };
   const verdictOn = (...seen: RunEvent[]) => {
     const run = { ...observed(Promised.newLeader, seen), faults: [{ ...CUT, certainMs: 3000 }] };
@@ -119,7 +119,7 @@ test('a board that led only between two pulled plugs has not taken the lead', ()
   );
 });
 
-test('a new leader is due after a cut from the majority, and not for a wrong clock', () => {
+test('a new leader is required after a cut from the majority, but not after a clock jump', () => {
   const isDue = (...faults: MadeFault['fault'][]): boolean => {
     const made = faults.map((fault) => {
       return { ...CUT, fault, sids: sidsOf(fault).slice(0, 1) };
@@ -137,7 +137,7 @@ test('a new leader is due after a cut from the majority, and not for a wrong clo
   assert.equal(isDue({ kind: 'forgetfulCard', sids: [3] }), false);
 });
 
-test('a slow machine prolongs a fault, and its stalls break no promise', () => {
+test('a slow machine extends a fault, and its stalls break no guarantee', () => {
   for (const promise of [Promised.writesGoOn, Promised.newLeader]) {
     assert.equal(isStillAwaited(observed(promise, []), CUT), true);
     assert.equal(
@@ -157,7 +157,7 @@ test('a slow machine prolongs a fault, and its stalls break no promise', () => {
     );
 });
 
-test('without a journal, the trees show a lost, a replaced and a repeated write', () => {
+test('without a journal, the trees reveal lost, replaced and duplicated writes', () => {
   const told = new Told();
   told.answer(
     told.ask(told.session('c', 1), createRequest(OpCode.create2, `${LEDGER}/n`, 'a', {})),
@@ -181,7 +181,7 @@ test('without a journal, the trees show a lost, a replaced and a repeated write'
   );
 });
 
-test('journals may begin later and end earlier, but not differ in between', () => {
+test('journals may start later and end earlier, but must match where they overlap', () => {
   const journal = (base: number, ...zxids: number[]): Journal => ({
     base,
     entries: zxids.map((zxid) => ({ zxid, txn: Uint8Array.of(zxid) })),
@@ -196,7 +196,7 @@ test('journals may begin later and end earlier, but not differ in between', () =
   );
 });
 
-test("Apache's two forms of a failed multi are one transaction", () => {
+test("ZooKeeper's two forms of a failed multi count as the same transaction", () => {
   const deletion = { type: OpCode.delete, path: '/a' } as const;
   const failure = { type: OpCode.error, err: -101 } as const;
   const compare = (...multis: (typeof deletion | typeof failure)[][]): void => {
@@ -211,7 +211,7 @@ test("Apache's two forms of a failed multi are one transaction", () => {
   assert.throws(() => compare([deletion, failure], [deletion, deletion]), /with the same zxid/);
 });
 
-test('the outcome follows from what was expected, found and left out', () => {
+test('the outcome depends on expectations, findings and skipped steps', () => {
   const cases = [
     ['held', 'held', undefined, 'held', 'as expected'],
     ['held', 'held', 'a step was left out', 'not tried', 'not tried'],

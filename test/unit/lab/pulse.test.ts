@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Board } from '../../../node/lab/boards/boards.ts';
 import { takePulse } from '../../../node/lab/boards/real/pulse.ts';
 
-test('a board that drops one question does not count as silent', async (t) => {
+test('a board that drops one probe does not count as offline', async (t) => {
   let asked = 0;
   const server = net.createServer((socket) => {
     socket.once('data', () => socket.end(asked++ === 0 ? '' : 'Mode: follower\n'));

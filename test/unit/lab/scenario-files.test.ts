@@ -1,4 +1,4 @@
-/** Scenario files: what their sentences mean, the mistakes in them, and the plan from a seed. */
+/** Tests scenario files: sentence parsing, error reporting and seeded plans. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -40,7 +40,7 @@ function mistakesIn(text: string): string[] {
   }
 }
 
-test('a sentence gives its fault and its time', () => {
+test('a sentence is parsed into a fault and a duration', () => {
   const faults = {
     'Heat board 1 to 90 °C.': { kind: 'heat', sids: [1], celsius: 90 },
     'set the clock of board 1 back by 1.5 minutes': { kind: 'clock', sids: [1], byMs: -90_000 },
@@ -55,7 +55,7 @@ test('a sentence gives its fault and its time', () => {
   assert.equal(faultStep('stop board 1').time, undefined);
 });
 
-test('boards are looked up by role and rack, and one with a fault is not drawn', () => {
+test('targets resolve by role and rack, and random targets skip faulty boards', () => {
   const boards = [
     { sid: 1, state: 'following', domains: { rack: 'a' }, isStruck: true },
     { sid: 2, state: 'leading', domains: { rack: 'a' }, isStruck: false },
@@ -77,15 +77,15 @@ test('boards are looked up by role and rack, and one with a fault is not drawn',
   }
 });
 
-test('all mistakes of a file are named at once, each with line and remedy', () => {
+test('all errors in a file are reported together, each with line and remedy', () => {
   const lines: readonly (readonly [string, RegExp?])[] = [
     ['bords: 5', /did you mean "boards"/],
     ['clients: many', /whole number from 1 to 16/],
-    ['clients: 2', /in line 2 already/],
-    ['observers: 2', /which boards observe, not how many/],
+    ['clients: 2', /already set on line 2/],
+    ['observers: 2', /which boards are observers, not how many/],
     ['settings:'],
     ['  ticktime: 100', /did you mean "tickTime"/],
-    ['  picket.mqtt.url: x', /may set times, limits/],
+    ['  picket.mqtt.url: x', /may set only timeouts, limits/],
     ['  initLimit: -3', /initLimit: must be ticks from 1/],
     ['steps:'],
     ['  - unplg board 2 for 1s', /did you mean "unplug board 2"/],
@@ -107,7 +107,7 @@ test('all mistakes of a file are named at once, each with line and remedy', () =
   }
   assert.deepEqual(found, []);
   assert.match(mistakesIn('steps:\n\t- wait 1s').join(), /^f:2: .*indent with spaces/);
-  assert.match(mistakesIn('steps: kill that board').join(), /no earlier step names a board/);
+  assert.match(mistakesIn('steps: kill that board').join(), /no earlier step specifies a board/);
   assert.match(
     mistakesIn('steps: {999 times: {999 times: wait 0s}}').join(),
     /more than 1000 steps/,
@@ -115,16 +115,17 @@ test('all mistakes of a file are named at once, each with line and remedy', () =
   assert.match(mistakesIn('steps: {4 times: wait 8m}').join(), /more than 30 minutes/);
 });
 
-test('boards and promises that do not fit the workload are mistakes', () => {
+test('boards and guarantees that do not fit the workload are errors', () => {
   const remedies = {
     'boards: 1\nworkload: quorum': /at least 2 boards/,
     'boards: 1\nworkload: election': /3, 5, 7 or 9 boards/,
     'boards: 4\nworkload: election': /3, 5, 7 or 9 boards/,
     'observers: board 3\nworkload: election': /no observers/,
-    'boards: 2\nobservers: board 2': /at least two boards to vote/,
-    'workload: election\nmust hold: writes go on during the fault': /does not keep writing/,
-    'workload: registry\nmust hold: a minority acknowledges no write': /does not keep writing/,
-    'workload: digests\nmust hold: writes pause for at most 5s': /does not keep writing/,
+    'boards: 2\nobservers: board 2': /at least two voting boards/,
+    'workload: election\nmust hold: writes go on during the fault': /does not write continuously/,
+    'workload: registry\nmust hold: a minority acknowledges no write':
+      /does not write continuously/,
+    'workload: digests\nmust hold: writes pause for at most 5s': /does not write continuously/,
   };
   for (const [text, remedy] of Object.entries(remedies))
     assert.match(
@@ -133,7 +134,7 @@ test('boards and promises that do not fit the workload are mistakes', () => {
     );
 });
 
-test('a scenario pasted from a web page is read', () => {
+test('a scenario pasted from a web page is accepted', () => {
   const { layout, steps } = parseScenario(
     'f',
     '```yaml\nBoards:\xa05\nsteps:\n\xa0 – “wait 1s”\n```',
@@ -141,7 +142,7 @@ test('a scenario pasted from a web page is read', () => {
   assert.deepEqual([layout.boards.length, steps[0]?.type], [5, 'wait']);
 });
 
-test('a damaged file is read or refused with a line, whatever the damage', () => {
+test('a corrupted file is either accepted or rejected with a line number', () => {
   const prng = new Prng(1);
   const texts = namesIn(BUNDLED).map((name) =>
     findScenario(BUNDLED, name).text.replace(/^.*?\n\n/s, ''),
@@ -157,7 +158,7 @@ test('a damaged file is read or refused with a line, whatever the damage', () =>
   }
 });
 
-test('a seed repeats its plan, within the times of the file', () => {
+test('a seed reproduces its plan, with durations in the specified ranges', () => {
   const { steps } = findScenario(BUNDLED, 'bad-day');
   const plan = planOf(steps, [1, 2, 3], 7);
   assert.deepEqual(planOf(steps, [1, 2, 3], 7), plan);
@@ -173,7 +174,7 @@ test('a seed repeats its plan, within the times of the file', () => {
   );
 });
 
-test('the usual promises leave out what a demonstration breaks on purpose', () => {
+test('"the usual promises" excludes guarantees that a workload breaks on purpose', () => {
   for (const name of ['vector', 'generals']) {
     const steps = name === 'vector' ? 'steps: wait 1s' : '';
     const { promises } = parseScenario('f', `workload: ${name}\n${steps}`);
@@ -184,7 +185,7 @@ test('the usual promises leave out what a demonstration breaks on purpose', () =
   }
 });
 
-test('a scenario that unplugs a board is also judged on power cuts', () => {
+test('a scenario that unplugs a board also checks the power cut guarantee', () => {
   const has = (step: string): boolean =>
     parseScenario('f', `steps: ${step}`).promises.some(
       ({ promise }) => promise === Promised.powerCut,
@@ -192,7 +193,7 @@ test('a scenario that unplugs a board is also judged on power cuts', () => {
   assert.deepEqual([has('unplug board 1'), has('kill board 1')], [true, false]);
 });
 
-test('the manual has every key, step, promise and scenario, and its examples are right', () => {
+test('the manual lists every key, step, guarantee and scenario, and its examples are valid', () => {
   const page = readFile('docs/lab-scenarios.md');
   const listed = (column: string): string[] =>
     rowsOf(page.text, column)
@@ -219,18 +220,18 @@ test('the manual has every key, step, promise and scenario, and its examples are
     assert.ok(manual.includes(name) && findScenario(BUNDLED, name).lesson !== '', name);
 });
 
-test('a template that was not filled in is named', () => {
+test('an unexpanded template is reported', () => {
   assert.match(
     mistakesIn('boards: {{ n }}\nsteps: wait 1s').join(),
     /^f:1: \{\{ n }} is a template/,
   );
 });
 
-test('a scenario reads alike however an editor has saved it', (t) => {
+test('a scenario parses identically in every editor encoding', (t) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-scenario-'));
   t.after(() => fs.rmSync(dir, { recursive: true }));
   const forms = savedForms('title: Küche\nboards: 5\nsteps:\n  - heat board 4 to 90 °C\n');
-  // Indentation has a meaning in YAML.
+  // Indentation is significant in YAML.
   forms.delete('blanks');
   for (const [form, bytes] of forms) {
     fs.writeFileSync(path.join(dir, 'f.yaml'), bytes);

@@ -1,6 +1,6 @@
 /**
- * The folder and the processes of one run. Its guardian is started before anything is made, and
- * clears the run away if this process ends without `close`.
+ * Owns the directory and the processes of one run. A guardian process starts before anything is
+ * created, and cleans up if this process exits without calling `close`.
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +26,7 @@ export class GuardedRun {
     try {
       const isReady = once(run.guardian, 'message').then(() => true);
       if ((await Promise.race([isReady, run.guardianEnded])) !== true) {
-        throw new BoardsError("the lab's guardian does not start: install Picket again");
+        throw new BoardsError("the lab's cleanup process failed to start: reinstall Picket");
       }
       fs.mkdirSync(run.dir, { mode: 0o700 });
     } catch (error) {
@@ -46,7 +46,7 @@ export class GuardedRun {
     this.guardianEnded = once(this.guardian, 'exit');
   }
 
-  /** In a process group of its own, so that Ctrl-C reaches the lab alone. */
+  /** The child gets a separate process group, so that Ctrl-C reaches only the lab. */
   spawn(
     [program, ...args]: Command,
     stdio: StdioOptions,
@@ -60,13 +60,13 @@ export class GuardedRun {
     });
   }
 
-  /** Rejects with "cannot WHAT" and the program's own words. */
+  /** On failure, rejects with "cannot WHAT" followed by the program's stderr. */
   async execute(what: string, command: Command): Promise<void> {
     const { isOk, stderr } = await finished(this.spawn(command, ['ignore', 'pipe', 'pipe']));
     if (!isOk) throw new BoardsError(`cannot ${what}: ${stderr.trim()}`);
   }
 
-  /** What is left for the user to do goes to standard error, as it does from the guardian. */
+  /** Like the guardian, prints any remaining manual steps to stderr. */
   close(): Promise<void> {
     this.closed ??= this.clear();
     return this.closed;

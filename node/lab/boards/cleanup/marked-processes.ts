@@ -1,13 +1,13 @@
 /**
- * Finds and ends the processes of a run by a mark in their environment. They have it from their
- * first instruction and pass it on, so there is no list of pids that could be late or stale.
+ * Finds and kills the processes of a run by a marker in their environment. The marker is present
+ * from process start and is inherited, so there is no pid list that could be late or stale.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Its value is the name of the run. */
+/** The environment variable that holds the name of the run. */
 export const MARK = 'PICKET_LAB_RUN';
 
 const LOOK_MS = 20;
@@ -18,16 +18,16 @@ export interface Marked {
   readonly run: string;
 }
 
-/** Those of this user. Windows ends a process's children by itself. */
+/** Lists only the current user's processes. Windows terminates child processes automatically. */
 export function markedProcesses(): Marked[] {
   if (process.platform === 'win32') return [];
   return process.platform === 'linux' ? fs.readdirSync('/proc').flatMap(fromProc) : fromPs();
 }
 
-/** Resolves to the pids that would not end. */
+/** Resolves to the pids that did not exit. */
 export async function endProcesses(run: string): Promise<number[]> {
   const untilMs = performance.now() + END_MS_MAX;
-  // A process shows no environment in the middle of an exec, so one empty look is not enough.
+  // A process has no visible environment during exec, so one empty scan is not enough.
   for (let emptyLooks = 0; ; await delay(LOOK_MS)) {
     const pids = markedProcesses().flatMap((each) => (each.run === run ? each.pid : []));
     emptyLooks = pids.length === 0 ? emptyLooks + 1 : 0;
@@ -36,7 +36,7 @@ export async function endProcesses(run: string): Promise<number[]> {
       try {
         process.kill(pid, 'SIGKILL');
       } catch {
-        // It has ended by itself.
+        // The process has already exited.
       }
     }
   }

@@ -1,7 +1,7 @@
 /**
- * The name of a run, which its folder has and its processes carry in their environment. It holds
- * pid, start time and pid namespace of the lab, so whether a run is over is known without reading
- * any file, also when another process has its pid by now.
+ * The name of a run, used for its directory and in the environment of its processes. It encodes the
+ * pid, start time and pid namespace of the lab process. The name alone therefore shows whether the
+ * run has finished, even if the pid has been reused.
  */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
@@ -18,7 +18,7 @@ export function isRunName(name: string): boolean {
   return NAME.test(name);
 }
 
-/** False in doubt: a container cannot see a lab that runs outside it. */
+/** Returns false when in doubt: a container cannot see a lab that runs outside it. */
 export function isOver(name: string): boolean {
   const [, pid, startTime = '', namespace] = NAME.exec(name) ?? [];
   if (pid === undefined) return false;

@@ -1,4 +1,4 @@
-/** Which folders the lab may believe and remove: those that no other user can have changed. */
+/** The lab reads and removes only directories that no other user can have modified. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -8,10 +8,12 @@ import { BoardsError } from '../boards.ts';
 const OTHERS_WRITE = 0o022;
 const STICKY = 0o1000;
 
-/** Where runs have their folders. Root refuses a place in which another user could swap them. */
+/** The parent of all run directories. As root, throws if another user could replace them. */
 export function runsDirectory(): string {
   if (!fs.existsSync(os.tmpdir())) {
-    throw new BoardsError(`there is no folder ${os.tmpdir()}: set TMPDIR to one that exists`);
+    throw new BoardsError(
+      `the directory ${os.tmpdir()} does not exist: set TMPDIR to one that does`,
+    );
   }
   const directory = fs.realpathSync(os.tmpdir());
   if (process.getuid?.() !== 0) return directory;
@@ -24,18 +26,18 @@ export function runsDirectory(): string {
   }
 }
 
-/** Why the folder of a run must be left alone; undefined where it is sound or gone. */
+/** The reason not to touch a run directory; undefined if it is trusted or does not exist. */
 export function distrustOf(dir: string): string | undefined {
   const stat = fs.lstatSync(dir, { throwIfNoEntry: false });
   if (stat === undefined) return undefined;
-  if (!stat.isDirectory()) return 'it is no folder, so no lab has made it';
+  if (!stat.isDirectory()) return 'it is not a directory, so the lab did not create it';
   if (process.getuid === undefined) return undefined;
-  if (stat.uid !== process.getuid()) return `it belongs to user ${stat.uid}, who can clean it`;
-  if ((stat.mode & OTHERS_WRITE) !== 0) return 'other users can write to it; remove it yourself';
+  if (stat.uid !== process.getuid()) return `it belongs to user ${stat.uid}; clean up as that user`;
+  if ((stat.mode & OTHERS_WRITE) !== 0) return 'other users can write to it; remove it manually';
   return undefined;
 }
 
-/** The lab mounts only in namespaces of its own, so a mount that shows here is somebody else's. */
+/** The lab mounts only in private namespaces, so a mount that is visible here is not ours. */
 export function holdsMount(dir: string): boolean {
   const table = '/proc/self/mounts';
   return fs.existsSync(table) && fs.readFileSync(table, 'utf8').includes(path.basename(dir));

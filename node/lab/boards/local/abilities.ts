@@ -1,17 +1,17 @@
-/** What boards on this machine cannot do, or do only in part, and why. */
+/** Which faults local boards support fully, partly or not at all, and why. */
 import type { Ability, BoardsOptions } from '../boards.ts';
 import type { Fault, FaultKind, Program } from '../faults.ts';
 import { apacheMissing } from './apache-server.ts';
 import { CAN_FREEZE } from './peer-service.ts';
 
 const PARTLY_AS_PROCESS: Partial<Record<FaultKind, string>> = {
-  power: 'a killed process keeps what it had written and not flushed; an unplugged board does not',
-  readOnlyCard: "the peer's writes are refused, but no file system fails",
+  power: 'killing a process does not lose unflushed writes, as a real power cut would',
+  readOnlyCard: "the server's writes fail, but the file system itself stays intact",
 };
 const NEED_SIGNALS: readonly FaultKind[] = ['hang', 'stop', 'forgetfulCard'];
 const NEED_PRELOAD: readonly FaultKind[] = ['heat', 'clock', 'slowCard'];
 
-/** `programs` are those that run on the boards of the fault. */
+/** `programs` lists the programs on the affected boards. */
 export function abilityOf(
   fault: Fault,
   programs: readonly Program[],
@@ -29,7 +29,7 @@ export function programMissing(
 ): string | undefined {
   if (program === 'apache') return apacheMissing();
   if (program !== 'other' || other !== undefined) return undefined;
-  return 'another version of Picket is needed: name its folder or tarball with --other';
+  return 'another version of Picket is required: specify its directory or tarball with --other';
 }
 
 function obstacleTo(
@@ -38,10 +38,11 @@ function obstacleTo(
   options: BoardsOptions,
 ): string | undefined {
   const { kind } = fault;
-  if (!CAN_FREEZE && NEED_SIGNALS.includes(kind)) return 'Windows can only kill a process';
+  if (!CAN_FREEZE && NEED_SIGNALS.includes(kind))
+    return 'on Windows, the lab can kill a process but cannot send it other signals';
   if (kind === 'stop') return programMissing(fault.change?.program, options);
   const needsPreload =
     NEED_PRELOAD.includes(kind) || (kind === 'readOnlyCard' && options.kind === 'processes');
   if (!needsPreload || !programs.includes('apache')) return undefined;
-  return "the lab makes this fault within Node.js, and Apache's server runs on Java";
+  return 'the lab injects this fault inside Node.js, but Apache ZooKeeper runs on Java';
 }

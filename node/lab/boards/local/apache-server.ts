@@ -1,4 +1,4 @@
-/** Apache ZooKeeper's server, from Debian's package `zookeeper`. */
+/** Runs the Apache ZooKeeper server from the Debian package `zookeeper`. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { type Command, isInstalled } from '../commands.ts';
@@ -18,25 +18,25 @@ export const SMALL_JVM = [
   '-Xshare:auto',
 ];
 
-/** Why Apache ZooKeeper cannot be run here, or undefined when it can. */
+/** The reason why Apache ZooKeeper cannot run here, or undefined if it can. */
 export function apacheMissing(): string | undefined {
   const jar = JARS.find((file) => !fs.existsSync(file));
   if (jar !== undefined) {
     return `Apache ZooKeeper is not installed (no ${jar}): apt-get install zookeeper`;
   }
   if (isInstalled('java')) return undefined;
-  return 'there is no java in the PATH: apt-get install default-jre-headless';
+  return 'java is not in the PATH: apt-get install default-jre-headless';
 }
 
-/** Logs to standard error. */
+/** The server logs to stderr. */
 export function apacheCommand(configFile: string): Command {
   const jars = JARS.map((jar) => jar.replace('slf4j-log4j12', 'slf4j-simple'));
   return [
     'java',
     ...SMALL_JVM,
-    // A killed JVM would leave its file of counters in /tmp.
+    // A killed JVM would leave its performance data file in /tmp.
     '-XX:-UsePerfData',
-    // In KiB. Two log files of the usual 64 MiB would fill half a card.
+    // In KiB. Two log files of the default 64 MiB would fill half of a virtual SD card.
     '-Dzookeeper.preAllocSize=1024',
     ...['-Djava.net.preferIPv4Stack=true', '-Dzookeeper.jmx.log4j.disable=true'],
     ...['-cp', jars.join(path.delimiter), 'org.apache.zookeeper.server.quorum.QuorumPeerMain'],

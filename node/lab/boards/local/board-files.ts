@@ -1,4 +1,4 @@
-/** Where the files of a board stand in the folder of its run. */
+/** The paths of a board's files in the run directory. */
 import path from 'node:path';
 
 export interface BoardFiles {
@@ -11,13 +11,13 @@ export interface BoardFiles {
   readonly image: string;
   readonly card: string;
   readonly dataDir: string;
-  /** What a forgetful card really holds. */
+  /** The data that a forgetful card has really persisted. */
   readonly keptData: string;
-  /** Exists while the card is slow. */
+  /** Marker file that exists while the card is slow. */
   readonly slowMark: string;
-  /** The board's `/run`, lost with its power. */
+  /** The board's `/run`, cleared by a power cut. */
   readonly memory: string;
-  /** Holds the board's `/sys`. */
+  /** The root of the board's fake `/sys`. */
   readonly sensors: string;
 }
 

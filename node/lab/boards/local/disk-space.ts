@@ -1,9 +1,9 @@
-/** A full disk on this machine must end a run as what it is, and not as a fault of the peers. */
+/** Checks local free space, so that a full disk aborts the run instead of failing a guarantee. */
 import { OsDisk } from '../../../log/os-disk.ts';
 import { BoardsError, DISK_REMEDY } from '../boards.ts';
 import { runsDirectory } from '../cleanup/trust.ts';
 
-/** Free megabytes for each board. */
+/** Free megabytes required per board. */
 const NEEDED = { toBegin: 40, toGoOn: 4 };
 
 /** Throws a BoardsError. */

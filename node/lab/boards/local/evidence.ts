@@ -1,4 +1,4 @@
-/** What a board on this machine leaves to be read: its log and its journal. */
+/** Reads the log and the journal of a local board. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { readJournal } from '../../../log/journal/journal-reader.ts';
@@ -12,9 +12,9 @@ export function logOf({ files, name }: LocalBoard, lines: number): Readable<read
   return { value: all.slice(Math.max(0, all.length - lines)) };
 }
 
-/** The peer has ended. */
+/** The server must have exited. */
 export function journalOf({ sid, name, dataDir, program }: LocalBoard): Readable<Journal> {
-  if (program === 'apache') return { whyNot: `${name} keeps its data in Apache's format` };
+  if (program === 'apache') return { whyNot: `${name} stores its data in ZooKeeper's format` };
   try {
     const reading = readJournal({
       disk: new OsDisk(),

@@ -1,22 +1,22 @@
-/** What differs between the two kinds of board on this machine: their network and their cards. */
+/** Network and storage, the parts that differ between process boards and virtual boards. */
 import type { HostPort } from '../../../net/sockets.ts';
 import type { Command } from '../commands.ts';
 import type { Wiring } from './wiring.ts';
 
 export interface Hardware {
   build(sids: readonly number[], portKeys: readonly string[]): Promise<void>;
-  /** Where board `from` finds the peer of `to`; with `from === to`, where that peer listens. */
+  /** The address at which `from` reaches the server on `to`; its listen address if both match. */
   peerAddress(from: number, to: number): PeerAddress;
-  /** By key of `zoo.cfg`, `clientPort` among them. */
+  /** Indexed by `zoo.cfg` key, including `clientPort`. */
   clientPorts(sid: number): ReadonlyMap<string, ClientPort>;
-  /** The command that runs `command` on a board. */
+  /** Wraps `command` so that it runs on a board. */
   onBoard(sid: number, command: Command): Command;
-  /** Where this process finds what the boards know as `file`. */
+  /** Translates a path on the boards to a path that this process can open. */
   reach(file: string): string;
   connect(wiring: Wiring): Promise<void>;
-  /** The board is silent and its peer stands still. `killPeer` is called at the right moment. */
+  /** Called with the board disconnected and its server suspended. Must call `killPeer`. */
   cutPower(sid: number, killPeer: () => Promise<void>): Promise<void>;
-  /** Missing where boards have no file system of their own. */
+  /** Undefined if the boards have no separate file systems. */
   readonly cards?: Cards;
   close(): void;
 }
@@ -24,7 +24,7 @@ export interface Hardware {
 export interface Cards {
   flush(sid: number): Promise<void>;
   turnReadOnly(sid: number): Promise<void>;
-  /** The peer has ended. */
+  /** The server must have exited. */
   repair(sid: number): Promise<void>;
 }
 
@@ -35,8 +35,8 @@ export interface PeerAddress {
 }
 
 export interface ClientPort {
-  /** Where the peer listens. */
+  /** The address on which the server listens. */
   readonly inner: HostPort;
-  /** Where clients connect. */
+  /** The address to which clients connect. */
   readonly outer: HostPort;
 }

@@ -1,4 +1,4 @@
-/** One board on this machine: its files, and the program that runs on it. */
+/** One local board: its files and its server process. */
 import type { ChildProcess } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -26,7 +26,7 @@ import { zooCfg } from './zoo-cfg.ts';
 
 const MACHINE_AHEAD_MS = -performance.now() + machineMs();
 
-/** What the boards of a run share. */
+/** State shared by all boards of a run. */
 export interface Bench {
   readonly options: BoardsOptions;
   readonly run: GuardedRun;
@@ -43,10 +43,10 @@ export class LocalBoard implements Board {
   readonly ports: ReadonlyMap<string, HostPort>;
   readonly domains: Domains;
   readonly files: BoardFiles;
-  /** As this process reaches it. */
+  /** The path as seen from this process. */
   readonly dataDir: string;
   readonly peer: PeerService;
-  /** Its heat has ended, and neither heat nor a read-only card has struck since. */
+  /** True after a heat fault is repaired, until the next heat or read-only card fault. */
   hasCooled = false;
   private readonly bench: Bench;
   private plan: BoardPlan;
@@ -88,7 +88,7 @@ export class LocalBoard implements Board {
     await this.bench.hardware.cards?.flush(this.sid);
   }
 
-  /** Counts from the next start. */
+  /** Takes effect at the next start. */
   change(change: Change): void {
     this.plan = { ...this.plan, ...change };
   }
@@ -100,7 +100,7 @@ export class LocalBoard implements Board {
     this.peer.tell(condition);
   }
 
-  /** As a reboot does: the peer no longer knows of faults that it has stopped for. */
+  /** Clears `/run` as a reboot would, which removes the server's record of earlier halts. */
   clearMemory(): void {
     const memory = this.bench.hardware.reach(this.files.memory);
     if (!fs.existsSync(memory)) return;
@@ -115,7 +115,7 @@ export class LocalBoard implements Board {
     const { sid, files, program, servers } = this;
     const { run, hardware, options } = this.bench;
     const { layout, onVote, onEvent } = options;
-    // A stop that was under way when the heat ended has been recorded since.
+    // A halt that was in progress when the heat fault was repaired has been recorded since.
     if (this.hasCooled) this.clearMemory();
     fs.writeFileSync(files.config, zooCfg({ sid, servers, layout, files, hardware }));
     const log = fs.openSync(files.log, 'a');
@@ -145,7 +145,7 @@ export class LocalBoard implements Board {
     return {
       PICKET_LOG: 'json',
       PICKET_LOG_LEVEL: 'info',
-      // A lab that runs as a service must not have its peers speak to systemd in its name.
+      // If the lab runs as a systemd service, its servers must not send notifications for it.
       NOTIFY_SOCKET: undefined,
       RUNTIME_DIRECTORY: memory,
       [SETUP]: JSON.stringify(setup),

@@ -1,6 +1,6 @@
 /**
- * Boards on this machine, plain processes or virtual ones: carries faults out and undoes them. The
- * state of a board follows from all faults that last, so undoing one leaves the others in force.
+ * Injects and undoes faults on local boards (plain processes or virtual boards). A board's state is
+ * derived from all active faults, so undoing one fault leaves the others in effect.
  */
 import fs from 'node:fs';
 import { errorCode } from '../../../core/system-error.ts';
@@ -24,7 +24,7 @@ import { COOL_CELSIUS, setTemperature } from './sensors.ts';
 import { wiringOf } from './wiring.ts';
 
 const KEEP_PEER_DOWN: readonly FaultKind[] = ['power', 'kill', 'stop'];
-/** A peer that stops for one of these knows of it at its next start. */
+/** A server that halts for one of these faults remembers it at its next start. */
 const REMEMBERED: readonly FaultKind[] = ['heat', 'readOnlyCard'];
 
 export class LocalBoards implements Boards {
@@ -59,7 +59,7 @@ export class LocalBoards implements Boards {
     if (ability.can === 'not') throw new BoardsError(ability.why);
     const askedMs = performance.now();
     const atMs = await this.turns.take(() => this.begin(fault));
-    // An orderly stop takes its time, and other faults may strike meanwhile.
+    // A graceful stop takes time, and other faults may be injected in the meantime.
     if (fault.kind === 'stop') await this.each(fault, ({ peer }) => peer.end('SIGTERM'));
     let undone: Promise<Effect> | undefined;
     return { askedMs, atMs, undo: () => (undone ??= this.undo(fault)) };
@@ -91,7 +91,7 @@ export class LocalBoards implements Boards {
   board(sid: number): LocalBoard {
     const board = this.all[sid - 1];
     if (board !== undefined) return board;
-    throw new BoardsError(`there is no board ${sid}: name one from 1 to ${this.all.length}`);
+    throw new BoardsError(`there is no board ${sid}: use a number from 1 to ${this.all.length}`);
   }
 
   /** Resolves to the time at which the fault took effect. */
@@ -101,7 +101,7 @@ export class LocalBoards implements Boards {
     const beganMs = performance.now();
     await this.settle(fault);
     await Promise.all(fresh.map((board) => this.strike(fault.kind, board)));
-    // These begin with a signal, and what follows cannot be seen from outside.
+    // These faults take effect with the signal; the remaining work is not visible from outside.
     return KEEP_PEER_DOWN.includes(fault.kind) ? beganMs : performance.now();
   }
 
@@ -111,7 +111,7 @@ export class LocalBoards implements Boards {
     if (kind === 'kill') await board.peer.end('SIGKILL');
     if (kind === 'readOnlyCard') await this.bench.hardware.cards?.turnReadOnly(board.sid);
     if (kind === 'forgetfulCard') {
-      // The peer stands still meanwhile, so that the copy is of one moment.
+      // Suspend the server so that the copy is consistent.
       board.peer.freeze(true);
       await replaceFolder(board.files.keptData, board.dataDir);
       this.settleBoard(board);
@@ -144,7 +144,7 @@ export class LocalBoards implements Boards {
     if (fault.kind === 'stop') board.change(fault.change ?? {});
     if (KEEP_PEER_DOWN.includes(fault.kind)) this.startPeer(board);
     if (fault.kind === 'heat' && !REMEMBERED.some((kind) => this.has(board, kind))) {
-      // Otherwise a peer that has stopped for heat stays away for longer than the lab waits.
+      // Otherwise the rejoin backoff after a halt for heat would exceed the lab's timeout.
       board.hasCooled = true;
       board.clearMemory();
     }
@@ -156,7 +156,7 @@ export class LocalBoards implements Boards {
     }
   }
 
-  /** Brings boards and network into line with the faults that last. */
+  /** Updates the boards and the network to match the active faults. */
   private async settle(changed: Fault): Promise<void> {
     checkDiskSpace(this.all.length, 'toGoOn');
     for (const board of this.boardsOf(changed)) {
@@ -185,7 +185,7 @@ export class LocalBoards implements Boards {
 
   private async endPeers(): Promise<void> {
     this.isStarted = false;
-    // All stand still first, or the last ones would begin an election.
+    // Suspend all servers first, or the last ones to be killed would start an election.
     for (const { peer } of this.all) peer.freeze(true);
     await Promise.all(this.all.map(({ peer }) => peer.end('SIGKILL')));
     for (const board of this.all) this.settleBoard(board);
@@ -214,7 +214,7 @@ async function replaceFolder(target: string, source: string, triesLeft = 3): Pro
     const filter = (file: string): boolean => !fs.lstatSync(file).isSocket();
     await fs.promises.cp(source, target, { recursive: true, filter });
   } catch (error) {
-    // A rename that the peer had begun before it stood still has gone through meanwhile.
+    // A rename that the server started before it was suspended has completed during the copy.
     if (errorCode(error) !== 'ENOENT' || triesLeft === 0) throw error;
     await replaceFolder(target, source, triesLeft - 1);
   }

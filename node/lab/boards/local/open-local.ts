@@ -1,4 +1,4 @@
-/** Sets up boards on this machine. What can be refused is refused before anything is made. */
+/** Sets up local boards. All preconditions are checked before anything is created. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { BoardsError, type BoardsOptions, LayoutError } from '../boards.ts';
@@ -15,7 +15,7 @@ import { otherMain, usesOther } from './other-version.ts';
 import { checkLayout } from './zoo-cfg.ts';
 
 export async function openLocal(given: BoardsOptions): Promise<LocalBoards> {
-  // Unpacking takes seconds, and most scenarios of a set do not need the other version.
+  // Unpacking takes seconds, and most scenarios do not need the other version.
   const options = usesOther(given.layout) ? given : { ...given, other: undefined };
   check(options);
   const { kind, layout, other } = options;

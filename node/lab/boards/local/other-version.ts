@@ -1,4 +1,4 @@
-/** The version of Picket that `--other` names: a folder, or a tarball as `npm pack` makes it. */
+/** Prepares the Picket version given with `--other`: a directory or an `npm pack` tarball. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -8,7 +8,7 @@ import type { Command } from '../commands.ts';
 
 const MAIN = 'dist/node/cli/main.js';
 
-/** Says what takes long. */
+/** Reports a slow step to the user. */
 type Tell = (line: string) => void;
 
 export function usesOther({ boards }: Layout): boolean {
@@ -21,23 +21,23 @@ export async function checkOther(other: string, tell: Tell): Promise<void> {
   await otherMain(other, run, tell).finally(() => run.close());
 }
 
-/** Resolves to its main module, which has been seen to start. */
+/** Checks that the version starts, and resolves to the path of its main module. */
 export async function otherMain(other: string, run: GuardedRun, tell?: Tell): Promise<string> {
   const given = path.resolve(other);
   const stat = fs.statSync(given, { throwIfNoEntry: false });
   if (stat === undefined) {
-    throw new BoardsError(`--other ${other} does not exist: name a folder or tarball of Picket`);
+    throw new BoardsError(`--other ${other} does not exist: specify a Picket directory or tarball`);
   }
   const folder = stat.isDirectory() ? given : await unpack(given, run);
   const main = path.join(folder, MAIN);
   if (!fs.existsSync(main)) {
-    const remedy = 'name a built Picket (npm ci && npm run build), or what npm pack makes of it';
+    const remedy = 'specify a built Picket (npm ci && npm run build) or a tarball from npm pack';
     throw new BoardsError(`--other ${other} has no ${MAIN}: ${remedy}`);
   }
   if (folder !== given && lacksDependencies(folder)) {
-    tell?.(`npm installs the dependencies of ${other}.`);
+    tell?.(`Installing the dependencies of ${other} with npm.`);
     const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--prefer-offline'];
-    // Without a network, npm would try again for minutes.
+    // Without a network, npm would retry for minutes.
     flags.push('--fetch-retries=0');
     const install: Command = ['npm', 'install', '--prefix', folder, ...flags];
     await run.execute(`install the dependencies of --other ${other}`, install);

@@ -1,4 +1,4 @@
-/** The process of one peer, started and stopped by the rules of `deploy/systemd/picket.service`. */
+/** Runs one server process with the start and stop rules of `deploy/systemd/picket.service`. */
 import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { ExitCode } from '../../../runtime/exit-codes.ts';
@@ -46,7 +46,7 @@ export class PeerService {
     }).then((how) => this.afterEnd(how));
   }
 
-  /** Resolves when the process is gone. */
+  /** Resolves when the process has exited. */
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     clearTimeout(this.restart);
     this.isWanted = false;

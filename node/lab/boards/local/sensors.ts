@@ -1,4 +1,4 @@
-/** The kernel's files by which a peer takes its board for a Raspberry Pi 4 with a thermometer. */
+/** Fake kernel files that make a server detect a Raspberry Pi 4 with a temperature sensor. */
 import fs from 'node:fs';
 import path from 'node:path';
 

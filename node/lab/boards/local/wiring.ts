@@ -1,13 +1,13 @@
-/** Who reaches whom while some faults last. Worked out from all of them, because they overlap. */
+/** Computes network reachability from all active faults, which may overlap. */
 import type { Fault } from '../faults.ts';
 
-/** Stands for the clients where a sid is expected. */
+/** Pseudo-sid that represents the clients. */
 export const CLIENTS = 0;
 
 export type Cut = readonly [from: number, to: number];
 
 export interface Wiring {
-  /** Without power or without cable. */
+  /** Boards without power or without a network cable. */
   readonly unplugged: ReadonlySet<number>;
   readonly cuts: readonly Cut[];
 }

@@ -1,4 +1,4 @@
-/** The `zoo.cfg` of a board, and what a scenario may put into it. */
+/** Generates a board's `zoo.cfg` and validates the settings that a scenario adds to it. */
 import { readConfig } from '../../../config/load-config.ts';
 import { BoardsError, type Layout } from '../boards.ts';
 import type { BoardFiles } from './board-files.ts';
@@ -15,13 +15,13 @@ const DEFAULTS = {
   '4lw.commands.whitelist': '*',
 };
 
-/** For the ports that do not listen where the client port does. */
+/** Bind address keys for the ports that do not use `clientPortAddress`. */
 const ADDRESS_KEYS = new Map([
   ['metricsProvider.httpPort', 'metricsProvider.httpHost'],
   ['admin.serverPort', 'admin.serverAddress'],
 ]);
 
-/** With these a scenario could write or read outside its run, or lead around the faults. */
+/** These keys would let a scenario access files outside its run or bypass network faults. */
 const LABS_OWN =
   /^(zookeeper\.)?(data(Log)?Dir|clientPort(Address)?|server\..*|quorumListenOnAllIPs|.*File)$/;
 
@@ -31,20 +31,20 @@ export function checkLayout({ boards, config, portKeys = [] }: Layout): void {
     throw new BoardsError(`a lab has 1 to ${BOARDS_MAX} boards, not ${boards.length}`);
   }
   if (portKeys.length > PORT_KEYS_MAX) {
-    throw new BoardsError(`a board has at most ${PORT_KEYS_MAX} further ports: name fewer`);
+    throw new BoardsError(`a board can have at most ${PORT_KEYS_MAX} additional ports: use fewer`);
   }
   const configs = [config, ...boards.map((board) => board.config)];
   for (const key of [...portKeys, ...configs.flatMap((keys) => Object.keys(keys ?? {}))]) {
     if (!/^[\w.-]+$/.test(key)) {
-      throw new BoardsError(`${JSON.stringify(key)} is no key of zoo.cfg: correct it`);
+      throw new BoardsError(`${JSON.stringify(key)} is not a valid zoo.cfg key: correct it`);
     }
     if (LABS_OWN.test(key)) {
-      throw new BoardsError(`files and addresses are the lab's to choose: leave ${key} out`);
+      throw new BoardsError(`the lab assigns all files and addresses: remove ${key}`);
     }
   }
 }
 
-/** What a peer would refuse of a scenario's settings, by key. */
+/** The scenario settings that a server would reject, with the error for each key. */
 export function refusedSettings(settings: Readonly<Record<string, string>>): Map<string, string> {
   const frame = { dataDir: '/d', clientPort: '1', 'server.1': 'a:2:3', 'server.2': 'b:2:3' };
   const text = textOf({ ...DEFAULTS, ...settings, ...frame });
@@ -91,7 +91,7 @@ function textOf(keys: Readonly<Record<string, string>>): string {
     .join('');
 }
 
-/** As Java's properties have it, so that no value can begin another line. */
+/** Escapes as in Java properties files, so that a value cannot inject another line. */
 function escaped(value: string): string {
   return value.replaceAll('\\', '\\\\').replace(/[^ -~]/g, (char) => {
     return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;

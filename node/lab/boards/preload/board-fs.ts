@@ -1,6 +1,6 @@
 /**
- * Changes `node:fs` within a peer, so that it has the sensors and the card of its board. The
- * peer's own code runs as it is, whichever version it is.
+ * Patches `node:fs` inside a server to emulate the sensors and the SD card of its board. The server
+ * code runs unmodified, so this works with any version.
  */
 import fs from 'node:fs';
 import type { Condition, Setup } from './messages.ts';
@@ -10,7 +10,7 @@ type Call = (...args: unknown[]) => unknown;
 const POLL_MS = 100;
 const SENSOR_FILES = /^\/(sys\/(class|firmware)|proc\/(device-tree|pressure))\//;
 
-/** The sensors of this machine are hidden, and the files below `root` take their place. */
+/** Redirects reads of the local machine's sensor files to the files under `root`. */
 export function redirectSensors(root: string): void {
   const redirected = (real: Call, [file, ...rest]: unknown[]): unknown => {
     return real(typeof file === 'string' && SENSOR_FILES.test(file) ? root + file : file, ...rest);
@@ -19,7 +19,7 @@ export function redirectSensors(root: string): void {
   wrap(fs.promises, 'readdir', redirected);
 }
 
-/** Writes and flushes below `dataDir` are late or fail, as `condition` says at that moment. */
+/** Delays or fails writes and flushes under `dataDir`, according to the current `condition`. */
 export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condition): void {
   const files = watchOpenFiles(dataDir);
   for (const name of ['write', 'writev', 'fsync', 'fdatasync']) {
@@ -31,7 +31,7 @@ export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condit
       if (!isReadOnly) return isSlowed && fs.existsSync(slowMark) ? flushDelayMs : 0;
       return Object.assign(new Error(`EROFS: read-only file system, ${name}`), { code: 'EROFS' });
     };
-    // The delay comes first: what is still waiting when the power goes must not be on the card.
+    // Delay before writing: data that is still pending at a power cut must not reach the disk.
     wrap(fs, name, (real, args) => {
       const fate = fateOf(args[0]);
       const done = args.at(-1);
@@ -48,7 +48,7 @@ export function impairCard({ dataDir, slowMark }: Setup, condition: () => Condit
   }
 }
 
-/** A blocked peer reads no message, so a file tells it that its card is fast again. */
+/** A blocked server cannot receive IPC messages, so it polls a marker file for the repair. */
 function block(ms: number, slowMark: string): void {
   for (let leftMs = ms; leftMs > 0 && fs.existsSync(slowMark); leftMs -= POLL_MS)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(leftMs, POLL_MS));
@@ -58,7 +58,7 @@ interface OpenFile {
   readonly flushesEachWrite: boolean;
 }
 
-/** By descriptor. */
+/** Tracks the open files under `dataDir` by descriptor. */
 function watchOpenFiles(dataDir: string): ReadonlyMap<unknown, OpenFile> {
   const files = new Map<unknown, OpenFile>();
   const opened = (fd: unknown, [file, flags]: unknown[]): unknown => {

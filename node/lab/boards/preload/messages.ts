@@ -1,7 +1,7 @@
-/** What the lab and the module that it preloads into each peer tell each other. */
+/** IPC messages between the lab and the module that it preloads into each server. */
 import type { Notification } from '../../../core/zab/election/vote.ts';
 
-/** The variable that holds a `Setup` as JSON. */
+/** The environment variable that holds a `Setup` as JSON. */
 export const SETUP = 'PICKET_LAB_BOARD';
 
 export interface Setup {
@@ -9,7 +9,7 @@ export interface Setup {
   readonly sensors: string;
   readonly slowMark: string;
   readonly condition: Condition;
-  /** Null where nobody listens to the votes. */
+  /** Null if votes are not captured. */
   readonly election: ElectionPorts | null;
 }
 
@@ -22,7 +22,7 @@ export interface Condition {
 
 export interface ElectionPorts {
   readonly ownPort: number;
-  /** The sid behind each `host:port`. */
+  /** The sid for each `host:port`. */
   readonly sids: Readonly<Record<string, number>>;
 }
 
@@ -32,7 +32,7 @@ export interface VoteRead {
   readonly notification: Notification;
 }
 
-/** A clock that all processes of this machine share. */
+/** A monotonic clock shared by all local processes. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }

@@ -1,4 +1,4 @@
-/** Reads along, within a peer, what arrives on its election connections. */
+/** Runs inside a server and captures the messages that arrive on its election connections. */
 import net from 'node:net';
 import { JuteError } from '../../../jute/errors.ts';
 import { FrameParser } from '../../../jute/frame-parser.ts';
@@ -31,7 +31,7 @@ export function overhear({ ownPort, sids }: ElectionPorts, tell: (vote: VoteRead
   };
 }
 
-/** On a connection that the other peer has dialled, its initial message says who it is. */
+/** On an inbound connection, the initial message identifies the sender. */
 function voteReader(dialled: number | undefined, tell: (vote: VoteRead) => void): Reader {
   const frames = new FrameParser(NOTIFICATION_BYTES_MAX);
   let from = dialled;

@@ -1,4 +1,4 @@
-/** Ports on this machine's loopback address, for relays and for the peers behind them. */
+/** Allocates loopback ports for the TCP relays and the servers behind them. */
 import { randomInt } from 'node:crypto';
 import dgram from 'node:dgram';
 import { once } from 'node:events';
@@ -8,7 +8,7 @@ import { BoardsError } from '../boards.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
-/** Below the ports that systems give to outgoing connections. */
+/** Below the ephemeral port range. */
 const RESERVED = { first: 10_000, end: 12_000 };
 const TRIES_MAX = 100;
 
@@ -24,7 +24,7 @@ export async function listen(port = 0): Promise<Listener> {
   return { server, port: typeof address === 'object' && address !== null ? address.port : port };
 }
 
-/** TCP and UDP under one number, as an election port has them. */
+/** Listens on the same TCP and UDP port, as an election port does. */
 export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.Socket }> {
   return untilFree(async () => {
     const listener = await listen();
@@ -41,8 +41,8 @@ export function listenWithDatagrams(): Promise<Listener & { readonly udp: dgram.
 }
 
 /**
- * A port that stays free while its peer is down. It is odd, and `server` holds the even one below
- * it, which keeps other labs away.
+ * Reserves a port that must stay free while its server is down. The port is odd; `server` holds the
+ * even port below it as a lock against other lab runs.
  */
 export function reservePort(): Promise<Listener> {
   return untilFree(async () => {
@@ -66,5 +66,5 @@ async function untilFree<T>(open: () => Promise<T>): Promise<T> {
       if (!['EADDRINUSE', 'EACCES'].includes(errorCode(error))) throw error;
     }
   }
-  throw new BoardsError(`no port is free on ${LOOPBACK}: end some programs that listen there`);
+  throw new BoardsError(`no free port on ${LOOPBACK}: stop some programs that listen there`);
 }

@@ -1,20 +1,20 @@
 /**
- * One TCP connection through a relay. While a direction is cut, its bytes and its end are held
- * back and both sockets stay open, as with a pulled cable. They arrive when the cut is healed.
+ * One TCP connection through a relay. While a direction is cut, the relay buffers its data and FIN
+ * and keeps both sockets open, as with a pulled cable. It delivers them when the cut is repaired.
  */
 import net from 'node:net';
 import type { HostPort } from '../../../net/sockets.ts';
 
-/** Beyond this the sender is no longer read, and its own buffers fill. */
+/** Above this limit, the relay stops reading and applies backpressure to the sender. */
 const HELD_BYTES_MAX = 256 * 1024;
-/** `nc` ends its side at once and waits for the answer; any other caller has given up. */
+/** Grace period after a half-close: `nc` still expects a response, other callers have left. */
 const ENDED_CALLER_MS = 1000;
 
 export interface Route {
   readonly target: HostPort;
   readonly passesForth: () => boolean;
   readonly passesBack: () => boolean;
-  /** Changes the first bytes that the caller sends. Null while it needs more of them. */
+  /** Rewrites the first bytes from the caller. Returns null if it needs more bytes. */
   readonly rewrite?: ((head: Buffer) => Buffer | null) | undefined;
 }
 
@@ -41,7 +41,7 @@ export class RelayedConnection {
     this.flow();
   }
 
-  /** Passes on what may pass now. To be called when the route has changed. */
+  /** Forwards whatever the route currently allows. Call it after the route changes. */
   flow(): void {
     const { route, forth, back } = this;
     const isWhole = route.passesForth() && route.passesBack();
@@ -63,7 +63,7 @@ export class RelayedConnection {
     }
   }
 
-  /** One end has lost its power. The other learns of it only when that board is back. */
+  /** One end has lost power. The other end notices only when that board is reachable again. */
   sever(): void {
     if (this.state !== 'closed') this.state = 'severed';
   }

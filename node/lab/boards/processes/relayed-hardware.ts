@@ -1,6 +1,6 @@
 /**
- * The network of plain processes. Each peer's `zoo.cfg` names relays of its own in place of the
- * other peers, so every relay knows who sends to whom, and can hold one direction back.
+ * The network of process boards. Each server's `zoo.cfg` lists dedicated relays instead of the
+ * other servers, so each relay serves one pair of boards and can block either direction.
  */
 import { JuteError } from '../../../jute/errors.ts';
 import { encodeInitialMessage, readInitialMessage } from '../../../jute/initial-message.ts';
@@ -80,7 +80,7 @@ export class RelayedHardware implements Hardware {
     const quorumPort = this.relay(await listen(), ends, target.quorumPort);
     const { udp, ...listener } = await listenWithDatagrams();
     this.listeners.push(udp);
-    // A datagram may get lost.
+    // Datagram loss is acceptable.
     udp.on('error', () => undefined);
     udp.on('message', (bytes) => {
       if (passes(this.wiring, ...ends)) udp.send(bytes, target.electionPort, LOOPBACK);
@@ -109,7 +109,7 @@ export class RelayedHardware implements Hardware {
     return listener.port;
   }
 
-  /** Apache's server calls back at the address in the initial message, which must be a relay's. */
+  /** ZooKeeper connects back to the address in the initial message, so it must be a relay. */
   private withWayBack(head: Buffer, [from, to]: Ends): Buffer | null {
     try {
       const initial = readInitialMessage(head);

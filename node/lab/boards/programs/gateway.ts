@@ -1,7 +1,7 @@
 /**
- * Runs within the network of virtual boards, and keeps it alive. The lab hands it sockets that
- * listen on the machine's loopback address, and it relays their connections to the boards: so
- * clients get in, though the network has no route to the machine.
+ * Runs inside the network namespace of the virtual boards and keeps it alive. The lab passes it
+ * sockets that listen on the machine's loopback address, and it relays their connections to the
+ * boards. This lets clients connect although there is no route between the two networks.
  */
 import net from 'node:net';
 import process from 'node:process';

@@ -1,6 +1,6 @@
 /**
- * `guardian.js DIR`: outlives a run, and clears it away. The kernel closes the channel to the lab
- * however the lab ends. Nothing is written to a disk here, which may be full.
+ * `guardian.js DIR`: outlives a run and cleans up after it. The kernel closes the IPC channel
+ * however the lab exits. The guardian writes nothing to disk, because the disk may be full.
  */
 
 import path from 'node:path';
@@ -9,12 +9,12 @@ import { clearOwnRun } from '../cleanup/clean.ts';
 import { isRunName } from '../cleanup/run-name.ts';
 
 const [dir = ''] = process.argv.slice(2);
-if (!isRunName(path.basename(dir))) throw new Error(`${dir} is not the folder of a run`);
+if (!isRunName(path.basename(dir))) throw new Error(`${dir} is not a run directory`);
 
-// A logout or a shutdown signals lab and guardian together, and may take the terminal away.
+// A logout or shutdown signals both the lab and the guardian, and may close the terminal.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
 process.stderr.on('error', () => undefined);
 
 process.once('disconnect', () => clearOwnRun(dir));
-// A lab that has ended before this has made nothing.
+// If the lab exited before this point, it has created nothing.
 process.send?.('ready', () => undefined);

@@ -1,6 +1,6 @@
 /**
- * Loaded into each Picket peer of a lab before its own code (`node --import`). It gives the peer
- * what no process has for itself: a date, sensors, and a card that is slow.
+ * Preloaded into each Picket server in the lab (`node --import`). Gives the process a private wall
+ * clock, fake sensors, and an SD card that can be slow or read-only.
  */
 import { syncBuiltinESMExports } from 'node:module';
 import process from 'node:process';
@@ -16,7 +16,7 @@ function install(setup: Setup): void {
   process.on('message', (changed: Condition) => {
     condition = changed;
   });
-  // Ends with the lab even where the guardian was killed, too.
+  // Exit with the lab, even if the guardian was killed too.
   process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
   process.channel?.unref();
   shiftDate(() => condition.clockAheadMs);

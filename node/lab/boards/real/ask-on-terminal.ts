@@ -1,10 +1,10 @@
-/** Asks the person at the terminal to do something, and waits for Enter. */
+/** Prompts the operator on the terminal and waits for Enter. */
 import process from 'node:process';
 import readline from 'node:readline';
 import { type Ask, BoardsError } from '../boards.ts';
 
 export const askOnTerminal: Ask = (request, signal) => {
-  const nobody = new BoardsError('the input has ended, so nobody can be asked: use a terminal');
+  const nobody = new BoardsError('cannot prompt because standard input is closed: use a terminal');
   if (signal.aborted) return Promise.resolve();
   if (process.stdin.readableEnded) return Promise.reject(nobody);
   if (request !== '') process.stderr.write(`${request}\n`);

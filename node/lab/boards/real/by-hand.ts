@@ -1,6 +1,6 @@
 /**
- * Asks a person to pull plugs. Enter only says that the person is done: when a board fell silent,
- * and whether it was the right one, is measured.
+ * Prompts the operator to unplug boards. Enter only confirms that the operator is done; the lab
+ * probes the boards to measure when one went offline and whether it was the right one.
  */
 import { type Ability, type Ask, type Board, BoardsError, type SwitchTimes } from '../boards.ts';
 import { removeNote, writeNote } from './off-notes.ts';
@@ -16,7 +16,7 @@ const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back:
   power: { away: (it) => `Unplug ${it}`, back: (it) => `Plug ${it} back in` },
   cable: {
     away: (it) => `Pull the network cable of ${it}`,
-    back: (it) => `Put the network cable of ${it} back in`,
+    back: (it) => `Reconnect the network cable of ${it}`,
   },
   stop: {
     away: (it) => `Run "sudo systemctl stop picket" on ${it}`,
@@ -27,7 +27,7 @@ const REQUESTS: Readonly<Record<Outage, { readonly away: Request; readonly back:
 export interface ByHandOptions {
   readonly all: readonly Board[];
   readonly ask: Ask;
-  /** The folder of the run. */
+  /** The run directory. */
   readonly dir: string;
   /** Aborted when the run is over. */
   readonly signal: AbortSignal;
@@ -62,17 +62,18 @@ export class ByHand implements Switcher {
       this.remindOf(kind, wrong);
       if (awake.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
       if (awake.length === 0) {
-        // The scenario's promises are not made for this fault, and clients have met it already.
-        const remedy = 'put it back if it was the wrong one, and run the scenario again';
-        throw new BoardsError(`the lab hears nothing of ${namesOf(wrong)} either: ${remedy}`);
+        // The scenario's guarantees do not cover this extra fault, and clients have already seen
+        // it.
+        const remedy = 'restore it if it was the wrong board, and run the scenario again';
+        throw new BoardsError(`no response from ${namesOf(wrong)} either: ${remedy}`);
       }
-      hint = `The lab still hears ${namesOf(awake)}. `;
+      hint = `The lab can still reach ${namesOf(awake)}. `;
       if (wrong.length === 0) continue;
-      // The wrong board must have booted before the right one goes, or two would be away.
-      await this.askBack(kind, wrong, away, `${hint}You have taken the wrong one. `);
+      // Wait for the wrong board to boot first, or two boards would be down.
+      await this.askBack(kind, wrong, away, `${hint}That was the wrong board. `);
       hint = '';
     }
-    throw new BoardsError(`the lab still hears ${namesOf(boards)}: check which board is which`);
+    throw new BoardsError(`the lab can still reach ${namesOf(boards)}: check which board is which`);
   }
 
   async giveBack(
@@ -83,18 +84,18 @@ export class ByHand implements Switcher {
     const due = boards.filter(({ sid }) => !away.has(sid));
     const heard = await Promise.all(due.map(isHeard));
     const early = due.filter((_, index) => heard[index]);
-    // Nobody knows when this fault ended, so nothing can be judged by it.
+    // The end time of this fault is unknown, so the run cannot be evaluated.
     if (early.length > 0) {
-      const remedy = 'run the scenario again, and wait until the lab asks';
-      throw new BoardsError(`${namesOf(early)} came back before its time: ${remedy}`);
+      const remedy = 'run the scenario again and wait for the prompt';
+      throw new BoardsError(`${namesOf(early)} came back online too early: ${remedy}`);
     }
     return await this.askBack(kind, boards, away);
   }
 
-  /** The guardian prints these notes if the run ends before the boards are back. */
+  /** The guardian prints these reminders if the run stops before the boards are restored. */
   private remindOf(kind: Outage, boards: readonly Board[]): void {
     for (const board of boards) {
-      const text = `${REQUESTS[kind].back(namesOf([board]))}, if you have not yet.`;
+      const text = `${REQUESTS[kind].back(namesOf([board]))}, if you have not done so yet.`;
       writeNote(this.options.dir, kind, board.sid, text);
     }
   }
@@ -115,12 +116,12 @@ export class ByHand implements Switcher {
         for (const { sid } of boards) removeNote(this.options.dir, kind, sid);
         return timesOf(boards, pulses, enterMs);
       }
-      hint = `The lab hears nothing of ${namesOf(silent)}. `;
+      hint = `No response from ${namesOf(silent)}. `;
     }
-    throw new BoardsError(`the lab hears nothing of ${namesOf(boards)}: see picket status`);
+    throw new BoardsError(`no response from ${namesOf(boards)}: see picket status`);
   }
 
-  /** Watches boards until Enter, and the silent ones for `patienceMs` longer. */
+  /** Probes the boards until Enter, and unreachable boards for up to `patienceMs` longer. */
   private async ask(
     request: string,
     watched: readonly Board[],
@@ -143,7 +144,7 @@ export class ByHand implements Switcher {
   }
 }
 
-/** No time is after Enter: a board that boots answers long after it was plugged in. */
+/** Times are capped at Enter, because a booting board responds long after it was plugged in. */
 function timesOf(boards: readonly Board[], pulses: readonly Pulse[], enterMs: number): SwitchTimes {
   const timesMs = new Map(boards.map(({ sid }) => [sid, enterMs]));
   for (const { board, sinceMs } of pulses) timesMs.set(board.sid, Math.min(sinceMs, enterMs));

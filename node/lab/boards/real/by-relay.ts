@@ -1,6 +1,6 @@
 /**
- * Cuts the power of real boards by their relays. The lab runs on one of the boards then, whose host
- * takes the orders. It never overrides the host's refusal to take the majority away.
+ * Cuts the power of real boards with relays. The lab runs on one of the boards and sends commands
+ * to its host agent. It never overrides the host agent's refusal to break the quorum.
  */
 import path from 'node:path';
 import { ConfigError } from '../../../config/config-error.ts';
@@ -15,12 +15,12 @@ import { removeNote, writeNote } from './off-notes.ts';
 import { type Launch, type PowerAnswer, picketPower } from './picket-power.ts';
 import type { Outage, Switcher } from './switcher.ts';
 
-const BY_HAND = 'run it by hand, without --power';
+const BY_HAND = 'omit --power to run it by hand';
 
 export class ByRelay implements Switcher {
   private readonly run: GuardedRun;
   private readonly config: PeerConfig;
-  /** The sids whose relay a host reaches. */
+  /** The sids whose relay is reachable from a host agent. */
   private readonly wired = new Set<unknown>();
 
   static async open(
@@ -41,11 +41,14 @@ export class ByRelay implements Switcher {
   }
 
   ability(kind: Outage, sids: readonly number[], away: ReadonlySet<number>): Ability {
-    if (kind !== 'power') return { can: 'not', why: `a relay only cuts the power: ${BY_HAND}` };
+    if (kind !== 'power') return { can: 'not', why: `a relay can only cut the power: ${BY_HAND}` };
     const why = this.obstacleTo(sids, away);
     if (why !== undefined) return { can: 'not', why };
     if (sids.length <= 1) return { can: 'fully' };
-    return { can: 'partly', why: 'picket power switches one board after the other' };
+    return {
+      can: 'partly',
+      why: 'picket power switches the boards one at a time, not simultaneously',
+    };
   }
 
   async takeAway(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
@@ -70,23 +73,23 @@ export class ByRelay implements Switcher {
     const { sid: own, servers } = this.config;
     const rest = servers.map(({ sid }) => sid).filter((it) => !sids.includes(it) && !away.has(it));
     if (!quorumVerifierOf(this.config).containsQuorum(new Set(rest))) {
-      return `picket power does not take the majority away: ${BY_HAND}`;
+      return `picket power refuses to break the quorum: ${BY_HAND}`;
     }
-    if (sids.includes(own)) return `the lab itself runs on board ${own}: start it on another one`;
+    if (sids.includes(own)) return `the lab itself runs on board ${own}: start it on another board`;
     const unwired = sids.find((sid) => !this.wired.has(sid));
     if (unwired === undefined) return undefined;
-    return `no host reaches a relay of board ${unwired}: see picket power status`;
+    return `no host agent can reach a relay for board ${unwired}: see picket power status`;
   }
 
   private async order(...words: readonly string[]): Promise<PowerAnswer> {
     const launch: Launch = (command) => this.run.spawn(command, ['ignore', 'pipe', 'pipe']);
     const answer = await picketPower(launch, this.config.file, ...words);
     if (answer.problem === undefined) return answer;
-    throw new BoardsError(`picket power ${words.join(' ')} has failed: ${answer.problem}`);
+    throw new BoardsError(`picket power ${words.join(' ')} failed: ${answer.problem}`);
   }
 }
 
-/** The relays must be those of the ensemble whose tree was inspected, and not of another. */
+/** Checks that the relay configuration belongs to the ensemble that was inspected. */
 function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
   let config: PeerConfig;
   try {
@@ -101,6 +104,8 @@ function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
     own.client.port === config.clientPort &&
     servers.every(({ sid, host }) => own.members.get(sid) === host);
   if (isSame) return config;
-  const remedy = 'run the lab on one of them, with its zoo.cfg';
-  throw new BoardsError(`${file} is of another ensemble than the boards you have named: ${remedy}`);
+  const remedy = 'run the lab on one of those boards, with its zoo.cfg';
+  throw new BoardsError(
+    `${file} belongs to a different ensemble than the specified boards: ${remedy}`,
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * What the lab finds out before it touches real boards: that each is the server it is said to be,
- * that they are one whole ensemble, and that nobody else keeps data on it.
+ * Safety checks before the lab touches real boards: each board has the expected server id, together
+ * they form one complete ensemble, and the tree contains no application data.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,28 +14,28 @@ import { at, listAt, parsed, textAt } from './json.ts';
 import type { ListedBoard } from './listed-boards.ts';
 
 const ANSWER_MS = 5000;
-/** An election may be under way. */
+/** An election may be in progress. */
 const SERVING_MS_MAX = 10_000;
 const LOOK_MS = 200;
 const NAMES_SHOWN = 5;
-/** Where a peer lists its own registry. */
+/** The entry that each server creates for itself in the service registry. */
 const OWN_ENTRY = new RegExp(`^${OWN_SERVICE}/server\\d+$`);
 
 export interface InspectedBoard extends ListedBoard {
   readonly sid: number;
   readonly isObserver: boolean;
-  /** The host of each `server.N` line, by sid. Apache's servers and Picket 0.1 do not say. */
+  /** The host of each `server.N` line, by sid. Empty for Apache ZooKeeper and Picket 0.1. */
   readonly members: ReadonlyMap<number, string>;
 }
 
-/** Resolves to the boards by rising sid. */
+/** Resolves to the boards sorted by sid. */
 export async function inspect(
   listed: readonly ListedBoard[],
   ownZnode: string,
 ): Promise<InspectedBoard[]> {
   const boards = await Promise.all(listed.map(identify));
   for (const board of boards) checkMembers(board, boards);
-  // Each is asked, because boards that do not name their members may be of two ensembles.
+  // Check every board: boards that do not report their members may be in different ensembles.
   for (const board of boards) await checkTree(board, ownZnode);
   return boards.sort((a, b) => a.sid - b.sid);
 }
@@ -48,8 +48,8 @@ async function identify(board: ListedBoard, index: number): Promise<InspectedBoa
   for (; !/^Mode: /m.test(status); status = await ask('srvr')) {
     await delay(LOOK_MS);
     if (performance.now() < untilMs) continue;
-    const what = `no peer serves at ${formatHostPort(client)}`;
-    throw new BoardsError(`${what}: the lab begins with all boards at work, see picket status`);
+    const what = `no server is serving at ${formatHostPort(client)}`;
+    throw new BoardsError(`${what}: all boards must be online before a run, see picket status`);
   }
   const view = parsed(await ask('brds'));
   const sid = Number(textAt(view, 'askedSid') ?? board.sid ?? index + 1);
@@ -66,17 +66,17 @@ function checkMembers(board: InspectedBoard, boards: readonly InspectedBoard[]):
   const { name, sid, members } = board;
   const twin = boards.find((other) => other !== board && other.sid === sid);
   if (twin !== undefined) {
-    throw new BoardsError(`${name} and ${twin.name} are both server ${sid}: name each board once`);
+    throw new BoardsError(`${name} and ${twin.name} are both server ${sid}: list each board once`);
   }
   const sorted = (sids: Iterable<number>): string => [...sids].sort((a, b) => a - b).join(', ');
   const [known, named] = [sorted(members.keys()), sorted(boards.map((each) => each.sid))];
   if (members.size === 0 || known === named) return;
-  const what = `the ensemble of ${name} has the servers ${known}, and you have named ${named}`;
-  throw new BoardsError(`${what}: name all boards of one ensemble`);
+  const what = `the ensemble of ${name} has servers ${known}, but you listed ${named}`;
+  throw new BoardsError(`${what}: list all boards of one ensemble`);
 }
 
 async function checkTree(board: ListedBoard, ownZnode: string): Promise<void> {
-  const remedy = 'the lab runs only on an ensemble that holds nothing else';
+  const remedy = 'the lab runs only on an ensemble without application data';
   const paths = await usedPaths(board).catch((error: Error) => {
     throw new BoardsError(`the tree of ${board.name} cannot be read (${error.message}): ${remedy}`);
   });
@@ -84,10 +84,10 @@ async function checkTree(board: ListedBoard, ownZnode: string): Promise<void> {
   if (foreign.length === 0) return;
   const shown = textAt(foreign.slice(0, NAMES_SHOWN).join(', '));
   const more = foreign.length > NAMES_SHOWN ? ` and ${foreign.length - NAMES_SHOWN} more` : '';
-  throw new BoardsError(`${board.name} holds other people's data (${shown}${more}): ${remedy}`);
+  throw new BoardsError(`${board.name} contains application data (${shown}${more}): ${remedy}`);
 }
 
-/** The topmost znodes beside the peers' own registry entries, and the root if it has data. */
+/** The topmost znodes other than the servers' registry entries, plus the root if it has data. */
 async function usedPaths(board: ListedBoard): Promise<string[]> {
   const connectString = formatHostPort(board.client);
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 2 * ANSWER_MS });

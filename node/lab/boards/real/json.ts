@@ -1,6 +1,6 @@
-/** Reads JSON that another program has made, and whose shape is not certain. */
+/** Safe accessors for JSON of unknown shape, produced by other programs. */
 
-/** Undefined for what is no JSON. */
+/** Returns undefined for invalid JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -9,7 +9,7 @@ export function parsed(text: string): unknown {
   }
 }
 
-/** What stands at a path of keys, or undefined. */
+/** The value at a path of keys, or undefined. */
 export function at(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce((inner: unknown, key) => {
     const isThere = typeof inner === 'object' && inner !== null && Object.hasOwn(inner, key);
@@ -22,7 +22,7 @@ export function listAt(value: unknown, ...keys: readonly string[]): readonly unk
   return Array.isArray(list) ? list : [];
 }
 
-/** A string, number or boolean as text, without characters that would steer a terminal. */
+/** A string, number or boolean as text, with control characters replaced. */
 export function textAt(value: unknown, ...keys: readonly string[]): string | undefined {
   const found = at(value, ...keys);
   if (!['string', 'number', 'boolean'].includes(typeof found)) return undefined;

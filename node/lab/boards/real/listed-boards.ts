@@ -1,4 +1,4 @@
-/** The real boards that a user has named: by an Ansible inventory, or by their addresses. */
+/** Parses the user's list of real boards: an Ansible inventory or a list of addresses. */
 import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
 import { readWrittenFile, WrittenFileError } from '../../../config/written-text.ts';
 import type { HostPort } from '../../../net/sockets.ts';
@@ -13,15 +13,15 @@ const DOMAINS = {
   power: 'picket_supply',
   switch: 'picket_switch',
 };
-const MAKE_IT = 'make it with: ansible-inventory -i INVENTORY --list >boards.json';
+const MAKE_IT = 'create it with: ansible-inventory -i INVENTORY --list >boards.json';
 
-/** A list of addresses says nothing but `name` and `client`. */
+/** A list of addresses provides only `name` and `client`. */
 export interface ListedBoard {
   readonly name: string;
   readonly client: HostPort;
   readonly sid?: number;
   readonly domains?: Domains;
-  /** The keys of its `zoo.cfg` that the inventory sets. */
+  /** The `zoo.cfg` settings from the inventory. */
   readonly settings?: unknown;
 }
 
@@ -31,7 +31,8 @@ export function listedBoards(from: RealOptions['from']): ListedBoard[] {
 }
 
 function addressesIn(text: string): readonly HostPort[] {
-  if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
+  if (text.includes('/'))
+    throw new BoardsError(`${text} contains a path: write host:port,host:port`);
   try {
     return parseConnectString(text).hosts;
   } catch (error) {
@@ -47,15 +48,15 @@ function fromInventory(file: string): ListedBoard[] {
     throw error instanceof WrittenFileError ? new BoardsError(error.message) : error;
   }
   const hosts = at(inventory, '_meta', 'hostvars');
-  if (hosts === undefined) throw new BoardsError(`${file} is no inventory in JSON; ${MAKE_IT}`);
+  if (hosts === undefined) throw new BoardsError(`${file} is not a JSON inventory; ${MAKE_IT}`);
   const boards = membersOf(inventory)
     .filter((name) => textAt(hosts, name, 'picket_role') !== 'gone')
     .map((name) => boardOf(name, at(hosts, name)));
   if (boards.length > 0) return boards;
-  throw new BoardsError(`${file} has no board: list the boards in the group ${GROUP}`);
+  throw new BoardsError(`${file} contains no boards: list them in the group ${GROUP}`);
 }
 
-/** With those of the groups within the group. */
+/** Includes the hosts of child groups. */
 function membersOf(inventory: unknown): string[] {
   const namesIn = (group: string, key: string): string[] => {
     return listAt(inventory, group, key).flatMap((name) => textAt(name) ?? []);
@@ -70,11 +71,11 @@ function boardOf(name: string, variables: unknown): ListedBoard {
     const value = textAt(variables, ...keys);
     if (value?.includes('{{') !== true) return value;
     const what = `${keys.join('.')} of ${name} is a template`;
-    throw new BoardsError(`${what}, which ansible-inventory does not fill in: write its value`);
+    throw new BoardsError(`${what}, which ansible-inventory does not expand: use a literal value`);
   };
   const number = (key: string, value: string, max: number): number => {
     if (/^\d+$/.test(value) && Number(value) >= 1 && Number(value) <= max) return Number(value);
-    throw new BoardsError(`${key} of ${name} is ${value}: give it a number from 1 to ${max}`);
+    throw new BoardsError(`${key} of ${name} is ${value}: use a number from 1 to ${max}`);
   };
   const host = text('picket_address') || text('ansible_host') || name;
   const port = number('clientPort', text('picket_settings', 'clientPort') ?? CLIENT_PORT, 65_535);

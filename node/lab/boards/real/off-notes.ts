@@ -1,13 +1,13 @@
 /**
- * Notes in the folder of a run on the real boards that it has taken away. A note is flushed before
- * the board is touched, so whoever clears the run knows what to give back.
+ * Marker files in the run directory for real boards that the run has taken down. Each file is
+ * flushed before the board is touched, so that the cleanup can always restore the board.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type Launch, picketPower } from './picket-power.ts';
 
-/** A `relay` note holds the path of the `zoo.cfg`; the others hold the request to the person. */
+/** A `relay` file contains the path of the `zoo.cfg`; the others contain an operator prompt. */
 export type NoteKind = 'relay' | 'power' | 'cable' | 'stop';
 
 const NOTE = /^off-(relay|power|cable|stop)-(\d+)$/;
@@ -24,9 +24,9 @@ export function removeNote(dir: string, kind: NoteKind, sid: number): void {
 
 export interface Restored {
   readonly switchedOn: string[];
-  /** What only a person can do. */
+  /** Manual steps for the operator. */
   readonly requests: string[];
-  /** Relays that are still off; their notes stay. */
+  /** Relays that are still off. Their marker files are kept. */
   readonly failures: string[];
 }
 

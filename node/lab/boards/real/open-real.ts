@@ -1,4 +1,4 @@
-/** Takes real boards as they are, where they fit the scenario and pass the inspection. */
+/** Opens real boards after checking that they fit the scenario and are safe to use. */
 import type { HostPort } from '../../../net/sockets.ts';
 import {
   type Board,
@@ -16,13 +16,14 @@ import { textAt } from './json.ts';
 import { listedBoards } from './listed-boards.ts';
 import { RealBoards } from './real-boards.ts';
 
-/** Scenarios set these to be over sooner, and mean the same without. */
+/** Scenarios set these keys only to run faster, so real boards may use other values. */
 const PACE_KEYS = ['tickTime', 'initLimit', 'syncLimit'];
 
 export async function openReal({ real, layout }: BoardsOptions): Promise<Boards> {
-  if (real === undefined) throw new BoardsError('name the boards with --inventory or --addresses');
+  if (real === undefined)
+    throw new BoardsError('specify the boards with --inventory or --addresses');
   if (layout.boards.some(({ program = 'this', servers }) => program !== 'this' || servers)) {
-    throw new LayoutError('the lab changes neither program nor server list of a real board');
+    throw new LayoutError('the lab cannot change the software or the server list of a real board');
   }
   const { from, switching, ownZnode } = real;
   const inspected = await inspect(listedBoards(from), ownZnode);
@@ -42,14 +43,14 @@ export async function openReal({ real, layout }: BoardsOptions): Promise<Boards>
   }
 }
 
-/** A rack that is a minority of the scenario's boards may be the majority of fewer boards. */
+/** A rack that is a minority of the scenario's boards could be a majority of fewer boards. */
 function checkDomains(boards: readonly InspectedBoard[], layout: Layout): void {
   if (boards.length === layout.boards.length) return;
   const kinds = layout.boards.flatMap(({ domains }) => Object.keys(domains ?? {}));
   if (boards.every(({ domains }) => kinds.every((kind) => domains?.[kind] !== undefined))) return;
   throw new LayoutError(
-    `the scenario's racks and supplies are for ${layout.boards.length} boards, and you have ` +
-      `${boards.length}: name yours in the inventory, or in a copy of the scenario`,
+    `the scenario's racks and supplies are for ${layout.boards.length} boards, but you have ` +
+      `${boards.length}: define yours in the inventory or in a copy of the scenario`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** Gives orders to the host of this board, with the command `picket power`. */
+/** Sends commands to the local host agent by running `picket power`. */
 import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -8,9 +8,9 @@ import { finished } from '../finished.ts';
 import { parsed, textAt } from './json.ts';
 
 const RETRY_MS = 1000;
-/** A relay may refuse once, as over a noisy line, and its board must not stay off for that. */
+/** A relay can fail transiently, for example on a noisy line. Its board must not stay off. */
 const ON_RETRIES = 5;
-/** A host switches one board at a time, and is busy with it until it has started. */
+/** A host agent switches one board at a time and stays busy until that board has started. */
 const BUSY_MS_MAX = PACES.startMsMax + PACES.seenMsMax;
 const IS_BUSY = /Try again (after that|when that is done)/;
 
@@ -18,14 +18,14 @@ const IS_BUSY = /Try again (after that|when that is done)/;
 export type Launch = (command: Command) => ChildProcess;
 
 export interface PowerAnswer {
-  /** Undefined when the order was carried out. */
+  /** Undefined if the command succeeded. */
   readonly problem: string | undefined;
-  /** When the host told of its last step, which is the switching of the relay. */
+  /** When the host agent reported its last step, which is switching the relay. */
   readonly switchedMs: number;
   readonly json: unknown;
 }
 
-/** Waits while the host is busy with another order. */
+/** Retries while the host agent is busy with another command. */
 export async function picketPower(
   launch: Launch,
   configFile: string,

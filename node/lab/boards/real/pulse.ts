@@ -1,4 +1,4 @@
-/** Asks a real board again and again, to see when it falls silent and when it is back. */
+/** Polls a real board to detect when it goes offline and when it comes back. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { askWord } from '../../../client/four-letter-word.ts';
 import type { Board } from '../boards.ts';
@@ -9,11 +9,11 @@ const SILENCE_MS = 1500;
 export interface Pulse {
   readonly board: Board;
   readonly answers: boolean;
-  /** Since when it has answered, or has not, without exception. */
+  /** Since when the board has been continuously reachable or unreachable. */
   readonly sinceMs: number;
 }
 
-/** The last question is asked after `isOver` has turned true. */
+/** Sends at least one more probe after `isOver` returns true. */
 export async function takePulse(
   board: Board,
   isOver: (last: Pulse | undefined) => boolean,
@@ -22,10 +22,12 @@ export async function takePulse(
     const isLast = isOver(pulse);
     const askedMs = performance.now();
     const answers = await isHeard(board);
-    // A peer that gives up waiting for a leader closes its connections, so one silence is no proof.
+    // A server that times out waiting for a leader closes its connections, so one failed probe is
+    // not conclusive.
     const isSure = answers || pulse?.answers === false;
     if (pulse?.answers !== answers) {
-      // The board fell silent during the pause; the earlier end keeps the cause before its effects.
+      // The board went offline between two probes. Use the earlier time, so that the fault precedes
+      // its effects.
       const silentMs = pulse === undefined ? askedMs : askedMs - EVERY_MS;
       pulse = { board, answers, sinceMs: answers ? performance.now() : silentMs };
     }

@@ -1,4 +1,4 @@
-/** Boards on a desk. The lab reaches their client ports and their plugs, and nothing else. */
+/** Real boards. The lab can access only their client ports and their plugs. */
 import {
   type Ability,
   type Board,
@@ -16,7 +16,7 @@ import type { Outage, Switcher } from './switcher.ts';
 
 type OutageFault = Extract<Fault, { kind: Outage }>;
 
-const OUT_OF_REACH = 'this fault cannot be made from outside a real board: use virtual boards';
+const OUT_OF_REACH = 'this fault cannot be injected from outside a real board: use virtual boards';
 const NO_LOGIN = { whyNot: 'the lab does not log in to real boards' };
 
 export class RealBoards implements Boards {
@@ -35,7 +35,7 @@ export class RealBoards implements Boards {
     this.ending = ending;
   }
 
-  /** Their peers run already. */
+  /** The servers are already running. */
   async start(): Promise<void> {}
 
   ability(fault: Fault): Ability {
@@ -87,7 +87,7 @@ export class RealBoards implements Boards {
     });
   }
 
-  /** Leaves out the boards that another fault of the same kind holds. */
+  /** Skips boards that have another active fault of the same kind. */
   private async switch(how: 'takeAway' | 'giveBack', { kind, sids }: OutageFault): Promise<Effect> {
     this.ending.signal.throwIfAborted();
     const askedMs = performance.now();

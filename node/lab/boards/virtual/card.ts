@@ -1,7 +1,7 @@
 /**
- * The card of a virtual board, as commands: an ext4 file system in an image file. It turns
- * read-only as a failing card's does, by an error that the kernel finds in it. At a power cut,
- * whatever no flush has covered never reaches the image.
+ * Commands for the SD card of a virtual board, which is an ext4 file system in an image file. Like
+ * a failing card, it becomes read-only through a file system error in the kernel. At a power cut,
+ * unflushed data never reaches the image.
  */
 import { type Command, script } from '../commands.ts';
 import type { BoardFiles } from '../local/board-files.ts';
@@ -12,10 +12,12 @@ const SIZE = '256M';
 /** The loop device is freed with the mount. */
 const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
 const UNMOUNT = 'umount "$2"';
-/** Where no card is mounted, the folder is on this machine's own disk, which must not be hit. */
+/**
+ * Guard: without a mounted card, the directory is on the local disk, which must not be shut down.
+ */
 const ONLY_A_CARD =
   '(stat $ARGV[0])[0] != (stat dirname $ARGV[0])[0] or die "no card is mounted on $ARGV[0]\\n";';
-/** FS_IOC_SHUTDOWN, without a last flush of the file system's journal. */
+/** FS_IOC_SHUTDOWN, without a final flush of the file system journal. */
 const SHUTDOWN =
   'my $how = pack("L", 2); open(my $root, "<", $ARGV[0]) or die $!; ' +
   'ioctl($root, 0x8004587d, $how) or die $!;';
@@ -29,7 +31,7 @@ export function flushCard({ card }: Card): Command {
   return ['sync', '-f', card];
 }
 
-/** Nothing is written any more, until the card is mounted again. */
+/** Stops all writes until the card is remounted. */
 export function cutCardPower(mountPoint: string): Command {
   return ['perl', '-MFile::Basename', '-e', ONLY_A_CARD + SHUTDOWN, mountPoint];
 }
@@ -47,6 +49,6 @@ export function turnCardReadOnly({ card }: Card): Command {
 }
 
 export function repairCard({ image, card }: Card): Command {
-  // Exit code 1 says that errors were corrected.
+  // Exit code 1 means that errors were corrected.
   return script([UNMOUNT, 'e2fsck -y "$1" >&2 || [ $? = 1 ]', MOUNT], image, card);
 }

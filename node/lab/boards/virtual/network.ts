@@ -1,7 +1,7 @@
 /**
- * The network of virtual boards, as commands: a namespace for each board, and a cable from there to
- * a bridge, on which the clients are. All of it lies within namespaces that have no name outside
- * and no way out, and that end with their last process.
+ * Commands for the network of virtual boards. Each board has a network namespace with a veth link
+ * to a bridge, to which the clients are attached too. Everything is nested in anonymous, isolated
+ * namespaces that disappear with their last process.
  */
 import process from 'node:process';
 import { type Command, script } from '../commands.ts';
@@ -13,15 +13,15 @@ export function addressOf(sid: number): string {
   return `10.77.0.${10 + sid}`;
 }
 
-/** Stands for the namespace of a board, within the network. */
+/** The path of a board's namespace, valid inside the lab network. */
 export function namespaceFile(sid: number): string {
   return `/run/netns/b${sid}`;
 }
 
-/** Makes a network, and runs `command` on its bridge. The commands below work only in there. */
+/** Creates a network and runs `command` on its bridge. The other commands work only inside it. */
 export function inNewNetwork(boards: number, command: Command): Command {
   const lines = [
-    // The names of the boards' namespaces are kept there.
+    // `ip netns` stores the names of the boards' namespaces in /run.
     'mount -n -t tmpfs tmpfs /run',
     'ip link set lo up',
     'ip link add name boards address 02:00:00:00:00:02 up type bridge forward_delay 0 stp_state 0',
@@ -42,12 +42,12 @@ export function onBoard(sid: number, command: Command): Command {
   return ['nsenter', `--net=${namespaceFile(sid)}`, ...command];
 }
 
-/** Without its cable a board's peers hear nothing more, not even that it is gone. */
+/** With the link down, the other servers receive nothing, not even a connection reset. */
 export function setCable(sid: number, isIn: boolean): Command {
   return ['ip', 'link', 'set', `v${sid}`, isIn ? 'up' : 'down'];
 }
 
-/** Replaces all cuts in one step. */
+/** Atomically replaces all cuts. */
 export function setCuts(cuts: readonly Cut[]): Command {
   const rules = [
     'add table bridge lab',

@@ -1,11 +1,11 @@
-/** What virtual boards need of a machine. */
+/** Checks the system requirements for virtual boards. */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { runsDirectory } from '../cleanup/trust.ts';
 import { isInstalled, script } from '../commands.ts';
 import { inNewNetwork, setCuts } from './network.ts';
 
-/** Debian's package for each program. */
+/** The Debian package for each required program. */
 const PACKAGES = {
   ip: 'iproute2',
   nft: 'nftables',
@@ -20,12 +20,12 @@ const PACKAGES = {
 };
 const OTHERWISE = 'use --boards processes';
 
-/** Why there can be no virtual boards here, with the remedy; undefined when there can. */
+/** The reason why virtual boards are unavailable, with a remedy; undefined if they work. */
 export function virtualMissing(): string | undefined {
   if (process.platform !== 'linux') return `virtual boards need Linux: ${OTHERWISE}`;
   if (process.getuid?.() !== 0) return `virtual boards need root: try sudo, or ${OTHERWISE}`;
   if (`${runsDirectory()}/`.startsWith('/run/')) {
-    return 'virtual boards have a /run of their own, which would hide their files: set TMPDIR=/tmp';
+    return 'virtual boards mount a private /run, which would hide their files: set TMPDIR=/tmp';
   }
   const missing = Object.entries(PACKAGES).filter(([program]) => !isInstalled(program));
   if (missing.length > 0) {
@@ -36,5 +36,5 @@ export function virtualMissing(): string | undefined {
   const [program, ...args] = inNewNetwork(0, script(['losetup --find', '"$@"'], ...setCuts([])));
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status === 0) return undefined;
-  return `this machine allows no virtual boards (${stderr.trim()}): ${OTHERWISE}`;
+  return `this machine does not support virtual boards (${stderr.trim()}): ${OTHERWISE}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Network and cards of virtual boards. They exist only in the namespaces of the gateway process,
- * where each command is run, and the kernel frees them when the run's last process has ended.
+ * The network and SD cards of virtual boards. They exist only in the namespaces of the gateway
+ * process, where all commands run. The kernel frees them when the run's last process exits.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -90,14 +90,18 @@ export class VirtualHardware implements Hardware {
     this.gateway?.kill('SIGKILL');
   }
 
-  /** Once the gateway has ended, its pid may be a stranger's, whose network must not be changed. */
+  /**
+   * After the gateway exits, its pid may be reused by a process whose network we must not touch.
+   */
   private get gatewayPid(): number {
     const { pid, exitCode, signalCode } = this.gateway ?? {};
     if (pid !== undefined && exitCode === null && signalCode === null) return pid;
-    throw new BoardsError('the process that held the virtual boards has ended: run the lab again');
+    throw new BoardsError(
+      'the gateway process of the virtual boards has exited: run the lab again',
+    );
   }
 
-  /** Resolves to what gives a board's port an address on this machine. */
+  /** Resolves to a function that exposes a board's port on the local loopback address. */
   private async startGateway(boards: number): Promise<(inner: HostPort) => Promise<HostPort>> {
     const command = inNewNetwork(boards, [process.execPath, programFile('gateway')]);
     const gateway = this.run.spawn(command, ['ignore', 'ignore', 'pipe', 'ipc']);
@@ -107,7 +111,7 @@ export class VirtualHardware implements Hardware {
       said += chunk;
     });
     const ended = once(gateway, 'close').then(() => {
-      throw new BoardsError(`cannot make the network of the boards: ${said.trim()}`);
+      throw new BoardsError(`cannot create the network of the boards: ${said.trim()}`);
     });
     const answer = (): Promise<unknown> => Promise.race([once(gateway, 'message'), ended]);
     await answer();
@@ -120,10 +124,10 @@ export class VirtualHardware implements Hardware {
   }
 
   private async equip(sid: number): Promise<void> {
-    await this.onCard('make', sid, makeCard);
+    await this.onCard('create', sid, makeCard);
     const { memory } = boardFiles(this.run.dir, sid);
     const mount = script(['mkdir "$1"', 'mount -t tmpfs -o mode=700 tmpfs "$1"'], memory);
-    await this.execute(`make the memory of board ${sid}`, mount);
+    await this.execute(`mount /run for board ${sid}`, mount);
   }
 
   private onCard(verb: string, sid: number, how: (files: BoardFiles) => Command): Promise<void> {
