@@ -100,12 +100,12 @@ test('a read of what is not in the tree of its zxid is seen', () => {
   const early = new Bench();
   const read = early.told.ask(early.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
   early.told.answer(read, zxidOf(2), { data: DATA, stat: stat(3) }, 4);
-  assert.throws(() => early.check(), /found a znode that is not there/);
+  assert.throws(() => early.check(), /found a znode that does not exist/);
 
   const late = new Bench();
   const exists = late.told.ask(late.two, { type: OpCode.exists, path: '/a', watch: false }, 3);
   late.told.answer(exists, zxidOf(3), ErrorCode.noNode, 4);
-  assert.throws(() => late.check(), /of a znode that is there/);
+  assert.throws(() => late.check(), /failed for a znode that exists/);
 
   const other = new Bench();
   const data = other.told.ask(other.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
@@ -126,7 +126,7 @@ test('a read of what is not in the tree of its zxid is seen', () => {
 test('a transaction that nobody asked for is seen', () => {
   const bench = new Bench();
   bench.told.commit(bench.two, 7, setTo(1));
-  assert.throws(() => bench.check(), /nobody asked for/);
+  assert.throws(() => bench.check(), /no client requested/);
 });
 
 test('a write behind the end of its session is seen', () => {
@@ -135,7 +135,7 @@ test('a write behind the end of its session is seen', () => {
   told.commit(two, 0, { type: OpCode.closeSession, paths: [] });
   const set = told.ask(two, SET, 3);
   told.commit(two, set.xid, setTo(1));
-  assert.throws(() => bench.check(), /after the end of its session/);
+  assert.throws(() => bench.check(), /after its session ended/);
 });
 
 test('a multi is all or nothing', () => {
@@ -166,7 +166,7 @@ test('a session that is shown an older tree is seen', () => {
   const bench = new Bench();
   const read = bench.told.ask(bench.one, { type: OpCode.exists, path: '/a', watch: false }, 3);
   bench.told.answer(read, zxidOf(2), ErrorCode.noNode, 4);
-  assert.throws(() => bench.check(), /is shown 0x100000002 after 0x100000003/);
+  assert.throws(() => bench.check(), /saw 0x100000002 after 0x100000003/);
 });
 
 test('writes of a session that change places are seen', () => {
@@ -175,7 +175,7 @@ test('writes of a session that change places are seen', () => {
   const [first, second] = [told.ask(two, SET, 3), told.ask(two, SET, 3)];
   told.commit(two, second.xid, setTo(1));
   told.commit(two, first.xid, setTo(2));
-  assert.throws(() => bench.check(), /write 2 of .* before its 1/);
+  assert.throws(() => bench.check(), /write 2 of .* before its earlier write 1/);
 });
 
 test('a write that comes before what was answered when it was asked for is seen', () => {
@@ -185,7 +185,7 @@ test('a write that comes before what was answered when it was asked for is seen'
   told.commit(two, late.xid, setTo(1));
   told.commit(one, early.xid, setTo(2));
   told.answer(early, zxidOf(5), { stat: stat(3, { version: 2, mzxid: zxidOf(5) }) }, 4);
-  assert.throws(() => bench.check(), /was asked for when 0x100000005 had been shown/);
+  assert.throws(() => bench.check(), /was requested after a client had seen 0x100000005/);
 });
 
 test('a write that the list of its znode forbids is seen', () => {

@@ -70,7 +70,7 @@ test('an event that is due and missing is seen in the next answer', () => {
   bench.answer(3);
   assert.throws(
     () => bench.check(),
-    /event "changed" on \/a at 0x100000003 was not told before an answer/,
+    /event "changed" on \/a at 0x100000003 was not delivered before a response/,
   );
 });
 
@@ -79,25 +79,25 @@ test('an event behind the answer that shows its change is seen', () => {
   bench.watch('getData', '/a', 2);
   bench.answer(4);
   bench.event(CHANGED, '/a', 3);
-  assert.throws(() => bench.check(), /was not told before an answer of 0x100000004/);
+  assert.throws(() => bench.check(), /was not delivered before a response at 0x100000004/);
 });
 
 test('an event for nobody, twice, or of another change is seen', () => {
   const uninvited = new Bench();
   uninvited.answer(2);
   uninvited.event(CHANGED, '/a', 3);
-  assert.throws(() => uninvited.check(), /was not due/);
+  assert.throws(() => uninvited.check(), /was not expected/);
 
   const twice = new Bench();
   twice.watch('getData', '/a', 2);
   twice.event(CHANGED, '/a', 3);
   twice.event(CHANGED, '/a', 4);
-  assert.throws(() => twice.check(), /at 0x100000004 was not due/);
+  assert.throws(() => twice.check(), /at 0x100000004 was not expected/);
 
   const later = new Bench();
   later.watch('getData', '/a', 2);
   later.event(CHANGED, '/a', 4);
-  assert.throws(() => later.check(), /was not due/);
+  assert.throws(() => later.check(), /was not expected/);
 });
 
 test('an event that overtakes another is seen', () => {
@@ -106,12 +106,12 @@ test('an event that overtakes another is seen', () => {
   bench.watch('getData', '/a', 2);
   bench.event(CHILDREN, '/', 5);
   bench.event(CHANGED, '/a', 3);
-  assert.throws(() => bench.check(), /event "changed" on \/a at 0x100000003 was left out/);
+  assert.throws(() => bench.check(), /event "changed" on \/a at 0x100000003 was skipped/);
 });
 
 test('a read that failed has set no watch, except one that asked whether', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 1, -101);
   bench.event(CREATED, '/a', 2);
-  assert.throws(() => bench.check(), /was not due/);
+  assert.throws(() => bench.check(), /was not expected/);
 });
