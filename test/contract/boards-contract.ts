@@ -13,7 +13,7 @@ const sids = [3];
 
 /** `whileOff` runs additional checks while board 3 has no power. */
 export function boardsContract(get: () => Boards, whileOff?: () => Promise<void>): void {
-  it('an unpowered board is unreachable, closes no socket, and boots on the last undo', async () => {
+  it('a power cut disconnects a board without closing sockets, until the last undo', async () => {
     const boards = get();
     await leaderAmong(boards);
     const idle = new RawSocket(net.connect(boardOf(boards, 3).client));

@@ -5,15 +5,16 @@ import { wholeNumber } from '../whole-number.ts';
 import type { LabRunOptions } from './run-options.ts';
 
 export function addLabCommands(program: Command, end: (exitCode: number) => void): void {
+  const example = (args: string): string => `\nExample:\n  ${program.name()} lab ${args}`;
   const lab = program
     .command('lab')
     .description('inject faults into an ensemble under load and report the results')
-    .addHelpText('after', '\nExample:\n  picket lab run leader-unplugged');
+    .addHelpText('after', example('run leader-unplugged'));
   lab
     .command('list')
     .description('list the bundled scenarios')
     .option('--json', 'print the list as JSON, with descriptions', false)
-    .addHelpText('after', '\nExample:\n  picket lab list')
+    .addHelpText('after', example('list'))
     .action(async (options: { json: boolean }) => {
       const { runList } = await import('./lab-command.ts');
       end(await runList(options));
@@ -22,7 +23,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
     .command('show')
     .description('validate a scenario and print it')
     .argument('<scenario>', 'scenario name or YAML file')
-    .addHelpText('after', '\nExample:\n  picket lab show split-brain > my-scenario.yaml')
+    .addHelpText('after', example('show split-brain > my-scenario.yaml'))
     .action(async (scenario: string) => {
       const { runShow } = await import('./lab-command.ts');
       end(await runShow(scenario));
@@ -56,7 +57,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
       '--power <file>',
       "real boards: this board's zoo.cfg, to switch power by relays instead of by hand",
     )
-    .addHelpText('after', '\nExample:\n  picket lab run split-brain --seed 7 --reports reports')
+    .addHelpText('after', example('run split-brain --seed 7 --reports reports'))
     .action(async (scenarios: string[], options: LabRunOptions) => {
       const { runLab } = await import('./lab-command.ts');
       end(await runLab(scenarios, options));
@@ -64,7 +65,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
   lab
     .command('clean')
     .description('remove the processes and files left by killed runs')
-    .addHelpText('after', '\nExample:\n  picket lab clean')
+    .addHelpText('after', example('clean'))
     .action(async () => {
       const { runClean } = await import('./lab-command.ts');
       end(await runClean());

@@ -49,7 +49,9 @@ function checkFifo({ operations }: ClientHistory, zxids: ReadonlyMap<Operation, 
     const { session, xid } = operation;
     const last = lasts.get(session);
     if (last !== undefined && zxid < last.zxid) {
-      const text = `write ${xid} of ${session.id} is ${formatZxid(zxid)}, before its earlier write ${last.xid}`;
+      const text =
+        `write ${xid} of ${session.id} is ${formatZxid(zxid)}, ` +
+        `before its earlier write ${last.xid}`;
       throw new Violation(RULE, text);
     }
     lasts.set(session, { xid, zxid });

@@ -40,15 +40,15 @@ function promiseOf({ generals, traitors }: Size): string {
 function judge({ battles, isExhaustive }: Campaign): Finding {
   const failed = battles.filter(({ isAgreed }) => !isAgreed);
   const lies = isExhaustive ? 'all possible lies' : 'random lies';
-  const tried = `${counted(battles.length, 'case')}: every choice of traitors, both orders, ${lies}.`;
+  const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
     return {
       verdict: 'held',
-      evidence: [`In the model, the loyal generals agreed in all ${tried}`],
+      evidence: [`In the model, loyal generals agreed in all ${tried}`],
     };
   }
-  const count = `In the model, the loyal generals disagreed in ${figure(failed.length)} of ${tried}`;
+  const count = `In the model, loyal generals disagreed in ${figure(failed.length)} of ${tried}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };
 }
 

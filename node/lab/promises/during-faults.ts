@@ -175,7 +175,7 @@ function longestPause(
     ms: (times[index + 1] ?? Math.max(fromMs, settlingMs)) - fromMs,
   }));
   const longest = pauses.reduce((a, b) => (b.ms > a.ms ? b : a));
-  const text = `the longest pause lasted ${duration(longest.ms)}, starting at ${moment(longest.fromMs)}`;
+  const text = `the longest pause lasted ${duration(longest.ms)}, from ${moment(longest.fromMs)}`;
   if (longest.ms <= limitMs) return held(text);
   const unexcused = pauses.find(
     ({ fromMs, ms }) => ms > limitMs && clock.stalledMs(fromMs, fromMs + ms) === 0,

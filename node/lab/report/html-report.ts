@@ -153,7 +153,7 @@ function gapsSection(record: RunRecord): Content {
 }
 
 function repeatSection({ command, version, scenario }: RunRecord): Html {
-  const caption = `With Picket ${version}. The seed reproduces the plan, but timing varies between runs.`;
+  const caption = `Picket ${version}. The seed reproduces the plan, but not the exact timing.`;
   const body = html`<pre class="command">${command}</pre>
     <details><summary>The scenario file</summary><pre>${scenario.text}</pre></details>`;
   return section('Repeat this run', caption, card(body));

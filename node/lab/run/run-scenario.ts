@@ -144,7 +144,9 @@ class Run {
         this.recorder.requests.length > REQUESTS_MAX,
     );
     if (this.fullDisk !== undefined) return this.fullDisk;
-    const tooLong = `A run can record at most ${figure(REQUESTS_MAX)} requests; shorten it, or use fewer clients.`;
+    const tooLong =
+      `A run can record at most ${figure(REQUESTS_MAX)} requests; ` +
+      'shorten it, or use fewer clients.';
     return { obstacle: signal.aborted ? 'The run was interrupted.' : tooLong, isAborted: true };
   }
 
