@@ -11,6 +11,7 @@ export interface RunRecord extends RunHeading {
   readonly events: readonly RunEvent[];
   /** In order of completion. */
   readonly requests: readonly TimedRequest[];
+  /** The guarantees. Scenario files and this released format call them promises. */
   readonly promises: readonly JudgedPromise[];
   readonly exhibits: readonly Exhibit[];
   /**

@@ -1,6 +1,6 @@
 /**
- * The interface between a run and its workload. A scenario file selects a workload (`workload:
- * vector`) and can then use its steps and guarantees in addition to the standard ones.
+ * The interface between a run and its workload. A scenario file selects a workload by name and can
+ * then use its steps and guarantees in addition to the standard ones.
  */
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import type { Prng } from '../core/prng.ts';
@@ -11,6 +11,7 @@ import type { Finding, RunEvent, TimedRequest } from './record.ts';
 import type { Exhibit } from './report/exhibit.ts';
 import type { Znodes } from './run/own-tree.ts';
 import type { Recorder } from './run/recorder.ts';
+import type { Maybe } from './run/run-clock.ts';
 
 export interface Workload {
   readonly name: string;
@@ -30,8 +31,6 @@ export interface Workload {
   readonly localOnly?: string;
   /** zoo.cfg keys that open an additional port, which then appears in `Board.ports`. */
   readonly portKeys?: readonly string[];
-  /** Settings for every board's zoo.cfg. */
-  readonly settings?: Readonly<Record<string, string>>;
   /** Returns null if these boards are suitable; otherwise a description of the required boards. */
   needs?(boards: readonly Pick<Board, 'sid' | 'isObserver'>[]): string | null;
   /** Called once the boards are serving. The steps start when it resolves with running clients. */
@@ -107,5 +106,3 @@ export interface Stage {
   /** The election messages captured so far, with times relative to the start of the run. */
   readonly votes: readonly OverheardVote[];
 }
-
-export type Maybe<T> = T | null | undefined | false;

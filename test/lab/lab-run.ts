@@ -2,7 +2,9 @@
  * One run on virtual boards: injects faults under client load, repairs them, and requires recovery
  * within a time limit. The checkers then verify the client history and the journals.
  */
+
 import { Prng } from '../../node/core/prng.ts';
+import { errorMessage } from '../../node/core/system-error.ts';
 import type { Zxid } from '../../node/core/zxid.ts';
 import type { LocalBoards } from '../../node/lab/boards/local/local-boards.ts';
 import { openLocal } from '../../node/lab/boards/local/open-local.ts';
@@ -151,7 +153,7 @@ export class LabRun implements LabScene {
       return await until(what, SETTLE_MS, condition);
     } catch (error) {
       const waiting = this.clients.map(({ name, pending }) => `${name} ${pending}`);
-      const text = error instanceof Error ? error.message : String(error);
+      const text = errorMessage(error);
       throw new Violation('progress', `${text}: ${waiting.join()}`);
     }
   }

@@ -3,18 +3,17 @@ import { randomInt } from 'node:crypto';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
+import readline from 'node:readline';
 import { WrittenFileError } from '../../config/written-text.ts';
 import { printableLines } from '../../core/printable.ts';
 import { type Ask, BoardsError } from '../../lab/boards/boards.ts';
 import { cleanUp } from '../../lab/boards/cleanup/clean.ts';
 import { checkOther, usesOther } from '../../lab/boards/local/other-version.ts';
-import { askOnTerminal } from '../../lab/boards/real/ask-on-terminal.ts';
 import type { RunRecord } from '../../lab/record.ts';
 import { liveView } from '../../lab/report/live-view.ts';
 import { duration } from '../../lab/report/words.ts';
 import { runScenario } from '../../lab/run/run-scenario.ts';
-import { findScenario, namesIn } from '../../lab/scenario/bundled.ts';
-import { ScenarioError } from '../../lab/scenario/read-scenario.ts';
+import { findScenario, namesIn, ScenarioError } from '../../lab/scenario/read-scenario.ts';
 import type { Scenario } from '../../lab/scenario/scenario.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { tableLines } from '../board/table-lines.ts';
@@ -118,7 +117,7 @@ async function runOne(
   const listener = liveView(viewOf(options));
   const ask: Ask = async (request, done) => {
     listener.asks(request);
-    await askOnTerminal('', done).finally(() => listener.asks(null));
+    await waitForEnter(done).finally(() => listener.asks(null));
   };
   const record = await runScenario({
     scenario,
@@ -164,4 +163,19 @@ async function refusing(command: () => number | Promise<number>): Promise<number
 
 function say(stream: NodeJS.WriteStream, ...lines: string[]): void {
   stream.write(`${printableLines(lines.join('\n'))}\n`);
+}
+
+/** Also resolves when `signal` is aborted. */
+function waitForEnter(signal: AbortSignal): Promise<void> {
+  const closed = new BoardsError('cannot prompt because standard input is closed: use a terminal');
+  if (signal.aborted) return Promise.resolve();
+  if (process.stdin.readableEnded) return Promise.reject(closed);
+  const lines = readline.createInterface({ input: process.stdin, terminal: false, signal });
+  return new Promise((resolve, reject) => {
+    lines.once('line', () => {
+      resolve();
+      lines.close();
+    });
+    lines.once('close', () => (signal.aborted ? resolve() : reject(closed)));
+  });
 }

@@ -3,7 +3,8 @@ import { BoardsError } from '../boards/boards.ts';
 import type { BoardState } from '../record.ts';
 import { eventsOf } from '../report/spans.ts';
 import { boardsText } from '../run/fault-text.ts';
-import type { Maybe, Stage } from '../workload.ts';
+import type { Maybe } from '../run/run-clock.ts';
+import type { Stage } from '../workload.ts';
 
 export function stateOf({ events }: Stage, board: number | undefined): BoardState | undefined {
   return eventsOf(events, 'board').findLast((it) => it.board === board)?.state;

@@ -3,6 +3,7 @@
  * faulty memory would, and checks that the digest comparison detects it.
  */
 import { ExitCode } from '../../runtime/exit-codes.ts';
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import { type EventOf, eventsOf } from '../report/spans.ts';
 import { moment } from '../report/words.ts';
@@ -11,7 +12,6 @@ import type { Stage, Workload } from '../workload.ts';
 import { stateOf } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
 import { falsify } from './false-snapshot.ts';
-import { findingOf, notTried } from './findings.ts';
 
 const IS_CAUGHT = 'a board with a wrong value stops itself';
 const NONE_LOST = 'the right value is not lost';

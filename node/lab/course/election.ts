@@ -3,11 +3,11 @@
  * and the other boards five, and then triggers an election.
  */
 import { counterOf } from '../../core/zxid.ts';
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Stage, Workload } from '../workload.ts';
 import { awaitState, stateOf, waitFor, zxidOf } from './board-waits.ts';
 import { CourseClient } from './course-client.ts';
-import { findingOf, notTried } from './findings.ts';
 import { type Ballot, diagramOf, judgeChanges, judgeWinner } from './votes.ts';
 
 const BEST_WINS = 'the newest history among the voters wins';

@@ -9,13 +9,13 @@ import { ENSEMBLE_NAME } from '../../replica/ensemble-file.ts';
 import { VOTERS_NAME } from '../../replica/voters-file.ts';
 import { BoardsError } from '../boards/boards.ts';
 import type { Fault } from '../boards/faults.ts';
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { moment } from '../report/words.ts';
 import type { Stage, Workload } from '../workload.ts';
 import { stateOf, waitFor } from './board-waits.ts';
 import { CourseClient, unless } from './course-client.ts';
-import { findingOf, notTried } from './findings.ts';
 
 const NONE_LOST = 'no stored znode is lost';
 const ONE_SIDE = 'only one side of the cut stores a znode';

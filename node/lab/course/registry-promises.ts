@@ -1,7 +1,8 @@
 /** Checks the guarantees of the service registry against the recorded lookups. */
+
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import { counted, duration, moment } from '../report/words.ts';
-import { findingOf, notTried } from './findings.ts';
 
 export interface Service {
   readonly name: string;

@@ -1,9 +1,10 @@
 /** The `registry` workload: services renew their entries while clients query every board. */
+
+import { notTried } from '../promises/findings.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { eventsOf } from '../report/spans.ts';
 import type { RunningWorkload, Stage, Workload, WorkloadResult } from '../workload.ts';
 import { waitFor, zxidOf } from './board-waits.ts';
-import { notTried } from './findings.ts';
 import { Loops } from './loops.ts';
 import { REGISTRY_PORT_KEY, RegistryCaller } from './registry-caller.ts';
 import {

@@ -2,13 +2,14 @@
  * The `state-machine` workload: clocks send inputs to a turnstile that has one replica per board.
  * The state depends on the order of the inputs, so replicas agree only if they see the same order.
  */
+
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { counted, figure } from '../report/words.ts';
 import type { Stage, Workload } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
 import { addClock, append, type ClockEvent, readOn } from './event-log.ts';
-import { findingOf, notTried } from './findings.ts';
 import { Loops } from './loops.ts';
 
 const SAME_ORDER = 'all replicas take the same steps in the same order';

@@ -1,11 +1,11 @@
 /** The `vector` workload: runs both vector services and checks whether their sums stay constant. */
 import type { Prng } from '../../core/prng.ts';
+import { findingOf, notTried } from '../promises/findings.ts';
 import type { Finding } from '../record.ts';
 import type { Exhibit } from '../report/exhibit.ts';
 import { counted, figure, moment } from '../report/words.ts';
 import type { Stage, Workload } from '../workload.ts';
 import { CourseClient } from './course-client.ts';
-import { findingOf, notTried } from './findings.ts';
 import { Loops } from './loops.ts';
 import {
   type Cell,

@@ -5,6 +5,7 @@ import type { Finding } from '../record.ts';
 import { sentence } from '../report/words.ts';
 
 const EVIDENCE_MAX = 8;
+const OBJECTIONS_MAX = 10;
 const COMMON_FIELDS = ['level', 'time', 'pid', 'hostname', 'sid'];
 const LOG_LINES = 3;
 const LOG_LINE_MAX = 500;
@@ -20,6 +21,17 @@ export function notTried(...evidence: string[]): Finding {
 export function broken(evidence: readonly string[], atMs?: number): Finding {
   const when = atMs === undefined || !Number.isFinite(atMs) ? {} : { atMs: Math.round(atMs) };
   return { verdict: 'broken', evidence: shortened(evidence), ...when };
+}
+
+/** The verdict for a list of violations. If no items were `checked`, it is `not tried`. */
+export function findingOf(checked: number, objections: readonly string[], proof: string): Finding {
+  if (objections.length > 0) {
+    const more = objections.length - OBJECTIONS_MAX;
+    const rest = more > 0 ? [`And ${more} more.`] : [];
+    return { verdict: 'broken', evidence: [...objections.slice(0, OBJECTIONS_MAX), ...rest] };
+  }
+  if (checked === 0) return notTried('Nothing in this run exercised this guarantee.');
+  return { verdict: 'held', evidence: [proof] };
 }
 
 /** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */

@@ -3,10 +3,11 @@
  * suspended machine, and stalled time never counts against the boards.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Maybe } from '../workload.ts';
 
 const POLL_MS = 25;
 const STALL_MS = 250;
+
+export type Maybe<T> = T | null | undefined | false;
 
 export class RunClock {
   readonly signal: AbortSignal;

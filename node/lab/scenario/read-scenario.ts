@@ -1,14 +1,21 @@
-/** Parses a scenario file. Reports every error with its line number and a remedy. */
+/** Finds and parses scenario files. Reports every error with its line number and a remedy. */
+import fs from 'node:fs';
 import path from 'node:path';
 import { templateIn } from '../../config/near-misses.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
-import { COURSE_WORKLOADS } from '../course/workloads.ts';
+import { DIGESTS } from '../course/digests.ts';
+import { ELECTION } from '../course/election.ts';
+import { GENERALS } from '../course/generals.ts';
+import { QUORUM } from '../course/quorum.ts';
+import { REGISTRY } from '../course/registry.ts';
+import { STATE_MACHINE } from '../course/state-machine.ts';
+import { VECTOR } from '../course/vector.ts';
 import { Promised, promisesNamed, USUAL } from '../promises/catalogue.ts';
 import { ToClients } from '../promises/to-clients.ts';
 import type { Workload } from '../workload.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
 import { sizeOf } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
@@ -27,7 +34,17 @@ export const SCENARIO_KEYS = [
   'must break',
 ];
 
-const WORKLOADS = [MIXED, BUSY, ...COURSE_WORKLOADS];
+const WORKLOADS = [
+  MIXED,
+  BUSY,
+  VECTOR,
+  STATE_MACHINE,
+  QUORUM,
+  ELECTION,
+  GENERALS,
+  DIGESTS,
+  REGISTRY,
+];
 const FILE_BYTES_MAX = 64 * 1024;
 const CLIENTS_MAX = 16;
 const STEPS_MAX = 1000;
@@ -39,6 +56,26 @@ export class ScenarioError extends Error {}
 /** Throws ScenarioError or WrittenFileError. */
 export function readScenario(file: string): Scenario {
   return parseScenario(file, readWrittenFile(file, FILE_BYTES_MAX).text);
+}
+
+export function namesIn(folder: string): string[] {
+  return fs
+    .readdirSync(folder)
+    .filter((file) => file.endsWith('.yaml'))
+    .map((file) => path.parse(file).name)
+    .sort();
+}
+
+/** Takes the name of a scenario in `folder`, or a path. Throws like `readScenario`. */
+export function findScenario(folder: string, nameOrFile: string): Scenario {
+  const names = namesIn(folder);
+  if (names.includes(nameOrFile)) return readScenario(path.join(folder, `${nameOrFile}.yaml`));
+  if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile)) return readScenario(nameOrFile);
+  const file = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].find((it) => fs.existsSync(it));
+  throw new ScenarioError(
+    `${quote(nameOrFile)} is neither a scenario nor a file; ` +
+      (file === undefined ? suggestion(nameOrFile, names) : didYouMean(file)),
+  );
 }
 
 export function parseScenario(file: string, text: string): Scenario {
@@ -71,7 +108,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   if (!keys.has('steps') && !workload.isModel && yaml.mistakes.length === 0) {
     yaml.refuse(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
   }
-  const { boards, config } = workload.isModel ? { boards: [], config: {} } : readLayout(yaml, keys);
+  const { boards, config = {} } = workload.isModel ? { boards: [] } : readLayout(yaml, keys);
   yaml.read(keys.get('workload'), () => {
     const needed = workload.needs?.(
       boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
@@ -93,11 +130,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
     title: yaml.read(keys.get('title'), textOf) ?? name,
     lesson: yaml.read(keys.get('lesson'), textOf) ?? '',
     text,
-    layout: {
-      boards,
-      config: { ...workload.settings, ...config },
-      portKeys: workload.portKeys ?? [],
-    },
+    layout: { boards, config, portKeys: workload.portKeys ?? [] },
     clients:
       yaml.read(keys.get('clients'), (value) =>
         countOf(sentenceOf(value), '"clients"', CLIENTS_MAX),

@@ -7,9 +7,10 @@ import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
 import { Promised } from '../../../node/lab/promises/catalogue.ts';
 import { ToClients } from '../../../node/lab/promises/to-clients.ts';
-import { findScenario, namesIn } from '../../../node/lab/scenario/bundled.ts';
 import { planOf, sizeOf } from '../../../node/lab/scenario/plan.ts';
 import {
+  findScenario,
+  namesIn,
   parseScenario,
   readScenario,
   SCENARIO_KEYS,

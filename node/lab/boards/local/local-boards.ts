@@ -3,7 +3,10 @@
  * derived from all active faults, so undoing one fault leaves the others in effect.
  */
 import fs from 'node:fs';
+import path from 'node:path';
 import { errorCode } from '../../../core/system-error.ts';
+import { readJournal } from '../../../log/journal/journal-reader.ts';
+import { OsDisk } from '../../../log/os-disk.ts';
 import {
   type Ability,
   type BoardKind,
@@ -18,7 +21,6 @@ import { type Fault, type FaultKind, sidsOf } from '../faults.ts';
 import { Turns } from '../turns.ts';
 import { abilityOf } from './abilities.ts';
 import { checkDiskSpace } from './disk-space.ts';
-import { journalOf, logOf } from './evidence.ts';
 import { type Bench, LocalBoard } from './local-board.ts';
 import { COOL_CELSIUS, setTemperature } from './sensors.ts';
 import { wiringOf } from './wiring.ts';
@@ -217,5 +219,29 @@ async function replaceFolder(target: string, source: string, triesLeft = 3): Pro
     // A rename that the server started before it was suspended has completed during the copy.
     if (errorCode(error) !== 'ENOENT' || triesLeft === 0) throw error;
     await replaceFolder(target, source, triesLeft - 1);
+  }
+}
+
+function logOf({ files, name }: LocalBoard, lines: number): Readable<readonly string[]> {
+  if (!fs.existsSync(files.log)) return { whyNot: `the log of ${name} was removed with its run` };
+  const all = fs.readFileSync(files.log, 'utf8').split('\n').filter(Boolean);
+  return { value: all.slice(Math.max(0, all.length - lines)) };
+}
+
+/** The server must have exited. */
+function journalOf({ sid, name, dataDir, program }: LocalBoard): Readable<Journal> {
+  if (program === 'apache') return { whyNot: `${name} stores its data in ZooKeeper's format` };
+  try {
+    const reading = readJournal({
+      disk: new OsDisk(),
+      directory: path.join(dataDir, 'journal'),
+      snapshotDirectory: path.join(dataDir, 'snapshots'),
+      sid,
+    });
+    if (reading === null) return { whyNot: `${name} has no journal` };
+    return { value: { base: reading.history.snapshotZxid, entries: reading.history.txns } };
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return { whyNot: `the journal of ${name} cannot be read: ${error.message}` };
   }
 }

@@ -1,6 +1,8 @@
 /** Runs one server process with the start and stop rules of `deploy/systemd/picket.service`. */
+
 import type { ChildProcess } from 'node:child_process';
 import process from 'node:process';
+import { errorMessage } from '../../../core/system-error.ts';
 import { ExitCode } from '../../../runtime/exit-codes.ts';
 import type { Condition } from '../preload/messages.ts';
 
@@ -81,7 +83,7 @@ export class PeerService {
     try {
       this.start();
     } catch (error) {
-      this.afterEnd(error instanceof Error ? error.message : String(error));
+      this.afterEnd(errorMessage(error));
     }
   }
 }

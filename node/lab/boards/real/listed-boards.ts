@@ -1,6 +1,8 @@
 /** Parses the user's list of real boards: an Ansible inventory or a list of addresses. */
+
 import { formatHostPort, parseConnectString } from '../../../client/connect-string.ts';
 import { readWrittenFile, WrittenFileError } from '../../../config/written-text.ts';
+import { errorMessage } from '../../../core/system-error.ts';
 import type { HostPort } from '../../../net/sockets.ts';
 import { BoardsError, type Domains, type RealOptions } from '../boards.ts';
 import { at, listAt, parsed, textAt } from './json.ts';
@@ -36,7 +38,7 @@ function addressesIn(text: string): readonly HostPort[] {
   try {
     return parseConnectString(text).hosts;
   } catch (error) {
-    throw new BoardsError(error instanceof Error ? error.message : String(error));
+    throw new BoardsError(errorMessage(error));
   }
 }
 
