@@ -187,7 +187,7 @@ describe('picket lab', () => {
       events.flatMap((event) => (event.type === 'repair' ? event.text : [])),
       [
         'One fault on board 1 is repaired, but another is still active',
-        'The server on board 1 is restarted',
+        'The server on board 1 is started again',
       ],
     );
   });

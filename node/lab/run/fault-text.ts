@@ -70,7 +70,7 @@ function wordsOf(
         'the network partition is repaired',
       ];
     case 'kill':
-      return ['killed', `${part('server', who)} killed`, `${part('server', them)} restarted`];
+      return ['killed', `${part('server', who)} killed`, `${part('server', them)} started again`];
     case 'hang':
       return ['frozen', `${part('server', who)} frozen`, `${part('server', them)} resumed`];
     case 'stop': {
