@@ -78,8 +78,7 @@ export function runLab(names: readonly string[], options: LabRunOptions): Promis
       scenario: findScenario(BUNDLED, name),
     }));
     prepareReports(options.reports);
-    // Check --other first: a bad path would otherwise fail minutes into the scenarios, and Ctrl-C
-    // would have to wait for npm.
+    // Check --other now, or a bad path fails minutes later and Ctrl-C has to wait for npm.
     if (options.other !== undefined && asked.some(({ scenario }) => usesOther(scenario.layout))) {
       await checkOther(options.other, (line) => say(viewOf(options), line));
     }

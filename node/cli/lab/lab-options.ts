@@ -38,11 +38,7 @@ export function addLabCommands(program: Command, end: (exitCode: number) => void
         .choices(['processes', 'virtual', 'real'])
         .default('processes'),
     )
-    .option(
-      '--seed <n>',
-      'random seed, to repeat the plan of an earlier run',
-      wholeNumber(0, 2 ** 32 - 1),
-    )
+    .option('--seed <n>', 'seed, to repeat an earlier run', wholeNumber(0, 2 ** 32 - 1))
     .option('--other <path>', 'directory or tarball of another Picket version, for upgrades')
     .option('--reports <directory>', 'directory for the reports', '.')
     .option(

@@ -28,10 +28,7 @@ export function problemOf(names: readonly string[], options: LabRunOptions): str
     return `Specify a scenario: ${lab} run leader-unplugged\nTo list the scenarios: ${lab} list`;
   if (boards !== 'real') {
     const stray = REAL_ONLY.find((name) => options[name] !== undefined);
-    return (
-      stray &&
-      `--${stray} applies only to real boards; add --boards real to inject faults into them.`
-    );
+    return stray && `--${stray} is only for real boards; add --boards real to use them.`;
   }
   if (all) return '--all is not allowed on real boards; list the scenarios by name.';
   if ((inventory === undefined) === (addresses === undefined))

@@ -97,10 +97,7 @@ export class Answers {
     if (txn.type === OpCode.deleteContainer) {
       const problem = this.model.expire(txn.path, header);
       if (problem === null) return null;
-      throw new Violation(
-        RULE,
-        `the leader deleted ${txn.path} at ${at()}, although it ${problem}`,
-      );
+      throw new Violation(RULE, `the leader deleted ${txn.path} at ${at()}, but it ${problem}`);
     }
     if (txn.type === OpCode.createSession) {
       if (this.model.sessions.has(`${session}`))
@@ -167,10 +164,7 @@ export class Answers {
     }
     if (outcome.type === 'error') {
       if (node === undefined && outcome.err === ErrorCode.noNode) return;
-      this.fail(
-        read,
-        `failed for a znode that ${node === undefined ? 'does not exist' : 'exists'}`,
-      );
+      this.fail(read, `failed for ${node === undefined ? 'a missing' : 'an existing'} znode`);
     }
     if (node === undefined) this.fail(read, 'found a znode that does not exist');
     const { stat, data = null, children = [], acl = [] } = outcome.result;

@@ -22,9 +22,7 @@ export function checkJournalsAgree(journals: ReadonlyMap<number, Journal>, last:
         const theirs = others[index] ?? mine;
         if (mine.zxid === theirs.zxid && isSame(mine, theirs)) continue;
         const instead =
-          mine.zxid === theirs.zxid
-            ? 'a different one with the same zxid'
-            : formatZxid(theirs.zxid);
+          mine.zxid === theirs.zxid ? 'another with the same zxid' : formatZxid(theirs.zxid);
         throw new Violation(
           'agreement',
           `the journal of board ${sid} has transaction ${formatZxid(mine.zxid)} where the ` +

@@ -120,8 +120,7 @@ export class ZnodeModel {
     const node = this.nodes.get(path);
     if (node === undefined) return 'does not exist';
     if (this.childrenOf(path).size > 0) return 'has children';
-    if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner))
-      return 'is neither a container nor a TTL znode';
+    if (node.ephemeralOwner.isNone || isSession(node.ephemeralOwner)) return 'must not expire';
     if (node.ephemeralOwner.equals(CONTAINER) && node.creates === 0) return 'never had children';
     this.undo = [];
     this.drop(path, moment);

@@ -339,8 +339,7 @@ export class RecordingClient {
     if (zxid > 0) this.lastZxid = Math.max(this.lastZxid, zxid);
     if (xid === PING_XID) return;
     if (xid === AUTH_XID) {
-      if (err !== 0)
-        this.history.problems.push(`${this.name} failed to authenticate with error ${err}`);
+      if (err !== 0) this.history.problems.push(`${this.name} got auth error ${err}`);
       return;
     }
     if (xid === WATCHER_EVENT_XID) {

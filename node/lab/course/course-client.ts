@@ -1,7 +1,4 @@
-/**
- * The client of the course workloads. It records its requests in the run record and opens a new
- * session after an expiry.
- */
+/** The client of the course workloads. It records its requests and replaces expired sessions. */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';

@@ -116,9 +116,7 @@ function judgeStops(falsified: readonly number[], caught: readonly EventOf<'boar
 function judgeValues(values: ReadonlyMap<number, string>): Finding {
   const objections = [...values]
     .filter(([, value]) => value !== RIGHT)
-    .map(
-      ([board, value]) => `On board ${board}, ${ZNODE} is ${value}, but the client wrote ${RIGHT}.`,
-    );
+    .map(([board, value]) => `On board ${board}, ${ZNODE} is ${value} instead of ${RIGHT}.`);
   const proof = `At the end, ${ZNODE} is ${RIGHT} on all ${values.size} boards.`;
   return { ...findingOf(values.size, objections, proof), isAboutLoss: true };
 }

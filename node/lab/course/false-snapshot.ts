@@ -1,7 +1,4 @@
-/**
- * Corrupts the data of a stopped server: writes a snapshot with valid checksums in which one znode
- * has different data.
- */
+/** Corrupts a stopped server by writing a snapshot with one wrong znode but valid checksums. */
 import { OsDisk } from '../../log/os-disk.ts';
 import { MetricsRegistry } from '../../metrics/metrics.ts';
 import { systemTimers } from '../../net/system-clock.ts';

@@ -43,10 +43,7 @@ function judge({ battles, isExhaustive }: Campaign): Finding {
   const tried = `${counted(battles.length, 'case')}: any traitors, both orders, ${lies}.`;
   const [example] = failed;
   if (example === undefined) {
-    return {
-      verdict: 'held',
-      evidence: [`In the model, loyal generals agreed in all ${tried}`],
-    };
+    return { verdict: 'held', evidence: [`In the model, loyal generals agreed in all ${tried}`] };
   }
   const count = `In the model, loyal generals disagreed in ${figure(failed.length)} of ${tried}`;
   return { verdict: 'broken', evidence: [count, `For example: ${outcomeText(example)}`] };

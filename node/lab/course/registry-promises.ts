@@ -44,10 +44,7 @@ export function judgeSilent(
   const objections = later.flatMap(({ board, askedMs, names }) => {
     const sinceMs = Math.max(silentMs, ...electionsMs.filter((atMs) => atMs <= askedMs));
     if (!names.includes(name) || askedMs <= sinceMs + allowedMs) return [];
-    return (
-      `Board ${board} still listed ${name} after ${duration(askedMs - silentMs)} ` +
-      'without a renewal.'
-    );
+    return `Board ${board} still listed ${name} ${duration(askedMs - silentMs)} after it stopped.`;
   });
   const gone = later.find(({ names }) => !names.includes(name));
   if (gone === undefined && objections.length === 0) {

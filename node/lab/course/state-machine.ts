@@ -118,8 +118,7 @@ export function judgeReplicas(replicas: readonly Replica[], sent: Sent): Record<
       applied.add(event);
     }
     for (const event of acknowledged) {
-      if (!applied.has(event))
-        lost.push(`${name} never received ${event}, which was acknowledged.`);
+      if (!applied.has(event)) lost.push(`${name} is missing the acknowledged ${event}.`);
     }
   }
   const compared = `No two replicas differ in any of ${counted(order.length, 'step')}.`;

@@ -23,8 +23,7 @@ export function judgeWinner(ballot: Ballot): Finding {
   const support = votes.filter(({ notification }) => notification.leader === leader);
   const winning = support[0]?.notification;
   if (winning === undefined) {
-    const objections =
-      votes.length > 0 ? [`Board ${leader} is the leader but received no vote.`] : [];
+    const objections = votes.length > 0 ? [`Board ${leader} won without a vote.`] : [];
     return findingOf(0, objections, '');
   }
   const voters = new Set([leader, ...support.map(({ from }) => from)]);

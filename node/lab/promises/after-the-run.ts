@@ -1,6 +1,4 @@
-/**
- * Guarantees that are checked after the last repair, using the boards' trees, journals and logs.
- */
+/** Guarantees that are checked after the last repair, from the boards' trees, journals and logs. */
 import type { DataAndStat } from '../../client/zookeeper-client.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -173,8 +171,7 @@ export function noCrash(
   { boards, endings, faults }: Scene,
   falsified: readonly number[] = [],
 ): Finding {
-  if (boards.kind === 'real')
-    return notTried('the lab cannot monitor the processes on real boards');
+  if (boards.kind === 'real') return notTried('the lab cannot see processes on real boards');
   const crash = endings.find(
     ({ sid, how, atMs }) =>
       !(how === ExitCode.diverged && falsified.includes(sid)) &&

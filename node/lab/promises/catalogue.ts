@@ -43,7 +43,7 @@ export function promisesNamed(
   if (promise !== undefined) return [promise];
   throw new Mistake(
     `${quote(sentence)} is not a guarantee of this workload; ` +
-      `${suggestion(sentence, [USUAL, ...known])}`,
+      suggestion(sentence, [USUAL, ...known]),
   );
 }
 

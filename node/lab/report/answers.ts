@@ -157,8 +157,7 @@ function whoWaited(record: RunRecord): Answer {
     wait && `${wait.name} waited from ${period(wait)}`,
     gap && `all writes stalled for ${duration(lengthOf(gap))}, at ${moment(gap.atMs)}`,
     medianMs !== undefined && `the median latency was ${duration(medianMs)}`,
-    unanswered > 0 &&
-      `${counted(unanswered, 'request')} got no response, which does not count as data loss`,
+    unanswered > 0 && `${counted(unanswered, 'request')} got no response; that is not data loss`,
   ].flatMap((text) => (text ? sentence(text) : []));
   // Name the client: one on a dead board may wait a long time while all others continue.
   const most = wait ? `${duration(lengthOf(wait))} (${wait.name})` : duration(longestMs);

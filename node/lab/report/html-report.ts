@@ -31,13 +31,11 @@ const GAPS_MAX = 10;
 
 const TERMS: Readonly<Record<string, string>> = {
   Board: 'One computer in the cluster. It runs a Picket server, which stores a copy of all data.',
-  Leader:
-    'The board that orders all writes. The others follow it and elect a new leader if it fails.',
+  Leader: 'The board that orders all writes. If it fails, the others elect a new leader.',
   Epoch: 'The term of one leader. Each new leader starts an epoch with a higher number.',
   Quorum: 'A majority of the voting boards, required for every decision. Observers do not vote.',
-  Client: 'A program that reads and writes through one board, and switches to another if it fails.',
-  Acknowledged:
-    'The client received confirmation that its write is stored. Such a write must never be lost.',
+  Client: 'A program that reads and writes through one board, or another if that one fails.',
+  Acknowledged: 'Confirmed to the client as stored. An acknowledged write must never be lost.',
   'Znode, zxid':
     'A znode is one node in the data tree. A zxid identifies a write by epoch and counter.',
   Journal: 'The log of all writes, which each board stores on its disk.',
@@ -145,8 +143,7 @@ function gapsSection(record: RunRecord): Content {
     return [duration(lengthOf(gap)), period(gap), during.map(storyLine).join(' ') || 'none'];
   });
   const caption =
-    `Periods of ${duration(WAIT_MS_MIN)} or more in which clients were waiting and no write ` +
-    'completed' +
+    `Periods of ${duration(WAIT_MS_MIN)} or more in which clients waited and no write completed` +
     (gaps.length > GAPS_MAX ? `: the ${GAPS_MAX} longest of ${gaps.length}.` : '.');
   const columns = ['Length', 'When', 'Active faults'];
   return rows.length > 0 && section('Gaps', caption, card(table(columns, rows)));

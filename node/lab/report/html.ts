@@ -1,7 +1,4 @@
-/**
- * A template tag for HTML. It escapes every interpolated value, except the results of other `html`
- * templates.
- */
+/** A template tag for HTML that escapes every interpolated value except nested `html` results. */
 import { printableLines } from '../../core/printable.ts';
 
 export interface Html {

@@ -105,7 +105,5 @@ async function connect(
   )
     return client;
   await client.close();
-  throw new BoardsError(
-    `${name} could not open a session on ${boardsText(chosen.map(({ sid }) => sid))}`,
-  );
+  throw new BoardsError(`${name} got no session from ${boardsText(chosen.map(({ sid }) => sid))}`);
 }

@@ -144,7 +144,7 @@ export function parseAction(
   if (boards.length === 0) {
     throw new Mistake(
       `${quote(sentence)} is not a step of this model; ` +
-        `${suggestion(sentence, ['wait 2s', ...own])}`,
+        suggestion(sentence, ['wait 2s', ...own]),
     );
   }
   const type = FIXED_SENTENCES.find((fixed) => fixed === sentence);
@@ -174,20 +174,16 @@ function parseFault(
     throw new Mistake(`board ${twice} is on both sides of the cut; list it on one side only`);
   }
   if (REPAIR.test(deed)) {
-    const remedy =
-      'to repair a fault, give it a duration such as "for 3s", or write "repair everything"';
-    throw new Mistake(`${quote(deed)} is not a valid step; ${remedy}`);
+    const remedy = 'to end a fault, add a duration such as "for 3s", or write "repair everything"';
+    throw new Mistake(`${quote(deed)} is not a step; ${remedy}`);
   }
   const meant = correctedStep(deed) ?? correctedStep(sentence);
-  if (meant !== undefined)
-    throw new Mistake(`${quote(deed)} is not a valid step; ${didYouMean(meant)}`);
+  if (meant !== undefined) throw new Mistake(`${quote(deed)} is not a step; ${didYouMean(meant)}`);
   // Put the user's target into the examples, so that the suggestion can be pasted as is.
   const [who = 'the leader'] =
     /board \d+|a follower|any board|that board|all boards/.exec(deed) ?? [];
   const examples = STEP_EXAMPLES.map((example) => example.replace('the leader', who));
-  throw new Mistake(
-    `${quote(deed)} is not a valid step; ${suggestion(deed, [...examples, ...own])}`,
-  );
+  throw new Mistake(`${quote(deed)} is not a step; ${suggestion(deed, [...examples, ...own])}`);
 }
 
 /** The step with one typo corrected. Its targets and amounts are left unchanged. */

@@ -20,14 +20,13 @@ export function parseTime(text: string): number {
   const [, unitMs] = UNITS.find(([name]) => name.test(unit)) ?? [];
   if (unitMs !== undefined) return Math.round(Number(count) * unitMs);
   throw new Mistake(
-    `${quote(text)} is not a duration; write a number and unit, like 500ms, 1.5s or 2m`,
+    `${quote(text)} is not a duration; use number and unit, like 500ms, 1.5s or 2m`,
   );
 }
 
 export function parseTimeRange(text: string): TimeRange {
   const [, from = text, to = from] = /^(.+?) to (.+)$/.exec(text) ?? [];
   const [minMs, maxMs] = [parseTime(from), parseTime(to)];
-  if (minMs > maxMs)
-    throw new Mistake(`the range ${quote(text)} is reversed; write "${to} to ${from}"`);
+  if (minMs > maxMs) throw new Mistake(`${quote(text)} is reversed; write "${to} to ${from}"`);
   return { minMs, maxMs };
 }

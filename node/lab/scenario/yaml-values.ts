@@ -1,7 +1,4 @@
-/**
- * Reads YAML values with their line numbers. Errors are collected, so that all of them can be
- * reported together.
- */
+/** Reads YAML values with their line numbers, and collects errors to report them together. */
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import { plainPunctuation } from '../../config/written-text.ts';
 import { Mistake, quote } from './mistake.ts';

@@ -11,9 +11,7 @@ const STICKY = 0o1000;
 /** The parent of all run directories. As root, throws if another user could replace them. */
 export function runsDirectory(): string {
   if (!fs.existsSync(os.tmpdir())) {
-    throw new BoardsError(
-      `the directory ${os.tmpdir()} does not exist: set TMPDIR to one that does`,
-    );
+    throw new BoardsError(`${os.tmpdir()} does not exist: set TMPDIR to a directory`);
   }
   const directory = fs.realpathSync(os.tmpdir());
   if (process.getuid?.() !== 0) return directory;

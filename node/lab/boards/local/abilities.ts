@@ -38,8 +38,7 @@ function obstacleTo(
   options: BoardsOptions,
 ): string | undefined {
   const { kind } = fault;
-  if (!CAN_FREEZE && NEED_SIGNALS.includes(kind))
-    return 'on Windows, the lab can kill a process but cannot send it other signals';
+  if (!CAN_FREEZE && NEED_SIGNALS.includes(kind)) return 'Windows lacks the required signals';
   if (kind === 'stop') return programMissing(fault.change?.program, options);
   const needsPreload =
     NEED_PRELOAD.includes(kind) || (kind === 'readOnlyCard' && options.kind === 'processes');

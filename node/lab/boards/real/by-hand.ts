@@ -62,8 +62,7 @@ export class ByHand implements Switcher {
       this.remindOf(kind, wrong);
       if (awake.length === 0 && wrong.length === 0) return timesOf(boards, meant, enterMs);
       if (awake.length === 0) {
-        // The scenario's guarantees do not cover this extra fault, and clients have already seen
-        // it.
+        // The scenario's guarantees do not cover this fault, and clients have already seen it.
         const remedy = 'restore it if it was the wrong board, and run the scenario again';
         throw new BoardsError(`no response from ${namesOf(wrong)} either: ${remedy}`);
       }

@@ -45,10 +45,7 @@ export class ByRelay implements Switcher {
     const why = this.obstacleTo(sids, away);
     if (why !== undefined) return { can: 'not', why };
     if (sids.length <= 1) return { can: 'fully' };
-    return {
-      can: 'partly',
-      why: 'picket power switches the boards one at a time, not simultaneously',
-    };
+    return { can: 'partly', why: 'picket power switches the boards one at a time' };
   }
 
   async takeAway(_kind: Outage, boards: readonly Board[]): Promise<SwitchTimes> {
@@ -104,8 +101,6 @@ function configOf(file: string, boards: readonly InspectedBoard[]): PeerConfig {
     own.client.port === config.clientPort &&
     servers.every(({ sid, host }) => own.members.get(sid) === host);
   if (isSame) return config;
-  const remedy = 'run the lab on one of those boards, with its zoo.cfg';
-  throw new BoardsError(
-    `${file} belongs to a different ensemble than the specified boards: ${remedy}`,
-  );
+  const remedy = 'run the lab on one of the specified boards, with its zoo.cfg';
+  throw new BoardsError(`${file} belongs to a different ensemble: ${remedy}`);
 }

@@ -33,8 +33,7 @@ export function listedBoards(from: RealOptions['from']): ListedBoard[] {
 }
 
 function addressesIn(text: string): readonly HostPort[] {
-  if (text.includes('/'))
-    throw new BoardsError(`${text} contains a path: write host:port,host:port`);
+  if (text.includes('/')) throw new BoardsError(`${text} has a path: write host:port,host:port`);
   try {
     return parseConnectString(text).hosts;
   } catch (error) {

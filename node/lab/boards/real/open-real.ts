@@ -20,8 +20,7 @@ import { RealBoards } from './real-boards.ts';
 const PACE_KEYS = ['tickTime', 'initLimit', 'syncLimit'];
 
 export async function openReal({ real, layout }: BoardsOptions): Promise<Boards> {
-  if (real === undefined)
-    throw new BoardsError('specify the boards with --inventory or --addresses');
+  if (real === undefined) throw new BoardsError('list the boards with --inventory or --addresses');
   if (layout.boards.some(({ program = 'this', servers }) => program !== 'this' || servers)) {
     throw new LayoutError('the lab cannot change the software or the server list of a real board');
   }

@@ -22,12 +22,10 @@ export async function takePulse(
     const isLast = isOver(pulse);
     const askedMs = performance.now();
     const answers = await isHeard(board);
-    // A server that times out waiting for a leader closes its connections, so one failed probe is
-    // not conclusive.
+    // One failed probe is inconclusive: a server drops connections when its leader wait times out.
     const isSure = answers || pulse?.answers === false;
     if (pulse?.answers !== answers) {
-      // The board went offline between two probes. Use the earlier time, so that the fault precedes
-      // its effects.
+      // It failed between two probes. Use the earlier time, so the fault precedes its effects.
       const silentMs = pulse === undefined ? askedMs : askedMs - EVERY_MS;
       pulse = { board, answers, sinceMs: answers ? performance.now() : silentMs };
     }

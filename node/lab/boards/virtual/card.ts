@@ -12,9 +12,7 @@ const SIZE = '256M';
 /** The loop device is freed with the mount. */
 const MOUNT = 'mount -o loop,errors=remount-ro "$1" "$2"';
 const UNMOUNT = 'umount "$2"';
-/**
- * Guard: without a mounted card, the directory is on the local disk, which must not be shut down.
- */
+/** Without a mounted card, the directory is on the local disk, which must not be shut down. */
 const ONLY_A_CARD =
   '(stat $ARGV[0])[0] != (stat dirname $ARGV[0])[0] or die "no card is mounted on $ARGV[0]\\n";';
 /** FS_IOC_SHUTDOWN, without a final flush of the file system journal. */

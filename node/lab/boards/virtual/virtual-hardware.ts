@@ -90,15 +90,11 @@ export class VirtualHardware implements Hardware {
     this.gateway?.kill('SIGKILL');
   }
 
-  /**
-   * After the gateway exits, its pid may be reused by a process whose network we must not touch.
-   */
+  /** Throws after the gateway exits, because an unrelated process may have reused its pid. */
   private get gatewayPid(): number {
     const { pid, exitCode, signalCode } = this.gateway ?? {};
     if (pid !== undefined && exitCode === null && signalCode === null) return pid;
-    throw new BoardsError(
-      'the gateway process of the virtual boards has exited: run the lab again',
-    );
+    throw new BoardsError('the network gateway process has exited: run the lab again');
   }
 
   /** Resolves to a function that exposes a board's port on the local loopback address. */
