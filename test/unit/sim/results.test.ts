@@ -105,7 +105,7 @@ test('a read of what is not in the tree of its zxid is seen', () => {
   const late = new Bench();
   const exists = late.told.ask(late.two, { type: OpCode.exists, path: '/a', watch: false }, 3);
   late.told.answer(exists, zxidOf(3), ErrorCode.noNode, 4);
-  assert.throws(() => late.check(), /failed for a znode that exists/);
+  assert.throws(() => late.check(), /failed for an existing znode/);
 
   const other = new Bench();
   const data = other.told.ask(other.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
