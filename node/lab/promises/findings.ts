@@ -1,10 +1,11 @@
-/** Makes findings, and the evidence that several of them share. */
+/** Constructors for findings, and helpers for their evidence. */
 import type { Boards } from '../boards/boards.ts';
 import { Violation } from '../checkers/violation.ts';
 import type { Finding } from '../record.ts';
 import { sentence } from '../report/words.ts';
 
 const EVIDENCE_MAX = 8;
+const OBJECTIONS_MAX = 10;
 const COMMON_FIELDS = ['level', 'time', 'pid', 'hostname', 'sid'];
 const LOG_LINES = 3;
 const LOG_LINE_MAX = 500;
@@ -22,7 +23,18 @@ export function broken(evidence: readonly string[], atMs?: number): Finding {
   return { verdict: 'broken', evidence: shortened(evidence), ...when };
 }
 
-/** The finding if a checker objects, else null. */
+/** The verdict for a list of violations. If no items were `checked`, it is `not tried`. */
+export function findingOf(checked: number, objections: readonly string[], proof: string): Finding {
+  if (objections.length > 0) {
+    const more = objections.length - OBJECTIONS_MAX;
+    const rest = more > 0 ? [`And ${more} more.`] : [];
+    return { verdict: 'broken', evidence: [...objections.slice(0, OBJECTIONS_MAX), ...rest] };
+  }
+  if (checked === 0) return notTried('Nothing in this run exercised this guarantee.');
+  return { verdict: 'held', evidence: [proof] };
+}
+
+/** Runs a checker. Returns a `broken` finding if it throws a Violation, else null. */
 export function objection(check: () => void): Finding | null {
   try {
     check();
@@ -33,7 +45,7 @@ export function objection(check: () => void): Finding | null {
   }
 }
 
-/** The end of a peer's log, where it can be read. */
+/** The last lines of a server's log, if it is readable. */
 export function logLines(boards: Boards, sid: number): string[] {
   const log = boards.log(sid, LOG_LINES);
   return 'value' in log
@@ -44,7 +56,7 @@ export function logLines(boards: Boards, sid: number): string[] {
     : [];
 }
 
-/** Picket logs JSON. Its message comes first here, and the fields that every line has are left out. */
+/** Formats a JSON log line: the message first, then the fields, without the common ones. */
 function readable(line: string): string {
   try {
     const { msg, ...fields } = JSON.parse(line);
@@ -59,6 +71,6 @@ function shortened(evidence: readonly string[]): string[] {
   const more = evidence.length - EVIDENCE_MAX;
   return [
     ...evidence.slice(0, EVIDENCE_MAX),
-    ...(more > 0 ? [`${more} more lines are left out`] : []),
+    ...(more > 0 ? [`${more} more lines are omitted`] : []),
   ].map(sentence);
 }

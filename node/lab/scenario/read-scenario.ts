@@ -1,14 +1,21 @@
-/** Reads a scenario file. Every mistake in it is named, with its line and a remedy. */
+/** Finds and parses scenario files. Reports every error with its line number and a remedy. */
+import fs from 'node:fs';
 import path from 'node:path';
 import { templateIn } from '../../config/near-misses.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
 import type { BoardPlan } from '../boards/boards.ts';
 import { BUSY, MIXED } from '../clients/mixed-workload.ts';
-import { COURSE_WORKLOADS } from '../course/workloads.ts';
+import { DIGESTS } from '../course/digests.ts';
+import { ELECTION } from '../course/election.ts';
+import { GENERALS } from '../course/generals.ts';
+import { QUORUM } from '../course/quorum.ts';
+import { REGISTRY } from '../course/registry.ts';
+import { STATE_MACHINE } from '../course/state-machine.ts';
+import { VECTOR } from '../course/vector.ts';
 import { Promised, promisesNamed, USUAL } from '../promises/catalogue.ts';
 import { ToClients } from '../promises/to-clients.ts';
 import type { Workload } from '../workload.ts';
-import { Mistake, quote, suggestion } from './mistake.ts';
+import { didYouMean, Mistake, quote, suggestion } from './mistake.ts';
 import { sizeOf } from './plan.ts';
 import { LAYOUT_KEYS, readLayout } from './read-layout.ts';
 import type { Action, FaultStep, Scenario, Step } from './scenario.ts';
@@ -27,18 +34,48 @@ export const SCENARIO_KEYS = [
   'must break',
 ];
 
-const WORKLOADS = [MIXED, BUSY, ...COURSE_WORKLOADS];
+const WORKLOADS = [
+  MIXED,
+  BUSY,
+  VECTOR,
+  STATE_MACHINE,
+  QUORUM,
+  ELECTION,
+  GENERALS,
+  DIGESTS,
+  REGISTRY,
+];
 const FILE_BYTES_MAX = 64 * 1024;
 const CLIENTS_MAX = 16;
 const STEPS_MAX = 1000;
 const MINUTES_MAX = 30;
 
-/** The message is for the user, and has a line for each mistake. */
+/** The message is shown to the user and has one line per error. */
 export class ScenarioError extends Error {}
 
 /** Throws ScenarioError or WrittenFileError. */
 export function readScenario(file: string): Scenario {
   return parseScenario(file, readWrittenFile(file, FILE_BYTES_MAX).text);
+}
+
+export function namesIn(folder: string): string[] {
+  return fs
+    .readdirSync(folder)
+    .filter((file) => file.endsWith('.yaml'))
+    .map((file) => path.parse(file).name)
+    .sort();
+}
+
+/** Takes the name of a scenario in `folder`, or a path. Throws like `readScenario`. */
+export function findScenario(folder: string, nameOrFile: string): Scenario {
+  const names = namesIn(folder);
+  if (names.includes(nameOrFile)) return readScenario(path.join(folder, `${nameOrFile}.yaml`));
+  if (/[./\\]/.test(nameOrFile) || fs.existsSync(nameOrFile)) return readScenario(nameOrFile);
+  const file = [`${nameOrFile}.yaml`, `${nameOrFile}.yml`].find((it) => fs.existsSync(it));
+  throw new ScenarioError(
+    `${quote(nameOrFile)} is neither a scenario nor a file; ` +
+      (file === undefined ? suggestion(nameOrFile, names) : didYouMean(file)),
+  );
 }
 
 export function parseScenario(file: string, text: string): Scenario {
@@ -49,7 +86,7 @@ export function parseScenario(file: string, text: string): Scenario {
   const mistakes = yaml.mistakes.sort((a, b) => a.line - b.line);
   const lines = text.split('\n');
   const said = mistakes.map((it) => {
-    // Single braces and brackets belong to YAML.
+    // Single braces and brackets are YAML syntax, not template placeholders.
     const template = templateIn(/(\{\{|\$\{).*/.exec(lines[it.line - 1] ?? '')?.[0] ?? '');
     return `${file}:${it.line}: ${template ?? it.text}`;
   });
@@ -61,10 +98,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   const workload = yaml.read(keys.get('workload'), workloadOf) ?? MIXED;
   for (const [key, value] of keys) {
     if (!SCENARIO_KEYS.includes(key))
-      yaml.refuse(
-        value,
-        `${quote(key)} is no key of a scenario; ${suggestion(key, SCENARIO_KEYS)}`,
-      );
+      yaml.refuse(value, `${quote(key)} is not a scenario key; ${suggestion(key, SCENARIO_KEYS)}`);
     else if (workload.isModel && LAYOUT_KEYS.includes(key))
       yaml.refuse(
         value,
@@ -72,12 +106,9 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
       );
   }
   if (!keys.has('steps') && !workload.isModel && yaml.mistakes.length === 0) {
-    yaml.refuse(
-      yaml.root,
-      'nothing happens in this scenario; add "steps: unplug the leader for 3s"',
-    );
+    yaml.refuse(yaml.root, 'this scenario has no steps; add "steps: unplug the leader for 3s"');
   }
-  const { boards, config } = workload.isModel ? { boards: [], config: {} } : readLayout(yaml, keys);
+  const { boards, config = {} } = workload.isModel ? { boards: [] } : readLayout(yaml, keys);
   yaml.read(keys.get('workload'), () => {
     const needed = workload.needs?.(
       boards.map(({ isObserver = false }, index) => ({ sid: index + 1, isObserver })),
@@ -90,7 +121,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
   yaml.read(keys.get('steps'), () => {
     const { count, ms } = sizeOf(steps, boards.length);
     if (count > STEPS_MAX)
-      throw new Mistake(`these are more than ${STEPS_MAX} steps; repeat them less often`);
+      throw new Mistake(`the scenario has more than ${STEPS_MAX} steps; use fewer repetitions`);
     if (ms > MINUTES_MAX * 60_000)
       throw new Mistake(`the steps take more than ${MINUTES_MAX} minutes; shorten them`);
   });
@@ -99,11 +130,7 @@ function scenarioOf(yaml: YamlValues, name: string, text: string): Scenario {
     title: yaml.read(keys.get('title'), textOf) ?? name,
     lesson: yaml.read(keys.get('lesson'), textOf) ?? '',
     text,
-    layout: {
-      boards,
-      config: { ...workload.settings, ...config },
-      portKeys: workload.portKeys ?? [],
-    },
+    layout: { boards, config, portKeys: workload.portKeys ?? [] },
     clients:
       yaml.read(keys.get('clients'), (value) =>
         countOf(sentenceOf(value), '"clients"', CLIENTS_MAX),
@@ -120,7 +147,7 @@ function workloadOf(value: Value): Workload {
   const workload = WORKLOADS.find((known) => known.name === name);
   if (workload !== undefined) return workload;
   throw new Mistake(
-    `${quote(name)} is no workload; ${suggestion(
+    `${quote(name)} is not a workload; ${suggestion(
       name,
       WORKLOADS.map((known) => known.name),
     )}`,
@@ -141,14 +168,14 @@ function promisesOf(
       const sentence = sentenceOf(value);
       const named = promisesNamed(sentence, workload);
       if (sentence === USUAL || !named.some((promise) => broken.includes(promise))) return named;
-      throw new Mistake(`${quote(sentence)} is under "must break" too; keep one of the two`);
+      throw new Mistake(`${quote(sentence)} is also listed under "must break"; remove one entry`);
     })
     .flat();
   const all = new Set([
     ...(keys.has('must hold') ? held : promisesNamed(USUAL, workload)),
     ...broken,
   ]);
-  // Where a power cut is only a kill, the report has to say that this part was not tried.
+  // If a power cut is emulated by a kill, the report must show that this was not tested.
   const { nothingLost } = ToClients;
   if (hasPowerCut && all.has(nothingLost) && !broken.includes(nothingLost))
     all.add(Promised.powerCut);
@@ -163,7 +190,7 @@ class StepReader {
   private readonly yaml: YamlValues;
   private readonly boards: readonly BoardPlan[];
   private readonly workload: Workload;
-  /** "That board" needs an earlier step that names one. */
+  /** "That board" requires an earlier step that specifies a board. */
   private isBoardNamed = false;
 
   constructor(yaml: YamlValues, boards: readonly BoardPlan[], workload: Workload) {
@@ -187,10 +214,10 @@ class StepReader {
     const step = this.action(value);
     if (step.type !== 'fault' || step.time !== undefined)
       throw new Mistake(
-        'only faults without a time can be there from the start; move this to "steps"',
+        '"from the start" allows only faults without a duration; move this to "steps"',
       );
     if (/leader|follower|observer/.test(step.sentence))
-      throw new Mistake('no board has a role before the start; name boards by number');
+      throw new Mistake('boards have no roles before the start; list them by number');
     return step;
   }
 
@@ -203,11 +230,11 @@ class StepReader {
       return {
         type: 'repeat',
         steps: this.steps(body),
-        times: countOf(times, 'the number of times', STEPS_MAX),
+        times: countOf(times, 'the repeat count', STEPS_MAX),
       };
     throw new Mistake(
-      `${quote(head)} takes no colon; write a step as one sentence, ` +
-        'or begin a block with "3 times:", "one of:" or "for each board:"',
+      `${quote(head)} takes no colon; write a step as one sentence, or start a block with "3 ` +
+        'times:", "one of:" or "for each board:"',
     );
   }
 
@@ -217,7 +244,7 @@ class StepReader {
     const unclear = step.target.find((part) => part === 'that board' || part === 'the others');
     if (unclear !== undefined && !this.isBoardNamed && this.yaml.mistakes.length === 0) {
       throw new Mistake(
-        `no earlier step names a board, so "${unclear}" is unclear; name the board`,
+        `no earlier step specifies a board, so "${unclear}" is ambiguous; specify the board`,
       );
     }
     this.isBoardNamed = true;
