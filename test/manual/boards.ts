@@ -1,8 +1,7 @@
 /**
- * Boards for the commands of the manual: each has a network namespace with an address and a name of
- * its own, and its own /etc and /var, so that commands run there as they are printed. Nothing
- * outside is touched, and no namespace has a way out. The tools that this needs are Linux's; it
- * runs in a process namespace that ends with all that was started in it.
+ * Virtual boards for the manual's commands. Each has its own network namespace, address, host name,
+ * /etc and /var, so commands run exactly as printed. The boards are isolated from the machine and
+ * its network. Linux only; the caller's pid namespace cleans up every process.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -10,18 +9,18 @@ import path from 'node:path';
 import { endWithUs, Program, until } from '../helpers/system/processes.ts';
 import { command } from '../helpers/system/system-commands.ts';
 
-/** Three, and two that join them. */
+/** Three initial boards, and two that are added later. */
 const BOARDS = 5;
 const SETTLE_MS = 30_000;
 
-/** What a board has and a test machine may not, or does not have for a test. */
+/** Stubs for tools that the test machine lacks or that a test must not run. */
 const TOOLS: Readonly<Record<string, string>> = {
   sudo: 'exec "$@"',
-  // The service of docs/ensemble.md. A start is over when the peer serves, or has ended.
+  // Emulates the service in docs/ensemble.md. `start` returns when the server serves or exits.
   systemctl: `
 pid=$(cat /var/lib/picket.pid 2>/dev/null)
 if [ "$1" != start ] && [ -n "$pid" ]; then
-  # Nobody waits for it, so it stays in the table of processes, without its program.
+  # The process is never reaped, so wait until it becomes a zombie.
   kill "$pid" && while readlink /proc/$pid/exe >/dev/null; do sleep 0.05; done
 fi
 [ "$1" = stop ] && exit
@@ -31,7 +30,7 @@ until echo srvr | nc localhost 2181 2>/dev/null | grep -q Mode; do
   readlink /proc/$!/exe >/dev/null || { cat /var/log/picket.log; exit 1; }
   sleep 0.05
 done`,
-  // What they would build or fetch is there.
+  // Everything is already built and installed.
   npm: '[ "$1" = start ] && exec picket up; exit 0',
   npx: 'exec "$@"',
   nc: `exec node -e '
@@ -46,7 +45,7 @@ export class Boards {
   private readonly path: string;
   private readonly pids: number[] = [];
 
-  /** `dir` is empty and the caller's; `picket` is the command that the package installs. */
+  /** `dir` is an empty directory that the caller owns; `picket` is the path of the command. */
   static async make(dir: string, picket: string): Promise<Boards> {
     const boards = new Boards(dir, picket);
     command('ip', 'link', 'add', 'bridge', 'type', 'bridge', 'forward_delay', '0');
@@ -67,12 +66,12 @@ export class Boards {
     this.path = `${bin}:${path.dirname(process.execPath)}:${PATH}`;
   }
 
-  /** Where commands run; the same for all boards. */
+  /** The working directory, shared by all boards. */
   get home(): string {
     return path.join(this.dir, 'home');
   }
 
-  /** /var/backups of every board: what is copied there on one is there on all. */
+  /** Mounted as /var/backups on every board, so they share its files. */
   private get backups(): string {
     return path.join(this.dir, 'backups');
   }
@@ -81,15 +80,15 @@ export class Boards {
     return Array.from({ length: BOARDS }, (_, i) => i + 1);
   }
 
-  /** The name under which a board sees `file`, which begins with /etc or /var. */
+  /** The real path of a board's `file`, which must be under /etc or /var. */
   fileOn(sid: number, file: string): string {
     return path.join(this.dir, `board${sid}`, file);
   }
 
-  /** Commands for bash, on a board; they end at the first that fails. */
+  /** Runs a bash script on a board, stopping at the first failed command. */
   run(sid: number, script: string): Program {
     const inside = [`--target=${this.pids[sid - 1]}`, '--net', '--mount', '--uts'];
-    // To enter a mount namespace leads to its root.
+    // Entering a mount namespace resets the working directory.
     const shell = ['bash', '-e', '-o', 'pipefail', '-c', `cd\n${script}`];
     const env = { PATH: this.path, HOME: this.home, PICKET_LOG_LEVEL: 'info' };
     return new Program('nsenter', [...inside, ...shell], { env });
@@ -104,7 +103,7 @@ export class Boards {
     await until('the namespaces of a board', SETTLE_MS, () => {
       return fs.readlinkSync(`/proc/${pid}/ns/uts`) !== ours;
     });
-    this.fill(sid);
+    this.createFiles(sid);
     const [port, address] = [`v${sid}`, `10.77.1.${sid}/24`];
     command('ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', `${pid}`);
     command('ip', 'link', 'set', port, 'master', 'bridge', 'up');
@@ -121,7 +120,7 @@ export class Boards {
     await this.run(sid, setUp.join('\n')).succeeded(SETTLE_MS);
   }
 
-  private fill(sid: number): void {
+  private createFiles(sid: number): void {
     for (const folder of [
       'etc/picket',
       'etc/ssl',
@@ -132,7 +131,7 @@ export class Boards {
     ]) {
       fs.mkdirSync(this.fileOn(sid, folder), { recursive: true });
     }
-    // Programs look there for users and for each other.
+    // Programs need these to resolve users and commands.
     for (const name of ['passwd', 'group', 'nsswitch.conf', 'alternatives']) {
       const from = path.join('/etc', name);
       const to = this.fileOn(sid, `etc/${name}`);

@@ -1,6 +1,6 @@
 /**
- * Every command of the manual that can run does, in the order in which it is printed, on boards in
- * namespaces of their own. Needs Linux's namespaces, and the programs that the manual calls.
+ * Runs the manual's commands in order on virtual boards. Requires Linux namespaces and the programs
+ * that the manual uses.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -14,23 +14,23 @@ import { blocksOf, ON_SYSTEMD, pages, SETTING_UP } from './pages.ts';
 const INSIDE = path.join(import.meta.dirname, 'inside.js');
 const TIMEOUT_MS = 300_000;
 const isRoot = process.getuid?.() === 0;
-/** A user becomes root in a namespace where the kernel lets him. */
+/** Other users become root through a user namespace, if the kernel allows it. */
 const NAMESPACES = [
   ...(isRoot ? [] : ['--user', '--map-root-user']),
   ...['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'],
 ];
 
-/** What the manual calls beside Picket, with the Debian package of each. */
+/** Other programs that the manual uses, and their Debian packages. */
 const PROGRAMS = { ip: 'iproute2', curl: 'curl', openssl: 'openssl' };
 
-/** Why no command can run here; undefined where they can. */
+/** The reason to skip the suite, or undefined if it can run. */
 function missing(): string | undefined {
   const programs = Object.entries(PROGRAMS).filter(([name]) => spawnSync(name).error !== undefined);
   const software = [SOFTWARE.mosquitto, SOFTWARE.kazoo].filter((it) => !it.isPresent());
   const packages = [...programs.map(([, name]) => name), ...software.flatMap((it) => it.packages)];
   if (packages.length > 0) return `apt-get install ${packages.join(' ')}`;
   const { status } = spawnSync('unshare', [...NAMESPACES, 'ip', 'link']);
-  return status === 0 ? undefined : 'this system has no namespaces for us';
+  return status === 0 ? undefined : 'namespaces are not available';
 }
 
 const withCommands = pages()
@@ -39,13 +39,13 @@ const withCommands = pages()
     return blocksOf(page).some(({ language, note }) => language === 'sh' && !/^not run/.test(note));
   })
   .map(({ name }) => name);
-/** Those about an ensemble that works share one. */
+/** Pages that assume a running ensemble share one. */
 const together = withCommands.filter((name) => !SETTING_UP.includes(name));
 
-/** Each has an ensemble of its own, and waits for it more than it works. */
+/** Each test has its own ensemble and mostly waits, so two can run concurrently. */
 const options = { skip: missing() ?? false, concurrency: 2 };
 
-describe('the commands of the manual', options, () => {
+describe("the manual's commands", options, () => {
   for (const names of [...SETTING_UP.map((name) => [name]), together]) {
     it(`run as printed in ${names.join(', ')}`, { timeout: TIMEOUT_MS }, async () => {
       const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-manual-'));

@@ -1,7 +1,6 @@
 /**
- * What runs in the namespaces of commands.test.ts: `inside.js DIR PAGE...` runs the commands of
- * these pages in their order, as somebody would who reads them from top to bottom, and compares
- * what they print with what the pages say.
+ * Runs inside the namespaces created by commands.test.ts. `inside.js DIR PAGE...` executes each
+ * page's commands from top to bottom and compares their output with the page's `text` blocks.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -13,16 +12,16 @@ import { Boards } from './boards.ts';
 import { type Block, blocksOf, boardsOf, patternOf, SETTING_UP } from './pages.ts';
 
 const TIMEOUT_MS = 60_000;
-/** Programs that a reader leaves running, and what they print when they are ready. */
-const STAYING: ReadonlyArray<readonly [command: RegExp, isReady: RegExp]> = [
+/** Commands that keep running, and the output that shows they are ready. */
+const LONG_RUNNING: ReadonlyArray<readonly [command: RegExp, isReady: RegExp]> = [
   [/^npm start/m, /Stop all/],
   [/^mosquitto_sub/m, /(?:)/],
 ];
-/** It would rather be another user, whom a namespace may not have. */
+/** Mosquitto must stay root, because its default user may not be mapped in the namespace. */
 const BROKER = 'listener 1883\nallow_anonymous true\nuser root\n';
 
-/** A page's commands, and what they have printed since the last block that says what they do. */
-class Reading {
+/** Runs one page's blocks and collects their output. */
+class PageRunner {
   private readonly boards: Boards;
   private running: Program[] = [];
 
@@ -30,24 +29,24 @@ class Reading {
     this.boards = boards;
   }
 
-  async read(block: Block): Promise<void> {
+  async run(block: Block): Promise<void> {
     if (block.language === 'text') return await this.expect(block);
     if (block.language === 'python') {
       await this.finish(this.boards.run(1, `/usr/bin/python3 -c ${quoted(block.text)}`));
     }
     if (block.language !== 'sh' || block.note.startsWith('not run')) return;
     const programs = boardsOf(block).map((sid) => {
-      return this.boards.run(sid, this.asTyped(block.text, sid));
+      return this.boards.run(sid, this.substitute(block.text, sid));
     });
-    const [, isReady] = STAYING.find(([command]) => command.test(block.text)) ?? [];
+    const [, isReady] = LONG_RUNNING.find(([command]) => command.test(block.text)) ?? [];
     for (const program of programs) {
       if (isReady === undefined) await this.finish(program);
-      else await this.stays(program, isReady);
+      else await this.waitUntilReady(program, isReady);
     }
   }
 
-  /** Each board's own number, and the process id that `picket up` has printed. */
-  private asTyped(text: string, sid: number): string {
+  /** Substitutes the board's server id, and the pid that `picket up` printed. */
+  private substitute(text: string, sid: number): string {
     const [, pid = 'PID'] = /kill -9 (\d+)/.exec(this.output) ?? [];
     return text.replace(/(echo|--sid) 1\b/g, `$1 ${sid}`).replace(/\bPID\b/, pid);
   }
@@ -57,7 +56,7 @@ class Reading {
     await program.succeeded(TIMEOUT_MS);
   }
 
-  private async stays(program: Program, isReady: RegExp): Promise<void> {
+  private async waitUntilReady(program: Program, isReady: RegExp): Promise<void> {
     this.running.push(program);
     await program.waitFor(isReady, TIMEOUT_MS);
   }
@@ -68,11 +67,11 @@ class Reading {
 
   private async expect({ text }: Block): Promise<void> {
     const pattern = patternOf(text);
-    await until(`${pattern} in what was printed`, TIMEOUT_MS, () =>
-      pattern.test(this.output),
-    ).catch((error: Error) => {
-      throw new Error(`${error.message}:\n${this.output}`);
-    });
+    await until(`${pattern} in the output`, TIMEOUT_MS, () => pattern.test(this.output)).catch(
+      (error: Error) => {
+        throw new Error(`${error.message}:\n${this.output}`);
+      },
+    );
   }
 }
 
@@ -80,7 +79,7 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** The example of docs/configuration.md, with what this page adds to it. */
+/** The example in docs/configuration.md, plus the settings in `blocks`. */
 function configFor(blocks: readonly Block[]): string {
   const isConfig = ({ language }: Block): boolean => language === 'properties';
   const example = blocksOf(readFile('docs/configuration.md')).find(isConfig)?.text ?? '';
@@ -88,8 +87,8 @@ function configFor(blocks: readonly Block[]): string {
   return [example, ...added.filter((text) => text !== example)].join('');
 }
 
-/** A ZooKeeper that has been stopped, with its configuration, on every board. */
-function leaveZooKeeper(boards: Boards): void {
+/** Creates the data and configuration of a stopped ZooKeeper server on every board. */
+function createZooKeeperData(boards: Boards): void {
   const { dataDir } = new ApacheFixture().write(create('/from-zookeeper'));
   for (const sid of boards.sids) {
     fs.cpSync(dataDir, boards.fileOn(sid, 'var/lib/zookeeper'), { recursive: true });
@@ -116,16 +115,16 @@ async function run(dir: string, names: readonly string[]): Promise<void> {
   for (const sid of boards.sids) {
     fs.writeFileSync(boards.fileOn(sid, 'etc/picket/zoo.cfg'), config);
   }
-  leaveZooKeeper(boards);
+  createZooKeeperData(boards);
   if (config.includes('picket.mqtt.url')) {
     fs.writeFileSync(boards.fileOn(1, 'etc/mosquitto.conf'), BROKER);
     await boards.run(1, 'mosquitto -c /etc/mosquitto.conf').waitFor(/running/, TIMEOUT_MS);
   }
   if (!names.some((name) => SETTING_UP.includes(name))) await startEnsemble(boards);
   for (const page of blocks) {
-    const reading = new Reading(boards);
+    const runner = new PageRunner(boards);
     for (const block of page) {
-      await reading.read(block).catch((error: Error) => {
+      await runner.run(block).catch((error: Error) => {
         throw new Error(`${block.place}: ${error.message}`);
       });
     }

@@ -1,27 +1,27 @@
 /**
- * The pages of the manual as the tests see them: headings, links, tables and fenced blocks. What a
- * reader can look up is checked against the product, and what a reader can paste is run.
+ * Parses the manual's headings, links, tables and fenced blocks, so that tests can compare the
+ * reference tables with the product and run the commands.
  */
 import { filesIn, readFile, type SourceFile } from '../tidy/source-files.ts';
 
 export interface Block {
-  /** `docs/backup.md:12`, the line on which the block begins. */
+  /** The first line of the block, such as `docs/backup.md:12`. */
   readonly place: string;
   readonly language: string;
-  /** What follows the language: the boards on which commands run, or why they do not. */
+  /** The text after the language: the boards to run on, or the reason not to run. */
   readonly note: string;
   readonly text: string;
 }
 
-/** Pages that set up an ensemble; all others are about one that works. */
+/** Pages that set up an ensemble; all others assume a running one. */
 export const SETTING_UP = ['README.md', 'docs/ensemble.md', 'docs/migration.md'];
 
-/** Pages whose commands need systemd and dpkg: the trials in test/provisioning run them. */
+/** Pages whose commands need systemd and dpkg; test/provisioning runs them. */
 export const ON_SYSTEMD = ['docs/package.md'];
 
-/** Everything that people read, but for the changelog. */
+/** The manual and the top-level documents, except the changelog. */
 export function pages(): SourceFile[] {
-  const top = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md'].map(readFile);
+  const top = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md'].map(readFile);
   return [...top, ...filesIn('docs', '.md')];
 }
 
@@ -37,13 +37,13 @@ export function blocksOf({ name, text }: SourceFile): Block[] {
   );
 }
 
-/** The numbers of the boards on which the commands of a block are typed. */
+/** The server ids of the boards that a block runs on. */
 export function boardsOf({ note }: Block): number[] {
   const named = Array.from(note.matchAll(/board(\d)/g), ([, sid]) => Number(sid));
   return named.length === 0 ? [1] : named;
 }
 
-/** … stands for anything in its line, and alone in a line for any lines. */
+/** … matches anything within a line, or any number of lines if it is alone on its line. */
 export function patternOf(text: string): RegExp {
   const lines = text.trimEnd().split('\n');
   const patterns = lines.map((line) => {
@@ -54,12 +54,12 @@ export function patternOf(text: string): RegExp {
   return new RegExp(`^${patterns.join('')}`, 'm');
 }
 
-/** The text without its blocks: a # in one of them is no heading, and [a](b) no link. */
+/** Removes fenced blocks, whose contents could look like headings or links. */
 export function proseOf(text: string): string {
   return text.replace(/^ *```[\s\S]*?^ *```$/gm, '');
 }
 
-/** Targets as written, those of pictures too. */
+/** Link and image targets, as written. */
 export function linksOf(text: string): string[] {
   const links = proseOf(text).matchAll(/\]\(([^)\s]+)\)/g);
   return Array.from(links, ([, target = '']) => target);
@@ -69,7 +69,7 @@ export function headingsOf(text: string): string[] {
   return Array.from(proseOf(text).matchAll(/^#+ (.+)$/gm), ([, heading = '']) => heading);
 }
 
-/** As GitHub makes it: lower case, without punctuation, - for each space. */
+/** GitHub's anchor for a heading: lower case, no punctuation, hyphens for spaces. */
 export function anchorOf(heading: string): string {
   return heading
     .toLowerCase()
@@ -77,12 +77,13 @@ export function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-/** The rows of every table whose first column has this heading, as cells. */
+/** The rows of every table whose first header is `firstColumn`, ignoring case. */
 export function rowsOf(text: string, firstColumn: string): string[][] {
   const tables = text.matchAll(/^(\|.*\|)\n\|[-:| ]+\|\n((?:\|.*\|\n)*)/gm);
   const rows: string[][] = [];
   for (const [, head = '', body = ''] of tables) {
-    if (cellsOf(head)[0] === firstColumn) rows.push(...body.trimEnd().split('\n').map(cellsOf));
+    if (cellsOf(head)[0]?.toLowerCase() !== firstColumn.toLowerCase()) continue;
+    rows.push(...body.trimEnd().split('\n').map(cellsOf));
   }
   return rows;
 }
@@ -92,7 +93,7 @@ function cellsOf(line: string): string[] {
   return cells.map((cell) => cell.trim());
 }
 
-/** What stands in `code` in a cell. */
+/** The inline code spans in a cell. */
 export function codesIn(cell = ''): string[] {
   return Array.from(cell.matchAll(/`([^`]+)`/g), ([, code = '']) => code);
 }

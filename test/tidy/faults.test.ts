@@ -1,4 +1,4 @@
-/** The manual has the fault policy as the product goes by it, and what each board lacks. */
+/** Checks the manual's fault policy and table of supported boards against the product. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf, KNOWN_MODELS } from '../../firmware-host/signals/board-model.ts';
@@ -8,32 +8,29 @@ import { policyWords } from '../../firmware-host/signals/policy-words.ts';
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from './source-files.ts';
 
-const { text } = readFile('docs/failures.md');
+const { text } = readFile('docs/sensors.md');
 
-describe('the page on failures', () => {
-  it('has every row of the fault policy, and no other', () => {
+describe('docs/sensors.md', () => {
+  it('lists exactly the default fault policy', () => {
     const model = boardModelOf('Raspberry Pi 5 Model B Rev 1.0');
     const rows = faultTable({ model, rules: USUAL_RULES, criticalCelsius: 110 });
     assert.deepEqual(
-      rowsOf(text, 'signal of the board').map(([signal, ...cells]) => [
-        codesIn(signal)[0],
-        ...cells,
-      ]),
+      rowsOf(text, 'signal').map(([signal, ...cells]) => [codesIn(signal)[0], ...cells]),
       rows.map(policyWords).map(({ signal, from, lasting, follows }) => {
         return [signal, from, lasting, follows];
       }),
     );
   });
 
-  it('says of every model what it cannot notice, and what not without a host', () => {
+  it('lists the signals that each model lacks or reads through the host agent', () => {
     const listed = rowsOf(text, 'board').flatMap(([boards = '', lacks, needsHost]) => {
       return boards
         .split(', ')
         .map((board) => [board, ...codesIn(lacks), '|', ...codesIn(needsHost)]);
     });
     const known = KNOWN_MODELS.map(({ name, lacks }) => {
-      const asked = ['inputVoltage', 'throttling'] as const;
-      return [name, ...lacks.keys(), '|', ...asked.filter((signal) => !lacks.has(signal))];
+      const viaAgent = ['inputVoltage', 'throttling'] as const;
+      return [name, ...lacks.keys(), '|', ...viaAgent.filter((signal) => !lacks.has(signal))];
     });
     assert.deepEqual(listed.sort(), known.sort());
   });

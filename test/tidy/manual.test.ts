@@ -1,7 +1,7 @@
 /**
- * The manual says what the product is: every key, exit code and four-letter word stands in its
- * table, and no other; links lead somewhere, and messages name sections that there are. Metrics are
- * compared in test/unit/metrics/metric-names.test.ts, commands run in test/manual.
+ * Checks the manual against the product: the tables of keys, exit codes and four-letter words are
+ * exact, links resolve, and messages refer to existing sections. Metrics are checked in
+ * test/unit/metrics/metric-names.test.ts, and commands in test/manual.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -21,6 +21,7 @@ import {
 } from '../manual/pages.ts';
 import { filesIn, ROOT, readFile, type SourceFile } from './source-files.ts';
 
+const INDEX = 'docs/README.md';
 const README_LINES_MAX = 120;
 const LANGUAGES = [
   'sh',
@@ -35,29 +36,29 @@ const LANGUAGES = [
   'nginx',
 ];
 
-/** Links of a page that lead nowhere. The manual needs no other site, so it has no such link. */
+/** External links count as broken, because the manual must be self-contained. */
 function brokenLinks({ name, text }: SourceFile): string[] {
   return linksOf(text).filter((link) => {
     const [target = '', anchor] = link.split('#');
     const file = target === '' ? name : path.posix.join(path.posix.dirname(name), target);
     if (file !== name && !fs.existsSync(path.join(ROOT, file))) return true;
     if (anchor === undefined) return false;
-    const aimed = file === name ? text : readFile(file).text;
-    return !headingsOf(aimed).map(anchorOf).includes(anchor);
+    const linked = file === name ? text : readFile(file).text;
+    return !headingsOf(linked).map(anchorOf).includes(anchor);
   });
 }
 
-/** `docs/PAGE.md, "HEADING"` in a message of the product, where there is none of that name. */
+/** References of the form `docs/PAGE.md, "HEADING"` to a missing page or heading. */
 function brokenReferences({ text }: SourceFile): string[] {
   const references = text.matchAll(/((?:docs\/[\w-]+|[A-Z]{4,})\.md)(?:, "([^"]+)")?/g);
   return Array.from(references).flatMap(([reference, file = '', heading]) => {
-    const isThere = fs.existsSync(path.join(ROOT, file));
-    if (isThere && heading === undefined) return [];
-    return isThere && headingsOf(readFile(file).text).includes(heading ?? '') ? [] : [reference];
+    const exists = fs.existsSync(path.join(ROOT, file));
+    if (exists && heading === undefined) return [];
+    return exists && headingsOf(readFile(file).text).includes(heading ?? '') ? [] : [reference];
   });
 }
 
-/** Nothing may be missing, too much, or there twice. */
+/** Fails on missing, unknown and duplicate entries. */
 function assertSame(listed: readonly string[], product: readonly string[]): void {
   const missing = product.filter((it) => !listed.includes(it));
   const unknown = listed.filter((it, index) => {
@@ -67,14 +68,14 @@ function assertSame(listed: readonly string[], product: readonly string[]): void
 }
 
 describe('the manual', () => {
-  it('has no link that leads nowhere', () => {
+  it('has no broken links', () => {
     const broken = pages().flatMap((page) => brokenLinks(page).map((it) => `${page.name}: ${it}`));
     assert.deepEqual(broken, []);
     const text = '# A b\n[1](#a-b) [2](#c) [3](no.md) [4](README.md#none) [5](README.md)\n';
     assert.deepEqual(brokenLinks({ name: 'x.md', text }), ['#c', 'no.md', 'README.md#none']);
   });
 
-  it('is found by every message that names it', () => {
+  it('has every page and heading that the product refers to', () => {
     const program = filesIn('node', '.ts');
     const broken = program.flatMap((file) =>
       brokenReferences(file).map((it) => `${file.name}: ${it}`),
@@ -84,9 +85,9 @@ describe('the manual', () => {
     assert.deepEqual(brokenReferences({ name: '', text }), ['docs/none.md', 'README.md, "None"']);
   });
 
-  it('names source files that there are', () => {
+  it('names only source files that exist', () => {
     const sources = ['node', 'firmware-host', 'deploy', 'test'].flatMap((it) => filesIn(it, '.ts'));
-    const isThere = (file: string): boolean => {
+    const exists = (file: string): boolean => {
       return sources.some(({ name }) => `/${name}`.endsWith(`/${file}`));
     };
     const named = pages().flatMap(({ text }) => {
@@ -94,35 +95,39 @@ describe('the manual', () => {
     });
     assert.ok(named.length > 20);
     assert.deepEqual(
-      named.filter((it) => !isThere(it)),
+      named.filter((it) => !exists(it)),
       [],
     );
   });
 
-  it('begins on one screen, which leads to every page', () => {
-    const { text } = readFile('README.md');
-    assert.ok(text.split('\n').length <= README_LINES_MAX + 1);
-    const links = linksOf(text);
-    for (const { name } of filesIn('docs', '.md')) assert.ok(links.includes(name), name);
+  it('has a short README', () => {
+    assert.ok(readFile('README.md').text.split('\n').length <= README_LINES_MAX + 1);
   });
 
-  it('says of each block what it is', () => {
+  it('links every page from its index', () => {
+    const links = linksOf(readFile(INDEX).text).map((link) => `docs/${link}`);
+    for (const { name } of filesIn('docs', '.md')) {
+      assert.ok(name === INDEX || links.includes(name), name);
+    }
+  });
+
+  it('labels every fenced block', () => {
     for (const { place, language, note } of pages().flatMap(blocksOf)) {
       assert.ok(LANGUAGES.includes(language), `${place}: ${language || 'no language'}`);
       assert.match(note, /^(?:|not run: .+|board\d(?: board\d)*)$/, place);
     }
   });
 
-  it('has its headline figures from the page on speed', () => {
-    const speed = readFile('docs/benchmarks.md').text;
+  it('takes the figures in the README from the benchmarks', () => {
+    const benchmarks = readFile('docs/benchmarks.md').text;
     const figures = rowsOf(readFile('README.md').text, '').flatMap((cells) => cells.slice(1));
     assert.equal(figures.length, 6);
-    for (const figure of figures) assert.ok(speed.includes(`| ${figure} |`), figure);
+    for (const figure of figures) assert.ok(benchmarks.includes(`| ${figure} |`), figure);
   });
 });
 
-describe('the tables of the manual', () => {
-  it('have every key of zoo.cfg, and no other', () => {
+describe('the reference tables', () => {
+  it('list exactly the supported keys of zoo.cfg', () => {
     const rows = rowsOf(readFile('docs/configuration.md').text, 'key');
     const listed = rows.flatMap(([key]) => codesIn(key));
     const supported = KNOWN_KEYS.filter(({ status }) => status === 'supported');
@@ -132,7 +137,7 @@ describe('the tables of the manual', () => {
     );
   });
 
-  it('have every exit code as the product says it, and no other', () => {
+  it('list exactly the exit codes, with the same wording', () => {
     const rows = rowsOf(readFile('docs/exit-codes.md').text, 'code');
     assertSame(
       rows.map((cells) => `| ${cells.join(' | ')} |`),
@@ -140,8 +145,8 @@ describe('the tables of the manual', () => {
     );
   });
 
-  it('have every four-letter word, and no other', () => {
-    const rows = rowsOf(readFile('docs/monitoring.md').text, 'word');
+  it('list exactly the four-letter words', () => {
+    const rows = rowsOf(readFile('docs/metrics.md').text, 'word');
     assertSame(
       rows.flatMap(([word]) => codesIn(word)),
       [...FOUR_LETTER_WORDS],
