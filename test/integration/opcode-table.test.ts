@@ -20,10 +20,10 @@ import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
 
 const ROWS = [
-  ['served', /^as from ZooKeeper$/],
-  ['off', /^as from ZooKeeper where the feature is off$/],
-  ['unknown', /^`Unimplemented` and the end of the connection, as from ZooKeeper$/],
-  ['refused', /^`Unimplemented` and the end of the connection, unlike ZooKeeper$/],
+  ['served', /^Same as ZooKeeper$/],
+  ['off', /^Same as ZooKeeper with the feature disabled$/],
+  ['unknown', /^`Unimplemented` and disconnect, like ZooKeeper$/],
+  ['refused', /^`Unimplemented` and disconnect, unlike ZooKeeper$/],
 ] as const;
 type Claim = (typeof ROWS)[number][0];
 

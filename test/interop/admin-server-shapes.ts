@@ -5,8 +5,8 @@
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
 
-const ABSENT_METRICS = rowsOf(readFile('docs/monitoring.md').text, 'not there').flatMap(([names]) =>
-  codesIn(names),
+const ABSENT_METRICS = rowsOf(readFile('docs/metrics.md').text, 'ZooKeeper metric').flatMap(
+  ([names]) => codesIn(names),
 );
 
 /** A difference reads `MODE COMMAND lacks|adds PATH:TYPE`. */

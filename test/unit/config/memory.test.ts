@@ -88,7 +88,7 @@ test('a configured limit beyond the memory is kept, with a warning', (t) => {
 });
 
 test('the manual shows the defaults', (t) => {
-  const rows = readFile('docs/package.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
+  const rows = readFile('docs/configuration.md').text.match(/^\| \d+ MiB \|.*$/gm) ?? [];
   assert.ok(rows.length > 0);
   for (const row of rows) {
     const [mib = 0, ...shown] = (row.match(/\d+/g) ?? []).map(Number);

@@ -201,7 +201,7 @@ test('the manual has every key, step, promise and scenario, and its examples are
   assert.deepEqual(listed('key'), [...SCENARIO_KEYS].sort());
   assert.deepEqual(listed('step'), [...STEP_EXAMPLES].sort());
   assert.deepEqual(
-    listed('promise'),
+    listed('guarantee'),
     [...Object.values({ ...Promised, ...ToClients }), 'writes pause for at most 2s'].sort(),
   );
   const examples = blocksOf(page)
@@ -209,7 +209,7 @@ test('the manual has every key, step, promise and scenario, and its examples are
     .map(({ text }) => text);
   const software = { 'board 1': 'other' };
   examples.push(
-    JSON.stringify({ software, steps: listed('step'), 'must hold': listed('promise') }),
+    JSON.stringify({ software, steps: listed('step'), 'must hold': listed('guarantee') }),
   );
   assert.deepEqual(examples.flatMap(mistakesIn), []);
   const manual = pages()

@@ -1,7 +1,7 @@
 /**
  * The names of our metrics against those that Apache ZooKeeper 3.8 answers (captured from a
  * standalone server and three of an ensemble), and against what public dashboards and alert rules
- * ask for. docs/monitoring.md has each with its kind, and what is missing.
+ * ask for. docs/metrics.md has each with its kind, and what is missing.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -31,7 +31,7 @@ function fixture<T>(name: string): Readonly<Record<string, T>> {
 const apache = fixture<string>('four-letter/apache-3.8-metrics.json');
 const queries = fixture<readonly string[]>('dashboard-queries.json');
 
-const page = fs.readFileSync(new URL('docs/monitoring.md', ROOT), 'utf8');
+const page = fs.readFileSync(new URL('docs/metrics.md', ROOT), 'utf8');
 
 /** Each metric of the page with its kind; a row that has several may have a kind for each. */
 function kindsInManual(): Map<string, string> {
@@ -140,7 +140,7 @@ function samplesIn(text: string): Set<string> {
 }
 
 describe('the metrics', () => {
-  const missing = new Set(rowsOf(page, 'not there').flatMap(([names]) => codesIn(names)));
+  const missing = new Set(rowsOf(page, 'ZooKeeper metric').flatMap(([names]) => codesIn(names)));
 
   it("are ZooKeeper's in mntr, but for those that the manual lists", () => {
     const ours = kindsIn(mntrText(view()));
