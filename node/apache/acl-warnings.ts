@@ -1,16 +1,16 @@
-/** Finds access control lists of an imported server that a person has to look at. */
+/** Warns about imported ACLs that need the operator's attention. */
 import { printable } from '../core/printable.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 
-/** Schemes by which a peer can identify a client. */
+/** Schemes with which Picket can authenticate a client. */
 const KNOWN_SCHEMES: ReadonlySet<string> = new Set(['world', 'digest', 'ip']);
-/** Lengths of a hash in base64: of MD5, and of SHA-224 and longer ones. SHA-1 has 28. */
+/** Base64 lengths of MD5, SHA-224 and longer hashes. SHA-1 has 28. */
 const OTHER_LENGTHS: ReadonlySet<number> = new Set([24, 40, 44, 64, 88]);
 
 export function aclWarnings(tree: DataTree): string[] {
   const warnings: string[] = [];
-  // A fuzzy snapshot may lack a list that its log then sets; an empty list then remains, which
-  // allows no access.
+  // A fuzzy snapshot may lack an ACL that the log sets later. An empty ACL can then remain, which
+  // denies all access.
   for (const { path: znode, acl } of tree.all()) {
     if (acl.length === 0) warnings.push(`${znode} has no ACL: only the super user can use it`);
   }
@@ -25,11 +25,13 @@ export function aclWarnings(tree: DataTree): string[] {
   }
   if (foreign.size > 0) {
     const schemes = [...foreign].sort().join(' and ');
-    warnings.push(`some ACLs are for ${schemes}: a peer lets nobody in by these`);
+    warnings.push(
+      `some ACLs use ${schemes}: Picket cannot authenticate clients with these schemes`,
+    );
   }
   if (hasOtherHash) {
     const key = 'DigestAuthenticationProvider.digestAlg';
-    warnings.push(`some digest ids are not by SHA-1: the peer needs ${key} as the server had it`);
+    warnings.push(`some digest ids do not use SHA-1: set ${key} to the value that ZooKeeper used`);
   }
   return warnings.map(printable);
 }

@@ -1,9 +1,9 @@
-/** Adler-32 (RFC 1950), the checksum of ZooKeeper's files: Node has it only inside zlib. */
+/** Adler-32 (RFC 1950), the checksum of ZooKeeper's files. Node does not expose zlib's version. */
 const BASE = 65_521;
-/** So many bytes fit before a sum leaves the small integers, which the engine adds fastest. */
+/** Maximum number of bytes to sum before a sum leaves V8's fast small-integer range. */
 const RUN_BYTES = 3800;
 
-/** The checksum of the bytes that `before` covers followed by `bytes`; 1 covers no bytes. */
+/** Extends the checksum `before` with `bytes`. The checksum of no bytes is 1. */
 export function adler32(bytes: Uint8Array, before = 1): number {
   let low = before & 0xffff;
   let high = before >>> 16;

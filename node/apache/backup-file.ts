@@ -1,6 +1,6 @@
 /**
- * Reads a backup: the one file that the AdminServer's command `snapshot` sends, Picket's or
- * ZooKeeper's. It may have any name, because its zxid stands at its end, and no log belongs to it.
+ * Reads a backup: the single file that the AdminServer's `snapshot` command returns, in Picket or
+ * ZooKeeper. It has no transaction log, and it may have any name because it ends with its zxid.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,7 +15,9 @@ const FETCH_AGAIN = 'Fetch the backup again, with curl --fail';
 const HEAD_BYTES = 512;
 const GZIP_MAGIC = 0x1f8b;
 
-/** By the first bytes of the file. Throws where something else was saved in place of a backup. */
+/**
+ * Checks the file's first bytes. Throws if the file is empty, gzipped or a saved error response.
+ */
 export function isBackupFile(file: string): boolean {
   const head = Buffer.alloc(HEAD_BYTES);
   const fd = fs.openSync(file, 'r');
@@ -26,11 +28,17 @@ export function isBackupFile(file: string): boolean {
   }
   if (fs.statSync(file).size === 0) throw new NotApacheDataError(`${file} is empty`, FETCH_AGAIN);
   if (head.readUInt16BE() === GZIP_MAGIC) {
-    throw new NotApacheDataError(`${file} is packed with gzip`, 'Unpack it with gunzip first');
+    throw new NotApacheDataError(
+      `${file} is compressed with gzip`,
+      'Decompress it with gunzip first',
+    );
   }
   const refusal = /^\{[^}]*"error" ?: ?(".*"|null)/.exec(head.toString())?.[1];
   if (refusal === undefined) return head.readInt32BE() === SNAPSHOT_MAGIC;
-  throw new NotApacheDataError(`${file} is no backup but a refusal: ${refusal}`, FETCH_AGAIN);
+  throw new NotApacheDataError(
+    `${file} is an error response, not a backup: ${refusal}`,
+    FETCH_AGAIN,
+  );
 }
 
 /** Throws NotApacheDataError or ApacheDataDamagedError. */
@@ -52,16 +60,17 @@ export async function restoreBackup(
   });
   if (isInDataDirectory(file) || (exportEpoch === null && writtenUntil === 0)) {
     throw new NotApacheDataError(
-      `${file} is a snapshot from a data directory, and lacks what the log holds`,
-      "Name the server's zoo.cfg or its dataDir",
+      `${file} is a snapshot from a data directory and lacks the transactions in the log`,
+      "Specify the server's zoo.cfg or dataDir",
     );
   }
   const tree = image.finish(writtenUntil);
   const { high, low } = tree.digest;
   const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
-  const difference = `the tree in ${file} differs from its digest: it changed while it was saved`;
+  const difference = `the tree in ${file} differs from its digest: it changed while it was being saved`;
   if (hasDifference && mustMatchDigests) {
-    const remedy = 'Fetch one while nobody writes, or take it as it is with --ignore-digests';
+    const remedy =
+      'Take a backup while no client is writing, or accept this one with --ignore-digests';
     throw new ApacheDataDamagedError(difference, remedy);
   }
   const epoch = Math.max(exportEpoch ?? 0, epochOf(writtenUntil));

@@ -1,14 +1,14 @@
-/** The errors for a data directory of Apache ZooKeeper. Each names its remedy. */
+/** Errors for Apache ZooKeeper data directories. Each includes a remedy. */
 import { StorageError } from '../log/errors.ts';
 
-/** The directory holds no data of ZooKeeper, or not all of them. */
+/** The directory contains no ZooKeeper data, or only part of it. */
 export class NotApacheDataError extends StorageError {
   constructor(problem: string, remedy: string) {
     super('NotApacheDataError', problem, remedy);
   }
 }
 
-/** Data that the server has stored are in another place, or may be: the files do not say where. */
+/** Some of the server's data is, or may be, in another directory that the files do not name. */
 export class ApacheDataMissingError extends NotApacheDataError {
   readonly missing: 'log' | 'snapshot';
 
@@ -22,20 +22,20 @@ export class ServerRunsError extends StorageError {
   constructor(directory: string, pid: number) {
     super(
       'ServerRunsError',
-      `process ${pid} still writes to ${directory}`,
-      'Stop that server first, and every other one of its ensemble',
+      `process ${pid} is still writing to ${directory}`,
+      'Stop that server and the rest of its ensemble first',
     );
   }
 }
 
-/** A file does not read back as a server wrote it, or something is missing between two files. */
+/** A file is corrupt, or there is a gap between two files. */
 export class ApacheDataDamagedError extends StorageError {
   constructor(problem: string, remedy = ANOTHER_SERVER) {
     super('ApacheDataDamagedError', problem, remedy);
   }
 }
 
-export const ANOTHER_SERVER = 'Take the directory of another server of that ensemble';
+export const ANOTHER_SERVER = 'Use the data of another server in that ensemble';
 
-/** One snapshot is damaged; an older one may be whole. */
+/** One snapshot is damaged; an older one may be intact. */
 export class ApacheSnapshotDamagedError extends ApacheDataDamagedError {}

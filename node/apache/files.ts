@@ -1,7 +1,7 @@
 /**
- * Which files a data directory of Apache ZooKeeper holds: in `version-2` of dataDir the snapshots
- * and two epochs, in `version-2` of dataLogDir the logs. The number in a name is hexadecimal: the
- * first zxid of a log, and for a snapshot the last zxid before it was begun.
+ * Lists the files of an Apache ZooKeeper data directory. dataDir/version-2 has the snapshots and
+ * two epoch files; dataLogDir/version-2 has the logs. The number in a file name is hexadecimal: the
+ * first zxid of a log, or the last zxid before a snapshot was started.
  */
 
 import fs from 'node:fs';
@@ -26,19 +26,20 @@ export interface ApacheFiles {
   readonly snapshots: readonly ApacheFile[];
   /** Oldest first. */
   readonly logs: readonly ApacheFile[];
-  /** Null where the server never was in an ensemble. */
+  /** Null if the server was never in an ensemble. */
   readonly acceptedEpoch: number | null;
   readonly currentEpoch: number | null;
-  /** The number in `myid`; null without that file. */
+  /** The id in `myid`; null if that file is missing. */
   readonly sid: number | null;
 }
 
-const NAME_THE_SOURCE = "Name the server's zoo.cfg or its dataDir, with its medium mounted";
+const NAME_THE_SOURCE =
+  "Specify the server's zoo.cfg or dataDir, and check that its disk is mounted";
 
 const SNAPSHOT = /^snapshot\.([0-9a-f]{1,16})(?:\.gz|\.snappy)?$/;
 const LOG = /^log\.([0-9a-f]{1,16})$/;
 
-/** `dataLogDir` is the same as `dataDir` unless it was set. Either may name its `version-2`. */
+/** `dataLogDir` defaults to `dataDir`. Either path may end in `version-2`. */
 export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFiles {
   const home = homeOf(dataDir);
   const snapshotDirectory = versionDirectoryOf(home);
@@ -47,7 +48,7 @@ export function findApacheFiles(dataDir: string, dataLogDir = dataDir): ApacheFi
   const logs = filesIn(logDirectory, LOG);
   if (snapshots.length + logs.length === 0) {
     throw new NotApacheDataError(
-      `${snapshotDirectory} holds neither a snapshot nor a log of ZooKeeper`,
+      `${snapshotDirectory} contains no ZooKeeper snapshot or log`,
       NAME_THE_SOURCE,
     );
   }
@@ -70,7 +71,7 @@ export function isApacheLog(name: string): boolean {
   return LOG.test(name);
 }
 
-/** The dataDir of which `directory` is the `version-2`, or `directory` itself. */
+/** Strips a trailing `version-2` from `directory`. */
 export function homeOf(directory: string): string {
   const full = path.resolve(directory);
   return path.basename(full) === VERSION_DIRECTORY ? path.dirname(full) : full;
@@ -79,17 +80,17 @@ export function homeOf(directory: string): string {
 function versionDirectoryOf(home: string): string {
   const directory = path.join(home, VERSION_DIRECTORY);
   if (exists(directory)) return directory;
-  // A backup may hold the files alone.
+  // A backup may contain the files without the `version-2` directory.
   if (exists(home) && listFiles(home).some((it) => isApacheSnapshot(it) || isApacheLog(it))) {
     return home;
   }
   const problem = exists(home)
-    ? `${home} is no data directory of ZooKeeper: it has no ${VERSION_DIRECTORY}`
+    ? `${home} is not a ZooKeeper data directory: it has no ${VERSION_DIRECTORY}`
     : `${home} does not exist`;
   throw new NotApacheDataError(problem, NAME_THE_SOURCE);
 }
 
-/** Throws when access is denied, which is a different problem. */
+/** Throws if access is denied, so that this is not reported as a missing file. */
 function exists(file: string): boolean {
   try {
     fs.statSync(file);
@@ -100,7 +101,7 @@ function exists(file: string): boolean {
   }
 }
 
-/** The files in `directory` by zxid, lowest first. */
+/** Sorted by zxid, lowest first. */
 function filesIn(directory: string, names: RegExp): ApacheFile[] {
   const files: ApacheFile[] = [];
   for (const name of listFiles(directory)) {
@@ -110,7 +111,7 @@ function filesIn(directory: string, names: RegExp): ApacheFile[] {
     const zxid = Number.parseInt(digits, 16);
     if (epochOf(zxid) > EPOCH_MAX) {
       throw new ApacheDataDamagedError(
-        `${file} is of epoch ${epochOf(zxid)}, and Picket's highest epoch is ${EPOCH_MAX}`,
+        `${file} has epoch ${epochOf(zxid)}, but Picket's highest epoch is ${EPOCH_MAX}`,
         'Copy the znodes with a client instead',
       );
     }
@@ -133,7 +134,7 @@ function readEpoch(directory: string, name: string): number | null {
   if (text === undefined) return null;
   const epoch = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (epoch <= EPOCH_MAX) return epoch;
-  throw new ApacheDataDamagedError(`${file} holds no epoch from 0 to ${EPOCH_MAX}`);
+  throw new ApacheDataDamagedError(`${file} does not contain an epoch from 0 to ${EPOCH_MAX}`);
 }
 
 function readSid(home: string): number | null {

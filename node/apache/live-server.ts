@@ -1,15 +1,12 @@
 /**
- * Finds out whether a server still writes to a data directory: a copy would lack what it stores
- * from now on, and the files do not show that it runs. Linux knows which process has them open.
+ * Detects a server that is still writing to a data directory, because a copy would miss its later
+ * writes. The files do not show this, so we search /proc for open descriptors.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import type { ApacheFiles } from './files.ts';
 
-/**
- * The process that has one of the logs open for writing, as far as this user may see; null when
- * there is none.
- */
+/** The pid of a process that has a log open for writing, or null if this user can see none. */
 export function writerOf({ logs }: ApacheFiles): number | null {
   const files = new Set(logs.map((log) => fs.realpathSync(log.path)));
   for (const name of files.size === 0 ? [] : listed('/proc')) {
@@ -26,14 +23,12 @@ function listed(directory: string): string[] {
   try {
     return fs.readdirSync(directory);
   } catch {
-    // The process belongs to another user or has ended meanwhile.
+    // The process belongs to another user or has exited.
     return [];
   }
 }
 
-/**
- * The file behind an open descriptor; an empty text when the descriptor is not open for writing.
- */
+/** The path behind a descriptor, or an empty string if it is not open for writing. */
 function writtenBy(descriptor: string): string {
   try {
     const isWritable = (fs.lstatSync(descriptor).mode & fs.constants.S_IWUSR) !== 0;

@@ -1,13 +1,13 @@
 /**
- * Reads a transaction log of Apache ZooKeeper record by record:
+ * Reads an Apache ZooKeeper transaction log record by record:
  *
  *   FileHeader  int "ZKLG" · int 2 · long
  *   records     long Adler-32 of the payload · int length · payload · byte 'B'
  *
- * and zeros up to the size that the file was given beforehand. A server that is killed leaves a
- * torn last record, goes on in a new file, and may use the same zxid again. So the bytes behind the
- * last record that reads back are a torn tail, unless they hold a further whole record: then an
- * acknowledged record is damaged, and none may be skipped.
+ * Zeros follow up to the preallocated size. A killed server leaves a torn last record, continues in
+ * a new file and may reuse the zxid. So the bytes after the last valid record are a torn tail,
+ * unless they contain another valid record. In that case an acknowledged record is damaged and must
+ * not be skipped.
  */
 import fs from 'node:fs';
 import { Inflow } from '../jute/inflow.ts';
@@ -21,17 +21,17 @@ const FILE_HEADER_BYTES = 16;
 const RECORD_HEAD_BYTES = 12;
 const END_OF_RECORD = 0x42;
 const READ_BYTES = 1024 * 1024;
-/** Above any jute.maxbuffer in use: a longer record, or a longer tail, is damage. */
+/** Larger than any realistic jute.maxbuffer. A longer record or tail counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 
 const REPAIR =
-  'Take the directory of another server of that ensemble, or cut the log there with ' +
-  "ZooKeeper's own tool, zkTxnLogToolkit.sh --recover, which loses what follows";
+  "Use the data of another server in that ensemble, or truncate the log with ZooKeeper's " +
+  'zkTxnLogToolkit.sh --recover, which discards the rest of it';
 
 export class ApacheLogReader {
-  /** Bytes of a record that a crash tore; known when `next` has returned null. */
+  /** Size of the torn last record. Valid once `next` has returned null. */
   tornBytes = 0;
-  /** Offset of the record that `next` returns next. */
+  /** Offset of the next record. */
   offset = 0;
   private readonly file: string;
   private readonly fd: number;
@@ -46,7 +46,7 @@ export class ApacheLogReader {
   }
 
   /**
-   * The bytes of the next transaction, a view that stays valid; null at the end. Throws
+   * Returns the next transaction as a view that stays valid, or null at the end. Throws
    * ApacheDataDamagedError.
    */
   next(): Buffer | null {
@@ -67,7 +67,7 @@ export class ApacheLogReader {
     fs.closeSync(this.fd);
   }
 
-  /** False for a file without a header, which a server leaves behind when the disk is full. */
+  /** Returns false for a file without a header, which a server leaves when the disk is full. */
   private readHeader(): boolean {
     const isWhole = this.fill(FILE_HEADER_BYTES);
     if (!isWhole || this.inflow.bytes.readInt32BE(this.inflow.start) === 0) {
@@ -76,15 +76,15 @@ export class ApacheLogReader {
     }
     if (this.inflow.take(FILE_HEADER_BYTES).readInt32BE(0) !== LOG_MAGIC) {
       throw new NotApacheDataError(
-        `${this.file} does not begin as a log of ZooKeeper does`,
-        'Move that file away if it is not a log',
+        `${this.file} does not have a ZooKeeper log header`,
+        'If that file is not a log, move it out of the directory',
       );
     }
     this.offset = FILE_HEADER_BYTES;
     return true;
   }
 
-  /** Reads until `count` bytes are waiting; false at the end of the file. */
+  /** Reads until `count` bytes are buffered. Returns false at the end of the file. */
   private fill(count: number): boolean {
     while (this.inflow.length < count) {
       const chunk = this.read(this.readAt, Math.max(READ_BYTES, count - this.inflow.length));
@@ -102,7 +102,7 @@ export class ApacheLogReader {
     return chunk.subarray(0, fs.readSync(this.fd, chunk, 0, chunk.length, from));
   }
 
-  /** Judges what lies behind the last record. */
+  /** Classifies the bytes after the last valid record as padding, a torn tail or damage. */
   private end(): null {
     const endsAt = this.lastNonZero() + 1;
     this.tornBytes = Math.max(0, endsAt - this.offset);
@@ -111,12 +111,12 @@ export class ApacheLogReader {
     const found = findRecord(tail);
     if (found === null && this.tornBytes <= RECORD_BYTES_MAX) return null;
     throw new ApacheDataDamagedError(
-      `${this.file} is damaged at byte ${this.offset}, and more was written behind it`,
+      `${this.file} is damaged at byte ${this.offset}, and more data follows`,
       REPAIR,
     );
   }
 
-  /** The offset of the last byte that is not zero at or behind `offset`, or -1. */
+  /** The offset of the last nonzero byte at or after `offset`, or -1. */
   private lastNonZero(): number {
     let last = -1;
     for (let from = this.offset; ; ) {
@@ -130,14 +130,14 @@ export class ApacheLogReader {
   }
 }
 
-/** Whether the bytes from `start` to `end` are one record with its checksum. */
+/** Whether the bytes from `start` to `end` are one record with a valid checksum. */
 function isRecord(bytes: Buffer, start: number, end: number): boolean {
   if (bytes[end - 1] !== END_OF_RECORD || bytes.readUInt32BE(start) !== 0) return false;
   const payload = bytes.subarray(start + RECORD_HEAD_BYTES, end - 1);
   return adler32(payload) === bytes.readUInt32BE(start + 4);
 }
 
-/** The offset of a whole record behind the one that `tail` begins with, or null. */
+/** The offset of a valid record after the first record in `tail`, or null. */
 function findRecord(tail: Buffer): number | null {
   for (let at = 1; at + RECORD_HEAD_BYTES + TXN_HEADER_BYTES < tail.length; at += 1) {
     const length = tail.readInt32BE(at + 8);

@@ -1,8 +1,7 @@
 /**
- * Applies the transactions of ZooKeeper's logs to an empty tree or to that of a snapshot, which may
- * already hold some of their changes. Each transaction has to follow the one before. Since
- * ZooKeeper 3.6 each carries the digest of the tree after it. Digests from the time in which the
- * snapshot was written need not match yet; the last one must.
+ * Replays ZooKeeper logs onto an empty tree or a fuzzy snapshot. The zxids must be consecutive.
+ * Since ZooKeeper 3.6, each transaction carries the digest of the resulting tree. Digests logged
+ * while the snapshot was being written may differ, but the last one must match.
  */
 import { InvariantError } from '../core/invariant.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
@@ -25,24 +24,24 @@ interface Difference {
 
 export class LogReplay {
   transactions = 0;
-  /** The zxid of the last transaction in a log; 0 without one. */
+  /** The last zxid in the logs, or 0. */
   lastLogged: Zxid = 0;
-  /** When the leader made that transaction. */
+  /** The leader's timestamp of that transaction. */
   lastLoggedMs = 0;
   digestsMatched = 0;
-  /** Whether a transaction came with a digest. */
+  /** Whether any transaction had a digest. */
   hasLoggedDigests = false;
-  /** The last zxid at which the tree was compared with a digest; 0 when it never was. */
+  /** The last zxid at which the tree was compared with a digest, or 0. */
   comparedUntil: Zxid = 0;
   readonly warnings: string[] = [];
   private readonly tree: DataTree;
   private readonly replay: Pick<FuzzyReplay, 'apply'>;
   private readonly digest: SnapshotDigest | null;
   private readonly writtenUntil: Zxid;
-  /** Where the tree began to differ from the digests. */
+  /** The point at which the tree started to differ from the digests. */
   private difference: Difference | null = null;
 
-  /** `snapshot` is null for an empty tree, to which every transaction has to fit exactly. */
+  /** `snapshot` is null for an empty tree, to which every transaction must apply cleanly. */
   constructor(tree: DataTree, snapshot: SnapshotFacts | null) {
     this.tree = tree;
     this.replay = snapshot === null ? tree : new FuzzyReplay(tree);
@@ -51,7 +50,7 @@ export class LogReplay {
     if (this.digest?.zxid === tree.lastZxid) this.compare(this.digest);
   }
 
-  /** Reads one log to its end. Throws ApacheDataDamagedError. */
+  /** Replays one log file. Throws ApacheDataDamagedError. */
   take(file: string, onProgress: (bytes: number) => void): void {
     let bytes = 0;
     const reader = new ApacheLogReader(file, (count) => {
@@ -71,42 +70,43 @@ export class LogReplay {
       if (isEmpty) this.warnOfEmpty(file);
       return;
     }
-    const end = `${file} ends in a record that a crash tore (byte ${reader.offset})`;
-    this.warnings.push(`${end}: no client was told that it is stored`);
+    const end = `${file} ends in a record torn by a crash (byte ${reader.offset})`;
+    this.warnings.push(`${end}: it was never acknowledged to a client`);
   }
 
-  /** The logs have to reach at least to where the snapshot was complete. */
+  /** The logs must reach the zxid at which the snapshot was completed. */
   expectExactTree(snapshot: string): void {
     const { lastZxid } = this.tree;
     if (this.writtenUntil <= lastZxid) return;
     throw new ApacheDataDamagedError(
-      `${snapshot} was written until ${formatZxid(this.writtenUntil)}, and the logs end at ` +
+      `${snapshot} has changes up to ${formatZxid(this.writtenUntil)}, but the logs end at ` +
         formatZxid(lastZxid),
-      "Where zoo.cfg sets dataLogDir, import that zoo.cfg, or name the log's directory with " +
-        '--log-dir; else take the directory of another server',
+      'If zoo.cfg sets dataLogDir, import that zoo.cfg or specify the log directory with ' +
+        '--log-dir. Otherwise use the data of another server',
     );
   }
 
-  /** How the tree differs from what the server had, or null. */
+  /** Describes the digest mismatch, or returns null. */
   digestProblem(): string | null {
     if (this.difference === null) return null;
     const { zxid, expected, found } = this.difference;
     return (
-      `the tree differs from the digests that the server wrote, from zxid ${formatZxid(zxid)} ` +
-      `on: there it has ${found}, and the server had ${expected}`
+      `the tree differs from the logged digests, starting at zxid ${formatZxid(zxid)}: its ` +
+      `digest is ${found}, but the server logged ${expected}`
     );
   }
 
   /**
-   * ZooKeeper 3.8.0 does not start on such a file, later versions remove it. The file does not show
-   * whether it ever held a transaction: a gap can be seen only when more transactions follow, and
-   * not between two epochs.
+   * ZooKeeper 3.8.0 fails to start with an empty log; later versions remove it. We cannot tell
+   * whether the file ever had a transaction: a gap is only visible if more transactions of the same
+   * epoch follow.
    */
   private warnOfEmpty(file: string): void {
     const last = formatZxid(this.tree.lastZxid);
     this.warnings.push(
-      `${file} holds no transaction: its server was cut off as it began it, or a medium or a ` +
-        `copy has lost what followed zxid ${last}. Take a server that has a higher one, if any has`,
+      `${file} contains no transactions: the server crashed while creating it, or a disk or a ` +
+        `copy lost everything after zxid ${last}. If another server has a higher zxid, use its ` +
+        'data',
     );
   }
 
@@ -118,7 +118,7 @@ export class LogReplay {
       this.lastLogged = header.zxid;
       this.lastLoggedMs = header.timeMs;
     }
-    // A server may write transactions again that it already has.
+    // A server may log the same transaction twice.
     if (header.zxid <= lastZxid) return;
     if (!isNext(lastZxid, header.zxid)) {
       const [from, to] = [formatZxid(lastZxid), formatZxid(header.zxid)];
@@ -129,7 +129,7 @@ export class LogReplay {
     } catch (error) {
       if (!(error instanceof InvariantError)) throw error;
       const what = `transaction ${formatZxid(header.zxid)} of ${file}`;
-      throw new ApacheDataDamagedError(`${what} does not fit the tree: ${error.message}`);
+      throw new ApacheDataDamagedError(`${what} does not apply to the tree: ${error.message}`);
     }
     this.transactions += 1;
     const digest = readTxnDigest(rest);

@@ -1,8 +1,8 @@
 /**
- * Checks that the log has everything that the server has stored. No file is marked as the last one,
- * but other files show how far the server had come: its snapshots, and its epoch. A log that ends
- * before them can still be whole: when a leader is stopped, say, the others begin an epoch without
- * a write. Then the times of the files decide, or else the person who imports.
+ * Checks that the log contains everything the server stored. Nothing marks a log file as the last
+ * one, but the snapshots and the epoch files show how far the server got. A log that ends earlier
+ * can still be complete: when a leader stops, for example, the others start an epoch without a
+ * write. The file timestamps decide in that case, or failing that the operator.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,43 +10,41 @@ import { epochOf, formatZxid, type Zxid } from '../core/zxid.ts';
 import { ApacheDataMissingError } from './errors.ts';
 import type { ApacheFiles } from './files.ts';
 
-/**
- * Two times that belong together may differ by so much, because of a slow card or of two clocks.
- */
+/** Allowed difference between related timestamps, to cover a slow disk or clock skew. */
 const TOLERANCE_MS = 1000;
 
 export interface Reached {
-  /** The last transaction in a log, and when its leader made it; 0 without one. */
+  /** The last logged zxid and the leader's timestamp for it; 0 if there is none. */
   readonly lastLogged: Zxid;
   readonly lastLoggedMs: number;
   /** The last zxid of the restored tree. */
   readonly lastZxid: Zxid;
   /**
-   * Whether this server can have no log in another place: a person has named the directory, or the
-   * log has digests. Servers that write digests do not start with another log beside their
+   * True if the server cannot have a log elsewhere: the operator specified the directory, or the
+   * log has digests. Versions that write digests refuse to start with a second log next to their
    * snapshots.
    */
   readonly isPlaceCertain: boolean;
 }
 
-/** Throws ApacheDataMissingError where something may be missing. */
+/** Throws ApacheDataMissingError if part of the log may be missing. */
 export function expectWholeLog(files: ApacheFiles, reached: Reached): void {
   const { lastLogged, lastZxid, isPlaceCertain } = reached;
   const [newest] = files.snapshots;
   const snapshotZxid = newest?.zxid ?? 0;
   const epoch = files.currentEpoch ?? 0;
   if (files.logs.length === 0) {
-    // A standalone server makes its log with the first write.
+    // A standalone server creates its log on the first write.
     if (isPlaceCertain && snapshotZxid === 0 && epoch === 0) return;
     throw missing(
-      `${files.logDirectory} holds no log: whatever the server has stored since ` +
-        `${formatZxid(snapshotZxid)} would be missing`,
+      `${files.logDirectory} contains no log: all writes after ${formatZxid(snapshotZxid)} ` +
+        'would be missing',
     );
   }
   if (newest !== undefined && snapshotZxid > lastZxid) {
     throw missing(
-      `the log ends at ${formatZxid(lastLogged)}, and ${newest.path}, which is damaged, had come ` +
-        `to ${formatZxid(snapshotZxid)}`,
+      `the log ends at ${formatZxid(lastLogged)}, but the damaged snapshot ${newest.path} ` +
+        `reached ${formatZxid(snapshotZxid)}`,
     );
   }
   const hasLaterEpoch = epoch > epochOf(Math.max(snapshotZxid, lastLogged));
@@ -56,9 +54,9 @@ export function expectWholeLog(files: ApacheFiles, reached: Reached): void {
     ? [path.join(files.snapshotDirectory, 'currentEpoch'), `epoch ${epoch}`]
     : [newest?.path, formatZxid(snapshotZxid)];
   throw missing(
-    `the last transaction in the log is ${formatZxid(lastLogged)}, and by ${file} the server had ` +
-      `come to ${where}: a log is missing, unless no client wrote since. The times of the ` +
-      'files tell, where they were copied with them (cp -a, scp -rp)',
+    `the log ends at ${formatZxid(lastLogged)}, but ${file} shows that the server reached ` +
+      `${where}: a log is missing, unless no client has written since. Picket can check this if ` +
+      'you preserve the file timestamps when copying (cp -a, scp -rp)',
   );
 }
 
@@ -67,12 +65,12 @@ function missing(problem: string): ApacheDataMissingError {
 }
 
 const ELSEWHERE =
-  "Where zoo.cfg sets dataLogDir, import that zoo.cfg, or name the log's directory with " +
-  '--log-dir. If no more of the log exists, add --log-is-complete';
+  'If zoo.cfg sets dataLogDir, import that zoo.cfg or specify the log directory with ' +
+  '--log-dir. If there are no other log files, add --log-is-complete';
 
 /**
- * Whether these are the server's own files, not a copy that may lack some, and no file was made or
- * deleted beside the logs since the last snapshot or epoch.
+ * True if the timestamps show that these are the server's original files, not a partial copy, and
+ * that no file in the log directory was created or deleted since the last snapshot or epoch change.
  */
 function hasBeenQuiet(files: ApacheFiles, { lastLoggedMs }: Reached): boolean {
   const { snapshots, logs, snapshotDirectory, logDirectory } = files;
@@ -84,7 +82,7 @@ function hasBeenQuiet(files: ApacheFiles, { lastLoggedMs }: Reached): boolean {
   return changedMs(logDirectory) <= Math.max(...marks.map(changedMs)) + TOLERANCE_MS;
 }
 
-/** When the file was last changed; 0 for a missing file. */
+/** The file's mtime, or 0 if it is missing. */
 function changedMs(file: string): number {
   return fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

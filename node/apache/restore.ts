@@ -1,13 +1,12 @@
 /**
- * The room for the data directories of Apache ZooKeeper: snapshots and logs come in, a tree goes
- * out, and `write-snapshot.ts` does the reverse. Never is a file of the server changed, and never
- * does a tree go out that may lack what the server had acknowledged: then there is an error that
- * names the remedy.
+ * Reads and writes Apache ZooKeeper data directories (`write-snapshot.ts` does the writing). This
+ * module never modifies the server's files. It never returns a tree that may lack acknowledged
+ * writes; it throws an error with a remedy instead.
  *
- * This file restores the tree as its server would: from the newest snapshot that reads back and
- * every transaction since it was begun, or without a snapshot from every transaction there ever
- * was. A starting server takes its whole log as its history, and so does this: the files do not say
- * which transactions were committed.
+ * This file restores the tree as ZooKeeper would: from the newest valid snapshot plus all
+ * transactions since it was started, or from the complete log if there is no snapshot. Like a
+ * starting server, it replays the entire log, because the files do not record which transactions
+ * were committed.
  */
 import { OpCode } from '../core/request/op-code.ts';
 import { SessionMap } from '../core/session-id.ts';
@@ -31,13 +30,13 @@ import { readApacheSnapshot, type SnapshotFacts } from './snapshot-file.ts';
 
 export interface RestoreOptions {
   readonly dataDir: string;
-  /** Undefined when it was not named: then the log is looked for in dataDir. */
+  /** Defaults to dataDir. */
   readonly dataLogDir?: string | undefined;
-  /** True: the log files that exist are all that the server wrote, even if there are none. */
+  /** If true, assume that no log file is missing, even if there are none. */
   readonly isLogComplete?: boolean;
-  /** False: a tree that differs from the digests in the log is accepted, with a warning. */
+  /** If false, a digest mismatch is only a warning. */
   readonly mustMatchDigests: boolean;
-  /** Called with the part of `file` that has been read, from 0 to 1. */
+  /** Called with the fraction of `file` that has been read, from 0 to 1. */
   readonly onProgress: (file: string, part: number) => void;
 }
 
@@ -45,24 +44,21 @@ export interface RestoredTree {
   readonly tree: DataTree;
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** The number in `myid`. */
+  /** The id in `myid`. */
   readonly sid: number | null;
   /** Null when there was no snapshot and the log was complete. */
   readonly snapshot: string | null;
   readonly transactions: number;
-  /** Transactions whose digest was that of the tree. */
+  /** Number of transactions whose digest matched the tree. */
   readonly digestsMatched: number;
-  /** The last zxid at which the tree was compared with a digest; 0 when it never was. */
+  /** The last zxid at which the tree was compared with a digest, or 0. */
   readonly comparedUntil: Zxid;
-  /** The digest at that zxid differed from that of the tree. */
+  /** Whether that comparison failed. */
   readonly hasDifference: boolean;
   readonly warnings: readonly string[];
 }
 
-/**
- * Throws ServerRunsError, NotApacheDataError, ApacheDataMissingError (data may be in another place)
- * or ApacheDataDamagedError.
- */
+/** Throws ServerRunsError, NotApacheDataError, ApacheDataMissingError or ApacheDataDamagedError. */
 export async function restoreApacheTree(options: RestoreOptions): Promise<RestoredTree> {
   const files = findApacheFiles(options.dataDir, options.dataLogDir);
   const writer = writerOf(files);
@@ -80,7 +76,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
     if (options.mustMatchDigests) {
       throw new ApacheDataDamagedError(
         difference,
-        `${ANOTHER_SERVER}, or the tree as it is with --ignore-digests`,
+        `${ANOTHER_SERVER}, or accept this tree with --ignore-digests`,
       );
     }
     warnings.push(difference);
@@ -102,7 +98,7 @@ export async function restoreApacheTree(options: RestoreOptions): Promise<Restor
   };
 }
 
-/** Does what a starting server does to the tree that it has read; returns warnings. */
+/** Performs the cleanup that ZooKeeper does after loading a tree. Returns warnings. */
 export function prepareToServe(tree: DataTree): string[] {
   const warnings = [...endDeadSessions(tree), ...aclWarnings(tree)];
   tree.quotas.rebuild();
@@ -111,7 +107,7 @@ export function prepareToServe(tree: DataTree): string[] {
 
 interface Start {
   readonly tree: DataTree;
-  /** Both are null for an empty tree, from which a complete log starts. */
+  /** Both are null when a complete log is replayed onto an empty tree. */
   readonly file: ApacheFile | null;
   readonly facts: SnapshotFacts | null;
 }
@@ -130,7 +126,7 @@ async function loadNewest(
         bytes += count;
         onProgress(file.path, bytes / file.bytes);
       });
-      const before = damages.map((damage) => `${damage}; the snapshot before it is taken`);
+      const before = damages.map((damage) => `${damage}; using the previous snapshot`);
       warnings.push(...before);
       return { tree: image.finish(file.zxid), facts, file };
     } catch (error) {
@@ -140,19 +136,20 @@ async function loadNewest(
   }
   const [first] = logs;
   if (first !== undefined && isNext(0, first.zxid)) {
-    warnings.push(...damages.map((damage) => `${damage}; the whole log is taken`));
+    warnings.push(...damages.map((damage) => `${damage}; using the complete log instead`));
     return { tree: new DataTree(), facts: null, file: null };
   }
   if (damages.length === 0) throw withoutSnapshot(first?.zxid ?? 0);
   const reasons = damages.map((damage) => `\n  ${damage}`).join('');
-  throw new ApacheDataDamagedError(`there is no snapshot that reads back${reasons}`);
+  throw new ApacheDataDamagedError(`there is no valid snapshot${reasons}`);
 }
 
 function withoutSnapshot(first: Zxid): ApacheDataMissingError {
   return new ApacheDataMissingError(
     'snapshot',
-    `there is no snapshot, and the log begins with ${formatZxid(first)}: the rest is missing`,
-    "Import the server's zoo.cfg, or its dataDir, and name the directory of the log with --log-dir",
+    `there is no snapshot, and the log starts at ${formatZxid(first)}: earlier data is missing`,
+    "Import the server's zoo.cfg, or import its dataDir and specify the log directory with " +
+      '--log-dir',
   );
 }
 
@@ -164,18 +161,18 @@ function expectAll(
 ): void {
   const { lastLogged, lastLoggedMs, hasLoggedDigests, digestsMatched } = replay;
   const first = files.logs[0]?.zxid ?? 0;
-  // Epochs can pass without a write, so a log may begin in the second epoch or later and still be
-  // the first; its digests show whether it is.
+  // Epochs can pass without a write, so the first log may start in epoch 2 or later. Matching
+  // digests prove that it is the first.
   if (facts === null && epochOf(first) > 1 && digestsMatched === 0) throw withoutSnapshot(first);
-  // The snapshot was made by `picket export`, and ZooKeeper has not begun an epoch on it since: so
-  // there is no log yet.
+  // The snapshot comes from `picket export` and ZooKeeper has not started an epoch since, so there
+  // is no log yet.
   if (facts?.exportEpoch != null && facts.exportEpoch === files.currentEpoch) return;
   const isPlaceCertain = dataLogDir !== undefined || hasLoggedDigests;
   const { lastZxid } = tree;
   expectWholeLog(files, { lastLogged, lastLoggedMs, lastZxid, isPlaceCertain });
 }
 
-/** The last log that may begin at or before the snapshot, and all after it. */
+/** The last log that starts no later than the first zxid after the snapshot, and all later logs. */
 function logsSince(logs: readonly ApacheFile[], snapshot: Zxid): readonly ApacheFile[] {
   const first = logs.findLastIndex((log) => log.zxid <= snapshot + 1);
   return logs.slice(Math.max(0, first));
@@ -192,7 +189,7 @@ function endDeadSessions(tree: DataTree): string[] {
   for (const [session, count] of dead.entries()) {
     const header = { session, cxid: 0, zxid: tree.lastZxid, timeMs: 0 };
     tree.applyPart(header, { type: OpCode.closeSession, paths: null });
-    warnings.push(`session ${session} had ended: its ephemerals (${count}) are gone`);
+    warnings.push(`session ${session} was closed: deleted its ephemerals (${count})`);
   }
   return warnings;
 }

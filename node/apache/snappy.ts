@@ -1,6 +1,6 @@
 /**
- * The stream that snappy-java writes (SnappyOutputStream), as ZooKeeper uses it for snapshots: a
- * header of 16 bytes, then blocks, each with its compressed length in front.
+ * Decodes snappy-java's SnappyOutputStream, which ZooKeeper uses for snapshots: a 16-byte header,
+ * then blocks prefixed with their compressed length.
  */
 import { Transform, type TransformCallback } from 'node:stream';
 import { snappyUncompressor } from 'hysnappy';
@@ -30,7 +30,7 @@ export class SnappyDecoder extends Transform {
 
   override _flush(done: TransformCallback): void {
     const isWhole = this.hasHeader && this.inflow.length === 0;
-    done(isWhole ? null : new JuteError('the compressed data end within a block'));
+    done(isWhole ? null : new JuteError('the compressed data ends in the middle of a block'));
   }
 
   private readBlocks(): void {
@@ -38,14 +38,14 @@ export class SnappyDecoder extends Transform {
     if (!this.hasHeader) {
       if (inflow.length < HEADER_BYTES) return;
       if (!inflow.take(HEADER_BYTES).subarray(0, MAGIC.length).equals(MAGIC)) {
-        throw new JuteError('the file does not begin as snappy-java writes it');
+        throw new JuteError('the file does not have a snappy-java header');
       }
       this.hasHeader = true;
     }
     while (inflow.length >= 4) {
       const length = inflow.bytes.readInt32BE(inflow.start);
       if (length < 1 || length > BLOCK_BYTES_MAX) {
-        throw new JuteError(`a compressed block of ${length} bytes`);
+        throw new JuteError(`invalid compressed block length ${length}`);
       }
       if (inflow.length < 4 + length) return;
       const block = inflow.take(4 + length).subarray(4);
@@ -59,12 +59,12 @@ export class SnappyDecoder extends Transform {
       return Buffer.from(this.uncompress(block, bytes));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new JuteError(`a compressed block that does not unpack (${reason})`);
+      throw new JuteError(`a block cannot be decompressed (${reason})`);
     }
   }
 }
 
-/** A block begins with its plain length, seven bits a byte, the lowest first. */
+/** A block starts with its uncompressed length as a little-endian varint. */
 function plainLength(block: Buffer): number {
   let length = 0;
   for (const [index, byte] of block.subarray(0, 5).entries()) {
@@ -74,5 +74,5 @@ function plainLength(block: Buffer): number {
       break;
     }
   }
-  throw new JuteError('a compressed block of no plausible length');
+  throw new JuteError('a compressed block has an invalid uncompressed length');
 }

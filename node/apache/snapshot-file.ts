@@ -1,15 +1,15 @@
 /**
- * Reads a snapshot file of Apache ZooKeeper, 3.4 to 3.9, plain or compressed, as a stream:
+ * Streaming reader for Apache ZooKeeper 3.4 to 3.9 snapshot files, plain or compressed:
  *
  *   FileHeader  int "ZKSN" · int 2 · long
  *   the tree    see jute/snapshot-body.ts
  *   seal        long Adler-32 of everything before it · ustring "/"
  *   3.6+        long zxid · int digest version · long digest     and another seal
- *   3.9         long the last zxid when it was done              and another seal
+ *   3.9         long last zxid on completion                     and another seal
  *
- * Whether the parts behind the first seal exist depends on the server's configuration. The file is
- * fuzzy: it holds everything up to the zxid in its name, and perhaps later changes, made while it
- * was written. At the zxid of the digest the tree is exact again.
+ * The parts after the first seal depend on the server's configuration. The snapshot is fuzzy: it
+ * contains everything up to the zxid in its name, and possibly changes made while it was being
+ * written. After replay up to the digest's zxid, the tree is exact.
  */
 
 import fs from 'node:fs';
@@ -31,16 +31,16 @@ import { readTreeDigest, type TreeDigest } from './tree-digest.ts';
 /** "ZKSN". */
 export const SNAPSHOT_MAGIC = 0x5a4b534e;
 /**
- * "PCKT": begins the last long of the header in a file that `picket export` has made; the epoch of
- * the peer follows. ZooKeeper writes -1 there and does not read it.
+ * "PCKT". In a file from `picket export`, the header's last long is this mark followed by the
+ * server's epoch. ZooKeeper writes -1 there and never reads it.
  */
 export const EXPORT_MARK = 0x50434b54;
 const FILE_HEADER_BYTES = 16;
-/** Above any jute.maxbuffer in use: a longer znode is damage. */
+/** Larger than any realistic jute.maxbuffer. A longer znode counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
-/** Long Adler-32 and the text "/". */
+/** An Adler-32 as a long, and the string "/". */
 const SEAL_BYTES = 13;
 const DIGEST_BYTES = 20 + SEAL_BYTES;
 const LAST_ZXID_BYTES = 8 + SEAL_BYTES;
@@ -50,19 +50,19 @@ export interface SnapshotDigest extends TreeDigest {
   readonly zxid: Zxid;
 }
 
-/** The facts in a file besides the tree. */
+/** Snapshot metadata. */
 export interface SnapshotFacts {
   /** Null when the file has no digest, or one of an unknown version. */
   readonly digest: SnapshotDigest | null;
-  /** The last transaction that the tree may hold parts of, as far as the file shows. */
+  /** The last transaction that the tree may partly reflect, according to the file. */
   readonly writtenUntil: Zxid;
-  /** The epoch of the peer that `picket export` made the file from; null for one of ZooKeeper. */
+  /** The epoch recorded by `picket export`; null if ZooKeeper wrote the file. */
   readonly exportEpoch: number | null;
 }
 
 /**
- * Hands the parts on to `sink`, which may have got some of them before ApacheSnapshotDamagedError
- * is thrown.
+ * Passes the contents to `sink`. Throws ApacheSnapshotDamagedError, possibly after `sink` has
+ * received some of them.
  */
 export async function readApacheSnapshot(
   file: string,
@@ -99,7 +99,7 @@ export async function readApacheSnapshot(
 async function decoderOf(file: string): Promise<Duplex> {
   if (file.endsWith('.gz')) return createGunzip();
   if (!file.endsWith('.snappy')) return new PassThrough();
-  // Few servers compress so: the decoder is loaded when it is needed.
+  // Snappy is rare, so load the decoder on demand.
   const { SnappyDecoder } = await import('./snappy.ts');
   return new SnappyDecoder();
 }
@@ -121,7 +121,7 @@ class SnapshotFileReader {
     if (this.phase === 'header') {
       if (inflow.length < FILE_HEADER_BYTES) return;
       const header = this.covered(inflow.take(FILE_HEADER_BYTES));
-      if (header.int() !== SNAPSHOT_MAGIC) throw new JuteError('it does not begin with ZKSN');
+      if (header.int() !== SNAPSHOT_MAGIC) throw new JuteError('it does not start with ZKSN');
       header.int();
       const { hi, lo } = header.session();
       if (hi === EXPORT_MARK) this.exportEpoch = lo;
@@ -135,13 +135,13 @@ class SnapshotFileReader {
       if (isOver) this.phase = 'end';
     }
     if (this.phase === 'end' && inflow.length > SEAL_BYTES + DIGEST_BYTES + LAST_ZXID_BYTES) {
-      throw new JuteError('there are bytes behind its end');
+      throw new JuteError('it has trailing bytes');
     }
   }
 
   finish(): SnapshotFacts {
     const { inflow } = this;
-    if (this.phase !== 'end') throw new JuteError('it ends too early');
+    if (this.phase !== 'end') throw new JuteError('it is truncated');
     this.expectSeal();
     let digest: SnapshotDigest | null = null;
     let writtenUntil = 0;
@@ -156,7 +156,7 @@ class SnapshotFileReader {
       writtenUntil = Math.max(writtenUntil, last);
       this.expectSeal();
     }
-    if (inflow.length > 0) throw new JuteError(`${rest} bytes stand behind its checksum`);
+    if (inflow.length > 0) throw new JuteError(`${rest} unexpected bytes follow its checksum`);
     return { digest, writtenUntil, exportEpoch: this.exportEpoch };
   }
 

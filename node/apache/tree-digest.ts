@@ -1,4 +1,4 @@
-/** The digest of the tree as ZooKeeper's files hold it: int version · long digest. */
+/** The tree digest as stored in ZooKeeper's files: int version · long digest. */
 import { DIGEST_VERSION } from '../core/tree/digest/digest.ts';
 import { JuteReader } from '../jute/reader.ts';
 
@@ -15,7 +15,7 @@ export function readTreeDigest(reader: JuteReader): TreeDigest | null {
   return version === DIGEST_VERSION ? { high: hi >>> 0, low: lo >>> 0 } : null;
 }
 
-/** Reads the bytes behind a transaction in the log: none before ZooKeeper 3.6, or a digest. */
+/** Reads the digest that follows a logged transaction since ZooKeeper 3.6. */
 export function readTxnDigest(rest: Uint8Array): TreeDigest | null {
   return rest.length === 0 ? null : readTreeDigest(new JuteReader(Buffer.from(rest)));
 }

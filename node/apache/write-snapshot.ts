@@ -1,6 +1,6 @@
 /**
- * Writes a tree as a snapshot file that Apache ZooKeeper 3.4 to 3.9 starts from, with the digest
- * that servers since 3.6 compare (layout in `snapshot-file.ts`).
+ * Writes a tree as a snapshot file for Apache ZooKeeper 3.4 to 3.9, including the digest that 3.6
+ * and later verify. See `snapshot-file.ts` for the layout.
  */
 import fs from 'node:fs';
 import type { DataTree } from '../core/tree/data-tree.ts';
@@ -17,8 +17,8 @@ const CHUNK_BYTES = 1024 * 1024;
 const FILE_VERSION = 2;
 
 /**
- * Blocks; the file is on the medium when this returns. It must not exist before. `exportEpoch`
- * marks the file as the whole data of a peer of that epoch, to which no log belongs.
+ * Synchronously creates and flushes the file, which must not exist. `exportEpoch` marks it as the
+ * complete state of a server at that epoch, with no log.
  */
 export function writeApacheSnapshot(
   file: string,
@@ -42,11 +42,11 @@ export function writeApacheSnapshot(
 
 export interface ApacheSnapshotOptions {
   readonly exportEpoch: number | null;
-  /** Whether the file ends with its zxid, which ZooKeeper 3.9 needs where it has no file name. */
+  /** Whether to append the zxid, which ZooKeeper 3.9 needs when it has no file name to read. */
   readonly hasLastZxid: boolean;
 }
 
-/** The file of a tree as it is now. The tree may go on changing; call `close` in any case. */
+/** A point-in-time snapshot of a tree that may keep changing. Always call `close`. */
 export class ApacheSnapshot {
   readonly zxid: Zxid;
   readonly digest: TreeDigest & { readonly text: string };
@@ -70,12 +70,12 @@ export class ApacheSnapshot {
     };
   }
 
-  /** Memory for the old values of znodes that have changed before their turn. */
+  /** Memory used for the old values of znodes that changed before the walk reached them. */
   get backlogBytes(): number {
     return this.walk.backlogBytes;
   }
 
-  /** The bytes of the file; they can be read once. */
+  /** Yields the file's bytes. Can be called only once. */
   *chunks(chunkBytes: number): Generator<Buffer, void> {
     const { exportEpoch, hasLastZxid } = this.options;
     const { high, low } = this.digest;

@@ -1,8 +1,7 @@
 /**
- * How the client's methods become requests: paths go behind the chroot, replies settle promises,
- * and a watch is registered as the reply is read, so that an event right behind it finds its
- * watcher. The registry holds paths as the server knows them; a watcher gets paths as the client
- * knows them.
+ * Turns client calls into requests: prepends the chroot, settles promises, and registers a watch
+ * while the reply is being read, so that an event directly after the reply finds its watcher. The
+ * registry stores server paths; watchers receive client paths.
  */
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -29,7 +28,7 @@ import {
 /** A watcher for this call, or `true` for the client's default watcher. */
 export type Watch = Watcher | boolean;
 
-/** Larger sets of watches go in several requests, as in the Java client. */
+/** Larger watch sets are split across requests, as in the Java client. */
 const SET_WATCHES_BYTES_MAX = 128 * 1024;
 const EVENT_TYPES = new Map<number, WatchEventType>([
   [1, 'NodeCreated'],
@@ -50,7 +49,7 @@ export class ClientCalls {
     this.defaultWatcher = defaultWatcher;
   }
 
-  /** `path` is the client's, checked here and named in errors; undefined when there is none. */
+  /** `path` is the client path, if the request has one. It is validated here and used in errors. */
   call<T>(
     request: Request,
     path: string | undefined,
@@ -77,9 +76,7 @@ export class ClientCalls {
     });
   }
 
-  /**
-   * `serverPath` is the client's path behind the chroot, except for a znode outside every chroot.
-   */
+  /** `serverPath` is `path` with the chroot prepended, except for znodes outside every chroot. */
   watchingCall<T>(
     type: PathWatchRequest['type'],
     path: string,
@@ -92,7 +89,7 @@ export class ClientCalls {
     const watcher = this.watcherOf(watch);
     const isOfChildren = type === OpCode.getChildren || type === OpCode.getChildren2;
     return this.call(request, path, decode, (err) => {
-      // The server keeps the watch only after these answers.
+      // The server sets the watch only for these results.
       if (err === 0) this.watches.add(isOfChildren ? 'child' : 'data', serverPath, watcher);
       else if (err === ErrorCode.noNode && type === OpCode.exists) {
         this.watches.add('exist', serverPath, watcher);
@@ -116,7 +113,7 @@ export class ClientCalls {
     return this.call(request, path, (body) => void decode(body), onErr);
   }
 
-  /** Rejects with NoWatcher where this client has no such watch; see `ZooKeeperClient`. */
+  /** Rejects with NoWatcher if this client has no such watch; see `ZooKeeperClient`. */
   async removeWatches(
     path: string,
     group: WatchGroup,
@@ -129,8 +126,7 @@ export class ClientCalls {
     if (!this.watches.has(group, serverPath, watcher)) {
       throw new ZooKeeperError(ErrorCode.noWatcher, path);
     }
-    // The server has one watch for the whole connection, whichever of this client's watchers asked
-    // for it.
+    // The server has one watch per connection, shared by all of this client's watchers.
     const type = watcher === undefined ? OpCode.removeWatches : OpCode.checkWatches;
     const request = { type, path: serverPath, watcherType: WatcherType[group] } as const;
     const remove = (): void => this.forget(path, serverPath, group, watcher);
@@ -147,16 +143,16 @@ export class ClientCalls {
   onNotification(body: JuteReader): void {
     const { type, path } = decodeWatcherEvent(body);
     const eventType = EVENT_TYPES.get(type);
-    // A server may have further types of events; this client never asks for them.
+    // Ignore event types that this client never requests.
     if (eventType === undefined) return;
     const event: WatchEvent = { type: eventType, path: this.strip(path) };
     this.tell(this.watches.take({ type: eventType, path }), event);
   }
 
-  /** The requests that set all watches again on a new connection. */
+  /** The requests that restore all watches on a new connection. */
   watchesSince(relativeZxid: number): Request[] {
     return this.watches.batches(SET_WATCHES_BYTES_MAX).map((paths) => {
-      // Servers before 3.6 know only the one-shot lists.
+      // Servers before 3.6 support only the one-shot lists.
       const isOneShot = paths.persistentWatches.length + paths.recursiveWatches.length === 0;
       return { type: isOneShot ? OpCode.setWatches : OpCode.setWatches2, relativeZxid, ...paths };
     });
@@ -190,16 +186,13 @@ export class ClientCalls {
   }
 
   private tell(watchers: readonly Watcher[], event: WatchEvent): void {
-    // Each watcher runs in a microtask, as every callback of the user: its errors are uncaught
-    // errors of the user's code, and must not end the connection in the middle of a frame.
+    // Like all user callbacks, watchers run in microtasks, so that an exception in user code cannot
+    // close the connection in the middle of a frame.
     for (const watcher of watchers) queueMicrotask(() => watcher(event));
   }
 }
 
-/**
- * Checked here as well as by the server: behind a chroot, a path without its first slash would name
- * a znode outside it.
- */
+/** Validated on the client too: with a chroot, a path without a leading slash would escape it. */
 export function badPath(path: string, flags: number): ZooKeeperError | undefined {
   const problem = pathProblem(path, isSequentialMode(flags));
   if (problem === undefined) return undefined;
@@ -207,8 +200,8 @@ export function badPath(path: string, flags: number): ZooKeeperError | undefined
 }
 
 /**
- * Settles the promise of a call. A reply with an error in its body rejects it; a reply that cannot
- * be read ends the connection.
+ * Settles a call's promise. An error in the reply body rejects it; a malformed reply closes the
+ * connection.
  */
 function settle<T>(
   decode: () => T,

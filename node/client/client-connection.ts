@@ -1,8 +1,7 @@
 /**
- * One connection to one server: the handshake, frames in and out, and pings. It knows nothing of
- * requests: the session above it matches replies. A connection ends once, with a reason, and a
- * silent server ends it too: after two thirds of the session timeout without a byte there is still
- * a third left to find another server.
+ * One connection to one server: handshake, framing and pings. The session matches replies to
+ * requests. A connection closes exactly once, with a reason. It times out after two thirds of the
+ * session timeout without data, which leaves one third to find another server.
  */
 import { LIMITS } from '../core/limits.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -26,11 +25,11 @@ const PING_MARGIN_MS = 1_000;
 const PING = encodePing();
 
 export interface ConnectionEvents {
-  /** The server's answer to the handshake; timeoutMs 0 says that the session has expired. */
+  /** The handshake response. A timeoutMs of 0 means that the session has expired. */
   readonly onHandshake: (response: ConnectResponse) => void;
-  /** Gets each frame after the handshake. An error that it throws ends the connection. */
+  /** Called for each frame after the handshake. If it throws, the connection closes. */
   readonly onFrame: (frame: Buffer) => void;
-  /** Exactly once, also when `end` was called. */
+  /** Called exactly once, also after `end`. */
   readonly onEnd: (reason: Error) => void;
 }
 
@@ -46,7 +45,7 @@ export class ClientConnection {
   private heardAtMs = 0;
   private sentAtMs = 0;
 
-  /** Dials at once. `connectTimeoutMs` covers the dialling and the handshake. */
+  /** Connects immediately. `connectTimeoutMs` covers connecting and the handshake. */
   constructor(
     dial: Dial,
     host: HostPort,
@@ -73,7 +72,7 @@ export class ClientConnection {
     this.socket.write(frame);
   }
 
-  /** Closes the socket; `onEnd` is called before this returns, if it has not been. */
+  /** Closes the socket and, on the first call, invokes `onEnd` synchronously. */
   end(reason: Error): void {
     if (this.isEnded) return;
     this.isEnded = true;
@@ -106,15 +105,12 @@ export class ClientConnection {
     this.events.onHandshake(response);
   }
 
-  /**
-   * Pings when idle, ends the connection when the server is silent, and sets the timer for the next
-   * of these.
-   */
+  /** Pings when idle, closes the connection on a read timeout, and schedules the next check. */
   private watchOver(): void {
     const nowMs = performance.now();
     const silentMs = nowMs - this.heardAtMs;
     if (silentMs >= this.readTimeoutMs) {
-      this.end(new Error(`nothing heard from ${this.server} for ${Math.round(silentMs)} ms`));
+      this.end(new Error(`no data from ${this.server} for ${Math.round(silentMs)} ms`));
       return;
     }
     if (this.pingInMs(nowMs) <= 0) this.send(PING);

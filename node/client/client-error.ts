@@ -2,8 +2,7 @@
 import { ErrorCode } from '../core/request/error-code.ts';
 
 /**
- * Error names that differ from the upper-case form of Picket's own, and messages that differ from
- * the name.
+ * Names that differ from the capitalized `ErrorCode` key, and messages that differ from the name.
  */
 const NAMES = new Map<number, string>([
   [ErrorCode.invalidAcl, 'InvalidACL'],

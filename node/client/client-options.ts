@@ -1,4 +1,4 @@
-/** The options of a client, and those of a create. */
+/** Options for the client and for create. */
 import type { AclList } from '../core/tree/acl/acl.ts';
 import type { SessionEvent } from './client-session.ts';
 import type { Dial } from './transport.ts';
@@ -7,14 +7,14 @@ import type { Watcher } from './watch-registry.ts';
 export interface ZooKeeperClientOptions {
   /** `host:port,host:port/chroot`; see `parseConnectString`. */
   readonly connectString: string;
-  /** The session timeout that the client asks for; the server may grant another. Default 30 000. */
+  /** The requested session timeout; the server may grant a different one. Default: 30 000. */
   readonly sessionTimeoutMs?: number;
   /**
-   * Also accept a server that has lost its quorum and only serves reads. It refuses writes with
-   * NotReadOnly, and the client moves to a server that takes writes as soon as it finds one.
+   * Also accept a read-only server that has lost its quorum. Writes then fail with NotReadOnly, and
+   * the client switches to a read-write server as soon as it finds one.
    */
   readonly canBeReadOnly?: boolean;
-  /** Called at every change of the session's state. */
+  /** Called whenever the session state changes. */
   readonly onState?: (event: SessionEvent) => void;
   /**
    * Called when a server could not be reached or refused the session; the client then tries the
@@ -23,24 +23,24 @@ export interface ZooKeeperClientOptions {
   readonly onConnectFailure?: (server: string, reason: Error) => void;
   /** The default watcher: called for watches that were set with `true`. */
   readonly onWatch?: Watcher;
-  /** Connects to a server; over TCP unless given. */
+  /** Opens a connection to a server. Default: TCP. */
   readonly dial?: Dial;
-  /** The order in which servers are tried; random unless given. */
+  /** The order in which servers are tried. Default: random. */
   readonly shuffle?: <T>(hosts: readonly T[]) => readonly T[];
 }
 
 export interface CreateOptions {
-  /** A `CreateMode`; persistent unless given. */
+  /** A `CreateMode`. Default: persistent. */
   readonly flags?: number;
-  /** Open to everybody unless given. */
+  /** Default: OPEN_ACL_UNSAFE. */
   readonly acl?: AclList;
-  /** For the two modes with a time to live. */
+  /** Only for the two TTL modes. */
   readonly ttlMs?: number;
 }
 
 export const SESSION_TIMEOUT_MS_DEFAULT = 30_000;
 
-/** The default `shuffle`, by Fisher and Yates. */
+/** The default `shuffle` (Fisher-Yates). */
 export function shuffled<T>(items: readonly T[]): T[] {
   const out = [...items];
   for (let i = out.length - 1; i > 0; i -= 1) {

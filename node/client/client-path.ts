@@ -1,11 +1,11 @@
 /**
- * Paths as the client sees them: the errors for a bad path, in the words of ZooKeeper's own client
- * (its users search for them), and the chroot that is put before a path on its way to the server.
+ * Client-side path validation and chroot handling. The error messages are those of ZooKeeper's Java
+ * client, because users search for them.
  */
 
 const SLASH = 0x2f;
 
-/** Why no znode can have this path, or undefined. `isSequential`: the server appends digits. */
+/** Returns why the path is invalid, or undefined. `isSequential`: the server will append digits. */
 export function pathProblem(path: string, isSequential = false): string | undefined {
   const whole = isSequential ? `${path}1` : path;
   if (whole.length === 0) return 'Path length must be > 0';
@@ -29,7 +29,7 @@ export function prependChroot(chroot: string, path: string): string {
   return path === '/' ? chroot : chroot + path;
 }
 
-/** The path under the chroot. A path outside it (which no server sends) is not changed. */
+/** Removes the chroot prefix. A path outside the chroot, which no server sends, is unchanged. */
 export function stripChroot(chroot: string, path: string): string {
   if (chroot === '') return path;
   if (path === chroot) return '/';

@@ -1,12 +1,11 @@
 /**
- * A session with an ensemble, over one connection after another. Requests are pipelined and
- * answered in order. When a connection is lost, requests in flight are rejected with ConnectionLoss
- * (they may or may not have taken effect). The session moves to another server with the same id,
- * authenticates again and sends its watches before any other request, so that no change is missed.
+ * A client session, which outlives its connections. Requests are pipelined and answered in order.
+ * When a connection is lost, requests in flight are rejected with ConnectionLoss (they may or may
+ * not have taken effect). The session reconnects to another server with the same id, authenticates
+ * again and restores its watches before any other request, so that no change is missed.
  *
- * Requests made between two connections wait for the next one, for one session timeout at most.
- * Only a server can say that a session has expired; after that, and after `close`, every request
- * is rejected with SessionExpired.
+ * Requests made while disconnected wait for up to one session timeout. Only a server can declare a
+ * session expired. After that, and after `close`, every request is rejected with SessionExpired.
  */
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -35,7 +34,7 @@ export type ClientState =
   | 'CLOSED'
   | 'AUTH_FAILED';
 
-/** Changes of a session: the states of ZooKeeper's watch events of type None. */
+/** Session state changes, named as in ZooKeeper's watch events of type None. */
 export type SessionEvent =
   | 'SyncConnected'
   | 'ConnectedReadOnly'
@@ -77,18 +76,15 @@ interface Authentication {
   readonly onFailure: (error: ZooKeeperError) => void;
 }
 
-/** Requests waiting or in flight; one more is refused. */
+/** Limit on requests that are queued or in flight. */
 const CALLS_MAX = 10_000;
 const XID_MAX = 0x7fffffff;
 /**
- * At least so many attempts to connect fit into one session timeout. A server that is starting may
- * accept a connection and never answer, and it may be the only one.
+ * Minimum number of connection attempts per session timeout. A starting server may accept a
+ * connection and never respond, and it may be the only server.
  */
 const TRIES_MIN = 3;
-/**
- * A connection that has served this long counts as good: losing it does not count as a failed
- * attempt.
- */
+/** Losing a connection that has lasted this long does not count as a failed attempt. */
 const STABLE_MS = 1_000;
 const CLOSE_TIMEOUT_MS_MAX = 3_000;
 
@@ -102,7 +98,7 @@ export class ClientSession {
   private connectedAtMs = 0;
   private id: SessionId = NO_SESSION;
   /**
-   * The ensemble knows the session id. An id from a read-only server is not valid on any other
+   * Whether the ensemble has this session. An id from a read-only server is not valid on any other
    * server.
    */
   private hasRealSession = false;
@@ -139,24 +135,22 @@ export class ClientSession {
     return this.id;
   }
 
-  /**
-   * The timeout that the server has granted; before the first answer, the one that was asked for.
-   */
+  /** The negotiated timeout, or the requested one before the first handshake. */
   get timeoutMs(): number {
     return this.grantedTimeoutMs;
   }
 
-  /** `host:port` of the server that serves the session now. */
+  /** `host:port` of the connected server. */
   get server(): string | undefined {
     return this.isConnected ? this.connection?.server : undefined;
   }
 
-  /** Requests wait for a connection or for their answer. */
+  /** Whether any request is queued or in flight. */
   get isBusy(): boolean {
     return this.waiting.length + this.inFlight.length > 0;
   }
 
-  /** Begins to dial; does nothing when it has begun before. */
+  /** Starts connecting. Later calls do nothing. */
   open(): void {
     if (this.stateNow !== 'NOT_CONNECTED' || this.closing !== undefined) return;
     this.stateNow = 'CONNECTING';
@@ -197,15 +191,15 @@ export class ClientSession {
   }
 
   /**
-   * Ends the session at the server when connected (its ephemerals are deleted at once), and settles
-   * within a few seconds in any case. Requests already in flight are still answered.
+   * Closes the session on the server if connected, which deletes its ephemerals immediately. Always
+   * settles within a few seconds. Requests already in flight still get their replies.
    */
   close(): Promise<void> {
     this.closing ??= this.closeOnce();
     return this.closing;
   }
 
-  /** Ends the connection and leaves the session to the server, which lets it expire. */
+  /** Disconnects without closing the session, which then expires on the server. */
   detach(): void {
     if (!this.isDone) this.finish('CLOSED', 'Closed', ErrorCode.connectionLoss);
   }
@@ -249,10 +243,10 @@ export class ClientSession {
     return calls >= CALLS_MAX ? ErrorCode.throttledOp : undefined;
   }
 
-  /** Moves from a read-only server to one that takes writes. */
+  /** Switches from a read-only server to a read-write one. */
   private moveTo(host: HostPort): void {
     this.rotation.prefer(host);
-    this.connection?.end(new Error('a server that takes writes was found'));
+    this.connection?.end(new Error('found a read-write server'));
   }
 
   private dial(): void {
@@ -316,10 +310,10 @@ export class ClientSession {
   private onReply(xid: number, err: number, body: JuteReader): void {
     const call = this.inFlight[0];
     if (call === undefined || call.xid !== xid) {
-      throw new JuteError(`reply ${xid} where ${call?.xid ?? 'none'} was due`);
+      throw new JuteError(`received reply ${xid}, expected ${call?.xid ?? 'none'}`);
     }
-    // The call is removed only afterwards: if its reply cannot be decoded, it fails with the
-    // connection.
+    // Remove the call only afterwards, so that it fails with the connection if its reply cannot be
+    // decoded.
     call.onReply(err, body);
     this.inFlight.shift();
   }

@@ -1,7 +1,7 @@
 /**
- * The connect string of every ZooKeeper client: `host:port,host:port/chroot`. The port defaults to
- * 2181; an IPv6 address stands in brackets; the chroot, if any, is the part of the tree that the
- * client sees as its root.
+ * Parses a ZooKeeper connect string: `host:port,host:port/chroot`. The port defaults to 2181, and
+ * IPv6 addresses go in brackets. The optional chroot is the subtree that the client sees as its
+ * root.
  */
 import { pathProblem } from './client-path.ts';
 
@@ -14,14 +14,14 @@ export interface HostPort {
 export interface ConnectString {
   /** At least one, in the order given. */
   readonly hosts: readonly HostPort[];
-  /** `/a/b`, or '' when the whole tree is meant. */
+  /** `/a/b`, or '' for no chroot. */
   readonly chroot: string;
 }
 
 const PORT_DEFAULT = 2181;
 const PORT_MAX = 65_535;
 
-/** Throws an Error that names the part that is wrong and how to write it. */
+/** Throws an Error that identifies the invalid part and shows the correct syntax. */
 export function parseConnectString(text: string): ConnectString {
   const slash = text.indexOf('/');
   const list = slash === -1 ? text : text.slice(0, slash);

@@ -1,4 +1,4 @@
-/** Builds the request of a create: which of the four op codes, with which fields. */
+/** Builds a create request, choosing among the four op codes. */
 import { OpCode } from '../core/request/op-code.ts';
 import { CreateMode, type CreateRequest } from '../core/request/requests.ts';
 import { OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
@@ -6,9 +6,8 @@ import type { Data } from '../core/tree/txn.ts';
 import type { CreateOptions } from './client-options.ts';
 
 /**
- * `plain` is the op code for the ordinary modes: the reply of create is a path, that of create2 a
- * path and a Stat. Containers and znodes with a time to live have op codes of their own, with the
- * reply of create2.
+ * `plain` is the op code for the ordinary modes: create returns a path, create2 a path and a Stat.
+ * Containers and TTL znodes have separate op codes, which reply like create2.
  */
 export function createRequest(
   plain: typeof OpCode.create | typeof OpCode.create2,
@@ -35,7 +34,7 @@ export function isSequentialMode(flags: number): boolean {
   );
 }
 
-/** Text as UTF-8. */
+/** Encodes strings as UTF-8. */
 export function bytesOf(data: Data | string): Data {
   return typeof data === 'string' ? Buffer.from(data) : data;
 }

@@ -1,4 +1,4 @@
-/** Sends a four-letter word to a server, on a connection of its own. */
+/** Sends a four-letter word to a server over a new connection. */
 import { type Dial, dialTcp } from './transport.ts';
 
 const ANSWER_BYTES_MAX = 64 * 1024;
@@ -7,13 +7,15 @@ export interface Asked {
   readonly host: string;
   readonly port: number;
   readonly timeoutMs: number;
-  /** Gives up when it is aborted, as when time runs out. */
+  /** Aborting has the same effect as a timeout. */
   readonly signal?: AbortSignal;
-  /** TCP unless given. */
+  /** Default: TCP. */
   readonly dial?: Dial;
 }
 
-/** Resolves to the answer. It may be cut off, or empty when no server listens or time ran out. */
+/**
+ * Resolves to the response, which may be truncated or empty after a timeout or connection error.
+ */
 export function askWord(
   word: string,
   { dial = dialTcp, timeoutMs, signal, ...to }: Asked,

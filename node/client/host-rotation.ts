@@ -1,8 +1,8 @@
 /**
- * Chooses the server to try next and the pause before it. Each server of the list is tried once
- * without a pause, so that a client whose server has died is on another one at once. After a whole
- * round of failures the pause doubles, up to a second. Half of it is random, so that the clients of
- * an ensemble that was down do not all come back at the same moment.
+ * Chooses the next server to try and the backoff before it. Each server is first tried once without
+ * delay, so that failover is immediate. After each full round of failures the backoff doubles, up
+ * to one second. Half of it is jitter, so that clients do not all reconnect together after an
+ * outage.
  */
 import type { HostPort } from './connect-string.ts';
 
@@ -39,12 +39,12 @@ export class HostRotation {
     return { host, delayMs: rounds === 0 ? 0 : this.pauseMs(rounds) };
   }
 
-  /** The next attempt goes to this server, at once. */
+  /** Makes `host` the next attempt, without delay. */
   prefer(host: HostPort): void {
     this.preferred = host;
   }
 
-  /** A connection has served for a while: the next loss starts a new round. */
+  /** Called after a stable connection, so that the next failure starts a new round. */
   reset(): void {
     this.failures = 0;
   }

@@ -1,7 +1,7 @@
 /**
- * Searches for a server that takes writes while the client is on a read-only one: sends the
- * four-letter word `isro` to the servers of its list in turn. The pauses are those of ZooKeeper's
- * Java client, doubled from a tenth of a second up to a minute.
+ * Searches for a read-write server while the client is connected to a read-only one, by sending
+ * `isro` to each server in turn. As in ZooKeeper's Java client, the delay doubles from 100 ms up to
+ * one minute.
  */
 import type { HostPort } from './connect-string.ts';
 import { askWord } from './four-letter-word.ts';
@@ -11,12 +11,10 @@ const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 60_000;
 const ANSWER_TIMEOUT_MS = 1_000;
 
-/**
- * Resolves to whether the server takes writes. A server that does not answer counts as read-only.
- */
+/** Resolves to whether the server accepts writes. An unresponsive server counts as read-only. */
 export type IsReadWrite = (host: HostPort) => Promise<boolean>;
 
-/** Runs `action` once after the delay. The function that it returns cancels that. */
+/** Runs `action` once after the delay. Returns a function that cancels it. */
 export type After = (delayMs: number, action: () => void) => () => void;
 
 export interface ReadWriteSearchOptions {
@@ -24,7 +22,7 @@ export interface ReadWriteSearchOptions {
   readonly hosts: readonly HostPort[];
   /** Called at most once for each `start`, and never after `stop`. */
   readonly onFound: (host: HostPort) => void;
-  /** TCP unless given. */
+  /** Default: TCP. */
   readonly dial?: Dial;
   readonly after?: After;
   readonly ask?: IsReadWrite;
@@ -36,7 +34,7 @@ export class ReadWriteSearch {
   private readonly ask: IsReadWrite;
   private at = 0;
   private pauseMs = PAUSE_MS_MIN;
-  /** Number of the present search; answers to earlier ones are ignored. */
+  /** Generation of the current search. Responses to earlier searches are ignored. */
   private search = 0;
   private cancel: (() => void) | null = null;
 

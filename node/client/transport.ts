@@ -1,23 +1,23 @@
 /**
- * The connection between a client and a server, as an interface: TCP, unless the client is given
- * another one. Any other one behaves like `net.Socket`, order and back-pressure included.
+ * The client's transport interface. The default is TCP; other implementations must behave like
+ * `net.Socket`, including ordering and backpressure.
  */
 import net from 'node:net';
 import { fillMessage } from '../core/system-error.ts';
 import type { HostPort } from './connect-string.ts';
 
-/** One connection; `net.Socket` is one. */
+/** One connection, such as a `net.Socket`. */
 export interface Transport {
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   on(event: 'close', listener: () => void): unknown;
   once(event: 'connect', listener: () => void): unknown;
   write(bytes: Uint8Array): unknown;
-  /** Ends both directions at once; `close` follows. */
+  /** Closes both directions immediately; `close` follows. */
   destroy(): unknown;
 }
 
-/** Begins to connect: `connect`, or `error` and `close`, follow in a later turn. */
+/** Starts connecting. Either `connect`, or `error` and `close`, are emitted asynchronously. */
 export type Dial = (to: HostPort) => Transport;
 
 export const dialTcp: Dial = ({ host, port }) =>

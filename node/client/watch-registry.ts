@@ -1,8 +1,8 @@
 /**
- * The watches of a client, by the server's path and kind. The server forgets a connection's watches
- * with the connection; so the client sends those in this registry again (setWatches) after it has
- * reconnected. The server then fires at once the one-shot watches whose znode has changed
- * meanwhile. Persistent watches are only set again: they get no events for changes in between.
+ * A client's watches, by server path and kind. The server drops watches when a connection closes,
+ * so the client restores them with setWatches after reconnecting. The server then immediately fires
+ * one-shot watches whose znodes have changed. Persistent watches get no events for changes made
+ * while disconnected.
  */
 import type { WatcherType } from '../core/request/requests.ts';
 
@@ -14,7 +14,7 @@ export type WatchEventType =
   | 'NodeChildrenChanged'
   | WatchRemovedType;
 
-/** The client's own events, for the watchers that were removed. */
+/** Events that the client generates for removed watchers. */
 export type WatchRemovedType = 'DataWatchRemoved' | 'ChildWatchRemoved' | 'PersistentWatchRemoved';
 
 export interface WatchEvent {
@@ -24,10 +24,10 @@ export interface WatchEvent {
 
 export type Watcher = (event: WatchEvent) => void;
 
-/** `exist` is a one-shot watch on a znode that is not there. */
+/** `exist` is a one-shot watch on a znode that does not exist. */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
 
-/** The group of watches that a removal names: the names of the protocol's `WatcherType`. */
+/** Selects the watches to remove, using the names of the protocol's `WatcherType`. */
 export type WatchGroup = keyof typeof WatcherType;
 
 export interface WatchPaths {
@@ -52,7 +52,7 @@ const LISTS = {
   recursive: 'recursiveWatches',
 } as const;
 const DATA_AND_EXIST: readonly WatchKind[] = ['data', 'exist'];
-/** The one-shot watches that an event takes away. */
+/** The one-shot watches that each event triggers. */
 const FIRED_BY: ReadonlyMap<WatchEventType, readonly WatchKind[]> = new Map([
   ['NodeCreated', DATA_AND_EXIST],
   ['NodeDataChanged', DATA_AND_EXIST],
@@ -85,7 +85,7 @@ export class WatchRegistry {
     recursive: new Map(),
   };
 
-  /** Adds a watcher. The same watcher on the same path and kind is kept, and called, once. */
+  /** Adds a watcher. Duplicates for the same path and kind are ignored. */
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const set = this.watchers[kind].get(path);
     if (set === undefined) this.watchers[kind].set(path, new Set([watcher]));
@@ -100,14 +100,14 @@ export class WatchRegistry {
       this.watchers[kind].delete(path);
     }
     collect(this.watchers.persistent, path, fired);
-    // A recursive watch gets an event for every znode below it, so changed children add nothing.
+    // A recursive watch gets an event for each descendant, so NodeChildrenChanged is redundant.
     if (type !== 'NodeChildrenChanged' && this.watchers.recursive.size > 0) {
       for (const at of pathAndAncestors(path)) collect(this.watchers.recursive, at, fired);
     }
     return [...fired];
   }
 
-  /** Whether there is a watch of that group on the path: of this watcher, or of any. */
+  /** Whether the path has a watch of that group, optionally for a specific watcher. */
   has(group: WatchGroup, path: string, watcher?: Watcher): boolean {
     return GROUPS[group].some((kind) => {
       const set = this.watchers[kind].get(path);
@@ -115,7 +115,7 @@ export class WatchRegistry {
     });
   }
 
-  /** Removes one watcher, or all. Returns the removed ones, with the event that each is to get. */
+  /** Removes one watcher, or all. Returns them grouped by the event that they should receive. */
   remove(group: WatchGroup, path: string, watcher?: Watcher): RemovedWatchers[] {
     const removed = new Map<WatchRemovedType, Set<Watcher>>();
     for (const kind of GROUPS[group]) {
@@ -135,7 +135,7 @@ export class WatchRegistry {
     for (const map of Object.values(this.watchers)) map.clear();
   }
 
-  /** All watched paths, in batches of about `bytesMax` at most. */
+  /** All watched paths, in batches of up to about `bytesMax`. */
   batches(bytesMax: number): WatchPaths[] {
     const batches: WatchPaths[] = [];
     let bytes = Number.POSITIVE_INFINITY;

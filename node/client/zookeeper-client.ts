@@ -1,12 +1,10 @@
 /**
- * The room for the TypeScript client of ZooKeeper's protocol, for any server that speaks it. Calls
- * go in; promises and watch events come out. Never is a write sent a second time after a lost
- * connection: the caller alone knows whether that is safe.
+ * TypeScript client for any server that implements the ZooKeeper protocol. It never resends a write
+ * after a lost connection, because only the caller can tell whether that is safe.
  *
- * Every method sends its request at once and returns a promise. Requests are answered in the order
- * in which they were made, and a watch event is delivered before the reply that could show the
- * change. A promise rejects with ZooKeeperError; ConnectionLoss means that a write may or may not
- * have happened.
+ * Every method sends its request immediately and returns a promise. Replies arrive in request
+ * order, and a watch event is delivered before any reply that could show the change. Promises
+ * reject with ZooKeeperError; ConnectionLoss means that a write may or may not have taken effect.
  */
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -63,7 +61,7 @@ export interface DataAndStat {
   readonly stat: Stat;
 }
 
-/** The change that `reconfig` asks for; the lists are comma-separated, as in zoo.cfg. */
+/** The change that `reconfig` requests. The lists are comma-separated, as in zoo.cfg. */
 export interface Reconfiguration {
   /** `server.N=...` entries to add. */
   readonly joiningServers?: string;
@@ -71,11 +69,11 @@ export interface Reconfiguration {
   readonly leavingServers?: string;
   /** All `server.N=...` entries, instead of the other two. */
   readonly newMembers?: string;
-  /** Refuse unless this is the version of the present configuration. */
+  /** Fail unless the current configuration has this version. */
   readonly configVersion?: number;
 }
 
-/** The path of the membership, which is outside every chroot. */
+/** The membership znode, which is outside every chroot. */
 const CONFIG_PATH = '/zookeeper/config';
 
 export class ZooKeeperClient {
@@ -84,7 +82,9 @@ export class ZooKeeperClient {
   private readonly onState: (event: SessionEvent) => void;
   private readonly connecting = new Set<() => void>();
 
-  /** Throws an Error on a connect string that is not one. Nothing is dialled before `connect`. */
+  /**
+   * Throws an Error if the connect string is invalid. Does not connect until `connect` is called.
+   */
   constructor(options: ZooKeeperClientOptions) {
     const { hosts, chroot } = parseConnectString(options.connectString);
     this.onState = options.onState ?? (() => undefined);
@@ -118,7 +118,7 @@ export class ZooKeeperClient {
     return this.session.sessionId.toBigInt();
   }
 
-  /** Requests of this client wait for a connection or for their answer. */
+  /** Whether any request is queued or in flight. */
   get isBusy(): boolean {
     return this.session.isBusy;
   }
@@ -128,14 +128,14 @@ export class ZooKeeperClient {
     return this.session.timeoutMs;
   }
 
-  /** `host:port` of the server behind the present connection. */
+  /** `host:port` of the connected server. */
   get server(): string | undefined {
     return this.session.server;
   }
 
   /**
-   * Begins to dial and resolves when a server has taken the session. Rejects with ConnectionLoss
-   * when none has within one session timeout; the client then goes on trying until `close`.
+   * Resolves once a session is established. Rejects with ConnectionLoss after one session timeout,
+   * but keeps trying until `close`.
    */
   connect(): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -157,12 +157,12 @@ export class ZooKeeperClient {
     });
   }
 
-  /** Ends the session: its ephemerals and watches are removed. Always settles; safe to repeat. */
+  /** Closes the session, which removes its ephemerals and watches. Idempotent; always settles. */
   close(): Promise<void> {
     return this.session.close();
   }
 
-  /** Ends this client but not its session: the ephemerals stay until that expires. */
+  /** Disconnects without closing the session. Its ephemerals remain until it expires. */
   detach(): void {
     this.session.detach();
   }
@@ -186,7 +186,7 @@ export class ZooKeeperClient {
     });
   }
 
-  /** `version` -1 stands for any version, here and below. */
+  /** Here and below, `version` -1 matches any version. */
   delete(path: string, version = -1): Promise<void> {
     return this.calls.call(
       { type: OpCode.delete, path: this.calls.prepend(path), version },
@@ -195,7 +195,7 @@ export class ZooKeeperClient {
     );
   }
 
-  /** Resolves to null when the znode is not there; a watch is set in either case. */
+  /** Resolves to null if the znode does not exist. A watch is set in either case. */
   exists(path: string, watch: Watch = false): Promise<Stat | null> {
     return this.calls.watchingCall(OpCode.exists, path, watch, decodeStatReply).catch((error) => {
       if (hasCode(error, ErrorCode.noNode)) return null;
@@ -234,7 +234,7 @@ export class ZooKeeperClient {
     );
   }
 
-  /** `version` is compared with the version of the list (`aversion`). */
+  /** `version` is compared with the ACL version (`aversion`). */
   setAcl(path: string, acl: AclList, version = -1): Promise<Stat> {
     const request = { type: OpCode.setAcl, path: this.calls.prepend(path), acl, version } as const;
     return this.calls.call(request, path, decodeStatReply);
@@ -250,13 +250,13 @@ export class ZooKeeperClient {
     );
   }
 
-  /** How many znodes there are below the path, itself not counted. */
+  /** The number of descendants of the path. */
   getAllChildrenNumber(path: string): Promise<number> {
     const request = { type: OpCode.getAllChildrenNumber, path: this.calls.prepend(path) } as const;
     return this.calls.call(request, path, decodeIntReply);
   }
 
-  /** The ephemerals of this session whose path begins with `prefix`. */
+  /** This session's ephemerals whose path starts with `prefix`. */
   getEphemerals(prefix = '/'): Promise<string[]> {
     const request = { type: OpCode.getEphemerals, prefix: this.calls.prepend(prefix) } as const;
     return this.calls.call(request, prefix, (body) =>
@@ -269,12 +269,12 @@ export class ZooKeeperClient {
     return this.calls.call({ type: OpCode.whoAmI }, undefined, decodeWhoAmIReply);
   }
 
-  /** The members of the ensemble, as text; outside the chroot. */
+  /** The ensemble membership as text. Ignores the chroot. */
   getConfig(watch: Watch = false): Promise<DataAndStat> {
     return this.calls.watchingCall(OpCode.getData, CONFIG_PATH, watch, readData, CONFIG_PATH);
   }
 
-  /** Resolves to the new configuration. Rejects with ReconfigDisabled where it is switched off. */
+  /** Resolves to the new configuration. Rejects with ReconfigDisabled if reconfig is disabled. */
   reconfig(change: Reconfiguration): Promise<DataAndStat> {
     const request = {
       type: OpCode.reconfig,
@@ -287,9 +287,9 @@ export class ZooKeeperClient {
   }
 
   /**
-   * Adds a watch that stays. It gets events for data and children of the path, or with `recursive`
-   * for every znode at and below the path that is created, changed or deleted. After a reconnect it
-   * is set again, without events for changes in between.
+   * Adds a persistent watch on the path's data and children. With `recursive`, it fires whenever a
+   * znode at or below the path is created, changed or deleted. It is restored after a reconnect,
+   * without events for changes made while disconnected.
    */
   addWatch(path: string, mode: 'persistent' | 'recursive', watch: Watcher | true): Promise<void> {
     const { persistent, persistentRecursive } = AddWatchMode;
@@ -298,9 +298,9 @@ export class ZooKeeperClient {
   }
 
   /**
-   * Removes all watches of the group from the path, or only those of `watcher`. Each watcher gets
-   * an event (`DataWatchRemoved` …). Rejects with NoWatcher when there is none. `isLocalEnough`:
-   * the client forgets them even when no server can be reached.
+   * Removes all watches of the group from the path, or only those of `watcher`. Each watcher
+   * receives an event such as `DataWatchRemoved`. Rejects with NoWatcher if there is none. With
+   * `isLocalEnough`, the watches are removed locally even if no server is reachable.
    */
   removeWatches(
     path: string,
@@ -324,20 +324,20 @@ export class ZooKeeperClient {
     );
   }
 
-  /** Several reads at one moment of the tree; each succeeds or fails by itself. */
+  /** Several reads from one consistent view of the tree. Each succeeds or fails independently. */
   multiRead(ops: readonly Omit<MultiReadOp, 'watch'>[]): Promise<ReadResult[]> {
     for (const op of ops) {
       const refusal = badPath(op.path, CreateMode.persistent);
       if (refusal !== undefined) return Promise.reject(refusal);
     }
-    // Servers ignore the watch of such an operation, so there is none to ask for.
+    // Servers ignore the watch flag in a multiRead.
     const prefixed = ops.map((op) => ({ ...op, path: this.calls.prepend(op.path), watch: false }));
     return this.calls.call({ type: OpCode.multiRead, ops: prefixed }, undefined, (body) =>
       decodeMultiReadReply(body).map(ownData),
     );
   }
 
-  /** All or nothing: rejects with MultiError, which says which operation failed, and how. */
+  /** Atomic. Rejects with MultiError, which identifies the failed operation and its error. */
   multi(ops: readonly MultiOp[]): Promise<TxnResult[]> {
     for (const op of ops) {
       const refusal = badPath(op.path, 'flags' in op ? op.flags : CreateMode.persistent);
@@ -355,9 +355,7 @@ export class ZooKeeperClient {
     });
   }
 
-  /**
-   * Resolves when the server has accepted the identity; a refusal ends the session (AuthFailed).
-   */
+  /** Resolves when the server accepts the credentials. Rejection ends the session (AuthFailed). */
   addAuth(scheme: string, auth: Data | string): Promise<void> {
     return new Promise((resolve, reject) => {
       const request = { type: OpCode.auth, scheme, auth: bytesOf(auth) } as const;
@@ -368,7 +366,7 @@ export class ZooKeeperClient {
   private onSessionEvent(event: SessionEvent): void {
     if (event === 'Expired' || event === 'Closed' || event === 'AuthFailed')
       this.calls.forgetWatches();
-    // An error in the user's callback must not end the connection in the middle of a frame.
+    // An exception in the user's callback must not close the connection in the middle of a frame.
     queueMicrotask(() => this.onState(event));
     for (const settle of [...this.connecting]) settle();
   }

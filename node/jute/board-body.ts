@@ -1,7 +1,6 @@
 /**
- * The bodies of the packets in which Picket peers tell each other how their boards are: one CBOR
- * map each, of which unknown keys are skipped. They go only to peers that have announced that they
- * understand them.
+ * Bodies of the board health packets that Picket peers exchange. Each is one CBOR map; unknown keys
+ * are ignored. They are sent only to peers that have announced support.
  */
 import { Encoder } from 'cbor-x/encode';
 import { boardFactsOf } from '../core/boards/board-facts.ts';
@@ -17,7 +16,7 @@ import type { BoardsMessage } from '../core/zab/messages.ts';
 import { JuteError } from './errors.ts';
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
-/** Longer text is cut: it is for one line on a screen. */
+/** Longer text is truncated, because it is displayed on one line. */
 const TEXT_CHARS_MAX = 300;
 
 export function encodeBoardBody(report: BoardReport): Uint8Array {
@@ -28,7 +27,7 @@ export function encodeBoardBody(report: BoardReport): Uint8Array {
 export function decodeBoardBody(bytes: Uint8Array): BoardReport {
   const fields = fieldsOf(decode(bytes));
   const health = healthIn(fields);
-  if (health === null) throw new JuteError('the report of a board without its health');
+  if (health === null) throw new JuteError('board report has no health');
   return {
     sid: count(fields, 'sid'),
     boot: text(fields, 'boot'),
@@ -60,7 +59,7 @@ export function encodeBoardsBody({ news, mayFail, mayGo }: BoardsMessage): Uint8
 export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'> {
   const fields = fieldsOf(decode(bytes));
   const mayFail = fields.get('mayFail');
-  if (typeof mayFail !== 'number') throw new JuteError('news of boards without mayFail');
+  if (typeof mayFail !== 'number') throw new JuteError('board summary has no mayFail');
   return {
     news: list(fields, 'news').map((item) => newsIn(fieldsOf(item))),
     mayFail,
@@ -70,7 +69,7 @@ export function decodeBoardsBody(bytes: Uint8Array): Omit<BoardsMessage, 'type'>
 
 function newsIn(fields: ReadonlyMap<string, unknown>): BoardNews {
   const role = BOARD_ROLES.find((known) => known === fields.get('role'));
-  if (role === undefined) throw new JuteError('news of a board without its role');
+  if (role === undefined) throw new JuteError('board status has no role');
   const card = fields.get('card');
   return {
     sid: count(fields, 'sid'),
@@ -91,12 +90,13 @@ function decode(bytes: Uint8Array): unknown {
   try {
     return codec.decode(bytes);
   } catch {
-    throw new JuteError('news of a board that is not CBOR');
+    throw new JuteError('board packet is not valid CBOR');
   }
 }
 
 function fieldsOf(item: unknown): ReadonlyMap<string, unknown> {
-  if (typeof item !== 'object' || item === null) throw new JuteError('news of a board: no map');
+  if (typeof item !== 'object' || item === null)
+    throw new JuteError('board packet: expected a map');
   return new Map(Object.entries(item));
 }
 
@@ -107,7 +107,7 @@ function healthIn(fields: ReadonlyMap<string, unknown>): Health | null {
 function count(fields: ReadonlyMap<string, unknown>, name: string): number {
   const value = fields.get(name);
   if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value;
-  throw new JuteError(`news of a board: ${name} is no number from 0 on`);
+  throw new JuteError(`board packet: ${name} is not a non-negative number`);
 }
 
 function numberOrNull(fields: ReadonlyMap<string, unknown>, name: string): number | null {

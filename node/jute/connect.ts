@@ -1,7 +1,7 @@
 /**
- * The handshake of the client port: the first frame each way. It has no request or reply header.
- * The last field, readOnly, is absent in clients before 3.4, and a server sends it back only to a
- * client that sent it.
+ * The client port handshake: the first frame in each direction, without a request or reply header.
+ * Clients before 3.4 omit the last field, readOnly, and a server includes it only if the client
+ * did.
  */
 import { NO_SESSION, type SessionId } from '../core/session-id.ts';
 import type { Zxid } from '../core/zxid.ts';
@@ -14,11 +14,11 @@ export const PASSWORD_BYTES = 16;
 export interface ConnectRequest {
   /** 0 in every client so far. */
   readonly protocolVersion: number;
-  /** A server that is behind this zxid must not take the client. */
+  /** A server that is behind this zxid must reject the client. */
   readonly lastZxidSeen: Zxid;
-  /** The timeout that the client wishes for. */
+  /** The requested session timeout. */
   readonly timeoutMs: number;
-  /** NO_SESSION to begin a new one. */
+  /** NO_SESSION to create a new session. */
   readonly session: SessionId;
   /** Null is accepted, as by ZooKeeper; a client without a session sends 16 zero bytes. */
   readonly password: Uint8Array | null;
@@ -28,18 +28,18 @@ export interface ConnectRequest {
 }
 
 export interface ConnectResponse {
-  /** What the server grants; 0 says that the session is not valid. */
+  /** The negotiated timeout; 0 means that the session is invalid. */
   readonly timeoutMs: number;
   readonly session: SessionId;
   readonly password: Uint8Array | null;
   /** The server itself is read-only. */
   readonly readOnly: boolean;
-  /** Whether the field is written: exactly when the request had it. */
+  /** Whether to write the field: true if and only if the request had it. */
   readonly hasReadOnly: boolean;
 }
 
 /**
- * Decodes a frame without its length; bytes behind the record are skipped, as by ZooKeeper. The
+ * Decodes a frame without its length prefix. Trailing bytes are ignored, as in ZooKeeper. The
  * password is a view. Throws JuteError.
  */
 export function decodeConnectRequest(frame: Buffer): ConnectRequest {
@@ -54,7 +54,7 @@ export function decodeConnectRequest(frame: Buffer): ConnectRequest {
   return { protocolVersion, lastZxidSeen, timeoutMs, session, password, readOnly, hasReadOnly };
 }
 
-/** The frame with its length. */
+/** Includes the length prefix. */
 export function encodeConnectRequest(request: ConnectRequest): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();
@@ -64,7 +64,7 @@ export function encodeConnectRequest(request: ConnectRequest): Buffer {
   return writer.patchInt(start, writer.length - 4).take();
 }
 
-/** The frame with its length. */
+/** Includes the length prefix. */
 export function encodeConnectResponse(response: ConnectResponse): Buffer {
   const writer = new JuteWriter(64);
   const start = writer.reserveInt();
@@ -73,7 +73,7 @@ export function encodeConnectResponse(response: ConnectResponse): Buffer {
   return writer.patchInt(start, writer.length - 4).take();
 }
 
-/** The answer to a session that has expired, is unknown or has another password. */
+/** The response for an expired or unknown session, or a wrong password. */
 export function encodeConnectRefusal(hasReadOnly: boolean, readOnly = false): Buffer {
   const password = new Uint8Array(PASSWORD_BYTES);
   return encodeConnectResponse({
@@ -85,7 +85,7 @@ export function encodeConnectRefusal(hasReadOnly: boolean, readOnly = false): Bu
   });
 }
 
-/** Decodes a frame without its length. The password is a view. Throws JuteError. */
+/** Decodes a frame without its length prefix. The password is a view. Throws JuteError. */
 export function decodeConnectResponse(frame: Buffer): ConnectResponse {
   const reader = new JuteReader(frame);
   reader.int();

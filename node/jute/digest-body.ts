@@ -1,7 +1,6 @@
 /**
- * The body of the packets in which Picket peers compare the digests of their trees: one CBOR map,
- * of which unknown keys are skipped. Such packets go only to a peer that has announced that it
- * compares.
+ * Body of the packets with which Picket peers compare tree digests: one CBOR map; unknown keys are
+ * ignored. They are sent only to peers that have announced support.
  */
 import { Encoder } from 'cbor-x/encode';
 import { JuteError } from './errors.ts';
@@ -19,11 +18,11 @@ export function decodeDigestBody(bytes: Uint8Array): string {
   try {
     item = codec.decode(bytes);
   } catch {
-    throw new JuteError('a digest that is not CBOR');
+    throw new JuteError('digest packet is not valid CBOR');
   }
   const digest = typeof item === 'object' && item !== null && 'digest' in item ? item.digest : null;
   if (!(digest instanceof Uint8Array) || digest.length !== DIGEST_BYTES) {
-    throw new JuteError('a packet of digests without a digest');
+    throw new JuteError('digest packet has no digest');
   }
   return Buffer.from(digest).toString('hex');
 }

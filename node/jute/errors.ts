@@ -1,6 +1,6 @@
 /**
- * A record does not match its layout: it is too short, a length is out of range, or bytes are left
- * over. The other side sent it, so the error ends that connection and nothing else.
+ * A record does not match its layout: it is too short, a length is out of range, or it has trailing
+ * bytes. The remote side is at fault, so this closes only that connection.
  */
 export class JuteError extends Error {
   constructor(message: string) {
@@ -9,17 +9,17 @@ export class JuteError extends Error {
   }
 }
 
-/** The record to be written needs more memory than its writer may use. */
+/** The record exceeds the writer's size limit. */
 export class WriterFullError extends Error {
   constructor(limit: number) {
-    super(`it takes more than ${limit} bytes`);
+    super(`it exceeds ${limit} bytes`);
     this.name = 'WriterFullError';
   }
 }
 
 /**
- * An op code that no request decoder knows. The client may be newer than this server, so it gets
- * an answer (ErrorCode.unimplemented) before its connection is closed.
+ * An unsupported op code. The client may be newer than this server, so it receives
+ * ErrorCode.unimplemented before its connection is closed.
  */
 export class UnknownOpCodeError extends JuteError {
   readonly opCode: number;

@@ -1,8 +1,8 @@
 /**
- * Cuts a byte stream into frames: an int32 length, then that many bytes. A frame that lies within
- * one chunk is a view of it; one that spans chunks is gathered in a buffer that doubles up to the
- * frame's length, so a false length costs no memory, and small chunks cost linear time. The parser
- * never holds more than one frame and the chunks pushed since `next` last returned null.
+ * Splits a byte stream into frames with an int32 length prefix. A frame within one chunk is
+ * returned as a view. A frame that spans chunks is gathered in a buffer that doubles up to the
+ * frame's length, so a bogus length costs no memory and small chunks take linear time. The parser
+ * holds at most one frame plus the chunks pushed since `next` last returned null.
  */
 import { JuteError } from './errors.ts';
 
@@ -12,7 +12,7 @@ const GATHER_BYTES_MIN = 1024;
 
 export class FrameParser {
   private readonly frameBytesMax: number;
-  /** Chunks not yet parsed, from `head`; the first one from `at`. */
+  /** Unparsed chunks, starting at index `head` and offset `at`. */
   private chunks: Buffer[] = [];
   private head = 0;
   private at = 0;
@@ -25,17 +25,17 @@ export class FrameParser {
   private gatheredBytes = 0;
   private failure: JuteError | null = null;
 
-  /** `frameBytesMax` bounds the length field, which does not count itself. */
+  /** `frameBytesMax` limits the frame length, excluding the prefix. */
   constructor(frameBytesMax: number) {
     this.frameBytesMax = frameBytesMax;
   }
 
-  /** Bytes that have arrived and do not belong to a frame that `next` has returned. */
+  /** Bytes received but not yet returned by `next`. */
   get buffered(): number {
     return this.chunkBytes + this.lengthBytes + this.gatheredBytes;
   }
 
-  /** Takes a chunk over: the caller must not write into it again. */
+  /** Takes ownership of the chunk: the caller must not modify it. */
   push(chunk: Buffer): void {
     if (chunk.length === 0) return;
     this.chunks.push(chunk);
@@ -43,9 +43,9 @@ export class FrameParser {
   }
 
   /**
-   * The next frame without its length, or null until more bytes arrive. Throws JuteError ("Len
-   * error N") on a length that is negative or above the limit, and again on every later call: the
-   * parser then cannot know where the next frame begins.
+   * Returns the next frame without its prefix, or null until more bytes arrive. Throws JuteError
+   * ("Len error N") if the length is negative or above the limit. Every later call throws too,
+   * because the frame boundary is lost.
    */
   next(): Buffer | null {
     if (this.failure !== null) throw this.failure;
@@ -74,7 +74,7 @@ export class FrameParser {
     throw this.failure;
   }
 
-  /** The frame lies within the chunk. */
+  /** For a frame that is entirely within the chunk. */
   private takeView(chunk: Buffer): Buffer {
     const end = this.at + this.length;
     const frame = chunk.subarray(this.at, end);
@@ -83,7 +83,7 @@ export class FrameParser {
     return frame;
   }
 
-  /** All of the frame has been gathered, or it is empty. */
+  /** For a frame that is fully gathered or empty. */
   private takeGathered(): Buffer {
     const frame = this.gathered.subarray(0, this.length);
     this.gathered = EMPTY;
@@ -113,7 +113,7 @@ export class FrameParser {
     this.advance(chunk, end);
   }
 
-  /** Moves on to `at` in the first chunk, and lets go of the chunk at its end. */
+  /** Advances to `at` in the first chunk, and releases the chunk once it is consumed. */
   private advance(chunk: Buffer, at: number): void {
     this.chunkBytes -= at - this.at;
     this.at = at;

@@ -1,14 +1,13 @@
 /**
- * The bytes of a stream that have arrived and are not parsed yet, as one run. When no bytes are
- * waiting, a new chunk is used as it is; otherwise it is appended in a buffer that doubles, so
- * small chunks cost linear time. Bytes that were taken are never overwritten: views of them stay
- * valid.
+ * A contiguous buffer of received, unparsed bytes. If it is empty, a new chunk is used without
+ * copying; otherwise the chunk is appended to a buffer that doubles, so small chunks take linear
+ * time. Consumed bytes are never overwritten, so views of them stay valid.
  */
 const EMPTY = Buffer.alloc(0);
 const GATHER_BYTES_MIN = 1024;
 
 export class Inflow {
-  /** The bytes from `start` to `end` are waiting. */
+  /** The unparsed bytes are those from `start` to `end`. */
   bytes: Buffer = EMPTY;
   start = 0;
   end = 0;
@@ -17,7 +16,7 @@ export class Inflow {
     return this.end - this.start;
   }
 
-  /** Takes a chunk over: the caller must not write into it again. */
+  /** Takes ownership of the chunk: the caller must not modify it. */
   push(chunk: Buffer): void {
     const left = this.length;
     if (left === 0) {
@@ -26,7 +25,7 @@ export class Inflow {
       this.end = chunk.length;
       return;
     }
-    // A chunk has no room behind its end; only a buffer of our own has.
+    // Only a buffer that we allocated can have spare capacity; a caller's chunk has none.
     if (this.bytes.length - this.end < chunk.length) {
       const room = Math.max(left + chunk.length, left * 2, GATHER_BYTES_MIN);
       const grown = Buffer.allocUnsafe(room);
@@ -39,7 +38,7 @@ export class Inflow {
     this.end += chunk.length;
   }
 
-  /** A view of the next `count` bytes, which are no longer waiting. */
+  /** Consumes the next `count` bytes and returns a view of them. */
   take(count: number): Buffer {
     const view = this.bytes.subarray(this.start, this.start + count);
     this.start += count;

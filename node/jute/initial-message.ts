@@ -1,5 +1,5 @@
 /**
- * The message that opens a connection to the election port: who dials, and where it listens.
+ * The first message on an election connection: the sender's sid and election address.
  *
  *   long -65536 · long sid · int length · "host:port"            since ZooKeeper 3.5
  *   long -65535 · long sid · int length · "host:port|host:port"  with multiAddress.enabled
@@ -14,7 +14,7 @@ const PROTOCOL_MANY_ADDRESSES = -65535;
 const ADDRESS_BYTES_MAX = 2048;
 const HEAD_BYTES = 20;
 
-/** The most that an initial message can take on the wire. */
+/** Maximum wire size of an initial message. */
 export const INITIAL_MESSAGE_BYTES_MAX = HEAD_BYTES + ADDRESS_BYTES_MAX;
 
 export interface ElectionAddress {
@@ -23,15 +23,15 @@ export interface ElectionAddress {
 }
 
 export interface InitialMessage {
-  /** Null from an observer without an id of its own (Long.MAX_VALUE on the wire). */
+  /** Null for an observer without an id (Long.MAX_VALUE on the wire). */
   readonly sid: number | null;
-  /** Where the dialling peer says it listens; empty from a peer before 3.5. */
+  /** The sender's advertised addresses; empty for a peer before 3.5. */
   readonly addresses: readonly ElectionAddress[];
-  /** The bytes that the message took. */
+  /** The wire size of the message. */
   readonly bytesUsed: number;
 }
 
-/** `address` is the dialling peer's own `host:port`, IPv6 in brackets. */
+/** `address` is the sender's `host:port`, with IPv6 in brackets. */
 export function encodeInitialMessage(sid: number, address: string): Buffer {
   return new JuteWriter()
     .long(PROTOCOL_ONE_ADDRESS)
@@ -41,8 +41,8 @@ export function encodeInitialMessage(sid: number, address: string): Buffer {
 }
 
 /**
- * Asks which incarnation listens here. To Apache servers and earlier versions this is an observer
- * without an id or an address, which displaces no connection.
+ * Queries the incarnation of the listening process. ZooKeeper and earlier Picket versions treat it
+ * as an observer without an id or address, so it replaces no existing connection.
  */
 export function encodeProbe(): Buffer {
   const message = encodeInitialMessage(0, '0.0.0.0:0');
@@ -61,7 +61,7 @@ export function readInitialMessage(bytes: Buffer): InitialMessage | null {
   const first = readSid(reader);
   if (first === null || first >= 0) return { sid: first, addresses: [], bytesUsed: 8 };
   if (first !== PROTOCOL_ONE_ADDRESS && first !== PROTOCOL_MANY_ADDRESSES) {
-    throw new JuteError(`protocol version ${first} of an election peer is unknown`);
+    throw new JuteError(`unknown election protocol version ${first}`);
   }
   if (bytes.length < HEAD_BYTES) return null;
   const sid = readSid(reader);

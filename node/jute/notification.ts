@@ -1,7 +1,6 @@
 /**
- * The election port (3888): the message that opens a connection and the notifications after it
- * (QuorumCnxManager and FastLeaderElection of Apache ZooKeeper). The port adds the length in front
- * of a notification; this file has the body.
+ * Notifications on the election port (3888), as in ZooKeeper's QuorumCnxManager and
+ * FastLeaderElection. This file handles the body; the port adds the length prefix.
  *
  *   int state · long leader · long zxid · long electionEpoch         28 bytes: before 3.4
  *   long peerEpoch · 4 bytes                                         40 bytes: before 3.4.6
@@ -16,20 +15,18 @@ import { decodeTrailer, encodeTrailer } from './trailer.ts';
 import { JuteWriter } from './writer.ts';
 import { readVoteZxid } from './zxid-field.ts';
 
-/** The largest notification a peer sends or takes (PACKETMAXSIZE). */
+/** The largest notification that a peer sends or accepts (PACKETMAXSIZE). */
 export const NOTIFICATION_BYTES_MAX = 512 * 1024;
 
-/**
- * A frame of this size is no notification, but a ping or its answer (net/peer/election-link.ts).
- */
+/** A frame of this size is a ping or its response (net/peer/election-link.ts). */
 export const PING_BYTES = 1;
 
 const BODY_BYTES_OLDEST = 28;
 const BODY_BYTES_OLD = 40;
 const BODY_BYTES_MIN = 44;
-/** The version whose config field this code knows to be the last field. */
+/** In this version, config is the last field. */
 const VERSION = 2;
-/** Apache servers and earlier versions of Picket skip what follows the config in this version. */
+/** In this version, ZooKeeper and earlier Picket releases ignore the bytes after config. */
 const VERSION_WITH_TRAILER = 3;
 
 /** The body of a notification; `notification.version` is ignored. */
@@ -48,7 +45,7 @@ export function encodeNotification(notification: Notification): Buffer {
     .take();
 }
 
-/** Throws JuteError when `body` is no notification of any generation. */
+/** Throws JuteError unless `body` has one of the known layouts. */
 export function decodeNotification(body: Buffer): Notification {
   const size = body.length;
   if (size !== BODY_BYTES_OLDEST && size !== BODY_BYTES_OLD && size < BODY_BYTES_MIN) {
@@ -74,5 +71,5 @@ export function decodeNotification(body: Buffer): Notification {
 
 function stateOf(value: number): PeerState {
   for (const state of Object.values(PeerState)) if (state === value) return state;
-  throw new JuteError(`notification state ${value} is none of 0, 1, 2, 3`);
+  throw new JuteError(`notification state ${value} is not 0, 1, 2 or 3`);
 }

@@ -1,11 +1,11 @@
 /**
- * QuorumPacket, the one record of the quorum port (2888), and the messages it carries:
+ * QuorumPacket, the only record on the quorum port (2888), and the messages that it carries:
  *
  *   int type · long zxid · buffer data · vector<Id> authinfo
  *
- * PING and REVALIDATE have one number and two meanings, so a decoder is told which side it hears.
- * FOLLOWERINFO, LEADERINFO and ACKEPOCH may carry bytes behind their fields, with which Picket
- * peers tell each other more. Apache ZooKeeper skips them.
+ * PING and REVALIDATE have a different meaning in each direction, so there is one decoder per
+ * sender. Picket peers may append extension fields to FOLLOWERINFO, LEADERINFO and ACKEPOCH, which
+ * Apache ZooKeeper ignores.
  */
 import { assertNever } from '../core/invariant.ts';
 import type { Id } from '../core/tree/acl/acl.ts';
@@ -26,13 +26,13 @@ import { decodeTrailer, encodeTrailer } from './trailer.ts';
 import type { JuteWriter } from './writer.ts';
 import { readZxid } from './zxid-field.ts';
 
-/** The zxid of packets that concern no transaction. */
+/** The zxid of packets that do not refer to a transaction. */
 const NO_ZXID = -1;
 const NO_DATA = new Uint8Array(0);
 
 /**
- * Appends the packet of `message` and returns the writer. A snap message yields its packet only:
- * the tree that follows on the stream is `snapshotChunks`.
+ * Appends the packet for `message` and returns the writer. For a snap message this is only the
+ * packet; `snapshotChunks` produces the tree that follows.
  */
 export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWriter {
   switch (message.type) {
@@ -77,7 +77,7 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
       head(writer, PacketType.revalidate, NO_ZXID).int(12);
       return noIds(writer.session(message.session).int(message.timeoutMs));
     case 'revalidated':
-      // Apache's learners do not look at this zxid.
+      // ZooKeeper learners ignore this zxid.
       head(writer, PacketType.revalidate, message.lastZxid ?? NO_ZXID).int(9);
       return noIds(writer.session(message.session).boolean(message.isValid));
     case 'request':
@@ -113,8 +113,8 @@ export function encodeMessage(writer: JuteWriter, message: ZabMessage): JuteWrit
 }
 
 /**
- * An Apache leader reads the data of a learner's PING without a check for null, so a PING without
- * sessions has an empty buffer, never a null one.
+ * A ZooKeeper leader reads a learner's PING data without a null check, so a PING without sessions
+ * must have an empty buffer, not a null one.
  */
 function encodePing(writer: JuteWriter, zxid: Zxid, sessions: readonly SessionTouch[]): JuteWriter {
   head(writer, PacketType.ping, zxid).int(12 * sessions.length);
@@ -134,7 +134,7 @@ function noIds(writer: JuteWriter): JuteWriter {
   return writer.int(-1);
 }
 
-/** One whole packet that a learner sent. Byte arrays in the message are views of `bytes`. */
+/** Decodes one packet from a learner. Byte arrays in the message are views of `bytes`. */
 export function decodeFromLearner(bytes: Buffer): ZabMessage {
   const { type, zxid, data, ids } = open(bytes);
   switch (type) {
@@ -175,9 +175,9 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
       return { type: 'request', session, cxid, opCode, body: reader.rest(), ids };
     }
     case PacketType.digest:
-      return { type: 'digest', zxid, digest: decodeDigestBody(dataOf(data, 'the digest')) };
+      return { type: 'digest', zxid, digest: decodeDigestBody(dataOf(data, 'digest packet')) };
     case PacketType.board:
-      return { type: 'board', report: decodeBoardBody(dataOf(data, 'the report of a board')) };
+      return { type: 'board', report: decodeBoardBody(dataOf(data, 'board report')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
     default:
@@ -185,9 +185,7 @@ export function decodeFromLearner(bytes: Buffer): ZabMessage {
   }
 }
 
-/**
- * One whole packet that a leader sent. A snap comes out without its image: the stream fills it in.
- */
+/** Decodes one packet from a leader. A snap message has no image yet: the stream adds it. */
 export function decodeFromLeader(bytes: Buffer): ZabMessage {
   const { type, zxid, data } = open(bytes);
   switch (type) {
@@ -243,9 +241,13 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
     case PacketType.succeed:
       return { type: 'succeed', zxid };
     case PacketType.diverged:
-      return { type: 'diverged', zxid, digest: decodeDigestBody(dataOf(data, 'the verdict')) };
+      return {
+        type: 'diverged',
+        zxid,
+        digest: decodeDigestBody(dataOf(data, 'divergence verdict')),
+      };
     case PacketType.boards:
-      return { type: 'boards', ...decodeBoardsBody(dataOf(data, 'the news of boards')) };
+      return { type: 'boards', ...decodeBoardsBody(dataOf(data, 'board summary')) };
     case PacketType.ensemble:
       return decodeEnsemble(data);
     default:
@@ -254,8 +256,8 @@ export function decodeFromLeader(bytes: Buffer): ZabMessage {
 }
 
 function decodeEnsemble(data: Buffer | null): ZabMessage {
-  const { ensemble } = decodeTrailer(dataOf(data, 'the ensemble id'));
-  if (!ensemble) throw new JuteError('a packet of the ensemble id without a valid id');
+  const { ensemble } = decodeTrailer(dataOf(data, 'ensemble id packet'));
+  if (!ensemble) throw new JuteError('ensemble id packet has no valid id');
   return { type: 'ensemble', ensemble };
 }
 

@@ -1,7 +1,7 @@
 /**
- * One direction of a connection to the quorum port: QuorumPackets back to back, without lengths,
- * and behind a SNAP the tree itself. Chunks may be cut anywhere. A packet has a maximum length, a
- * tree is handed on as it arrives, and no byte is scanned more than a few times.
+ * Parses one direction of a quorum connection: consecutive QuorumPackets without length prefixes,
+ * and the tree after a SNAP. Chunks may be split anywhere. Packet size is limited, a tree is
+ * streamed to its sink, and no byte is scanned more than a few times.
  */
 import { invariant } from '../core/invariant.ts';
 import type { SnapMessage, ZabMessage } from '../core/zab/messages.ts';
@@ -14,9 +14,9 @@ import { SnapshotBody, type SnapshotSink } from './snapshot-body.ts';
 export interface QuorumStreamOptions {
   /** Which side sends this stream. */
   readonly from: 'leader' | 'learner';
-  /** The most a packet, or a record of a snapshot, may take. */
+  /** Maximum size of a packet or a snapshot record. */
   readonly packetBytesMax: number;
-  /** A place for the tree behind a SNAP. Not called for a stream from a learner. */
+  /** Creates the sink for the tree after a SNAP. Not called for a stream from a learner. */
   readonly newImage: () => SnapshotSink;
 }
 
@@ -35,25 +35,25 @@ export class QuorumStream {
     this.scanner = new RecordScanner(PACKET, options.packetBytesMax);
   }
 
-  /** Bytes that wait for the rest of their packet. */
+  /** Bytes buffered for an incomplete packet. */
   get buffered(): number {
     return this.inflow.length;
   }
 
-  /** True while a tree is arriving: messages wait behind it. */
+  /** True while a tree is being received. No messages arrive until it is complete. */
   get isInSnapshot(): boolean {
     return this.snap !== null;
   }
 
-  /** Takes a chunk over. Call `next` until it returns null before the next chunk. */
+  /** Takes ownership of the chunk. Call `next` until it returns null before pushing another. */
   push(chunk: Buffer): void {
     this.inflow.push(chunk);
   }
 
   /**
-   * The next message, or null until more bytes arrive. Throws JuteError on bytes that are no packet
-   * of this direction; the connection must then be closed. Byte arrays in the message are views of
-   * the chunks.
+   * Returns the next message, or null until more bytes arrive. Throws JuteError if the bytes are
+   * not a valid packet for this direction; the connection must then be closed. Byte arrays in the
+   * message are views of the chunks.
    */
   next(): ZabMessage | null {
     invariant(!this.hasFailed, 'a stream that has failed is not read again');

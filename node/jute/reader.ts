@@ -1,7 +1,7 @@
 /**
- * Reads jute, ZooKeeper's record encoding: big-endian, no tags, no padding. Every read checks that
- * the bytes are there, so a record that is too short, or has a false length, ends in a JuteError
- * and never reads other memory.
+ * Reads jute, ZooKeeper's record encoding: big-endian, no tags, no padding. Every read is
+ * bounds-checked, so a truncated record or a bogus length throws JuteError and never reads other
+ * memory.
  *
  *   int 4 bytes · long 8 · boolean 1 (0 or 1) · ustring int32 length (-1 = null) + UTF-8
  *   buffer int32 length (-1 = null) + bytes · vector int32 count (-1 = null) + items
@@ -37,7 +37,7 @@ export class JuteReader {
     return int32At(this.bytes, at);
   }
 
-  /** The next int, without moving on. */
+  /** Returns the next int without consuming it. */
   peekInt(): number {
     const value = this.int();
     this.at -= 4;
@@ -65,12 +65,12 @@ export class JuteReader {
     throw new JuteError(`boolean is ${value}, not 0 or 1`);
   }
 
-  /** As Java reads one: from a client, every byte but 0 is true. */
+  /** Reads a boolean as Java does: any nonzero byte is true. Used for client input. */
   anyBoolean(): boolean {
     return this.bytes[this.take(1)] !== 0;
   }
 
-  /** The text, or null for length -1. */
+  /** The string, or null for length -1. */
   stringOrNull(): string | null {
     const length = this.length('ustring');
     if (length === -1) return null;
@@ -78,7 +78,7 @@ export class JuteReader {
     return this.bytes.toString('utf8', at, at + length);
   }
 
-  /** As `stringOrNull`, with null read as the empty text. */
+  /** Like `stringOrNull`, but reads null as the empty string. */
   string(): string {
     return this.stringOrNull() ?? '';
   }
@@ -92,8 +92,8 @@ export class JuteReader {
   }
 
   /**
-   * The count of a vector, -1 for null. An item takes at least `itemBytesMin` bytes: a count that
-   * claims more items than the record has bytes for is refused before anything is allocated.
+   * The count of a vector, or -1 for null. `itemBytesMin` is the minimum item size: a count that
+   * cannot fit in the record is rejected before anything is allocated.
    */
   vectorLength(itemBytesMin: number): number {
     const count = this.int();
@@ -113,7 +113,7 @@ export class JuteReader {
     return items;
   }
 
-  /** Steps over `expected` if exactly those bytes come next; says whether they did. */
+  /** Skips `expected` if exactly those bytes come next. Returns whether they did. */
   skip(expected: Buffer): boolean {
     const { at, bytes } = this;
     const next = at + expected.length;
@@ -123,14 +123,14 @@ export class JuteReader {
     return true;
   }
 
-  /** Everything that is left, as a view. */
+  /** The remaining bytes, as a view. */
   rest(): Buffer {
     const at = this.at;
     this.at = this.end;
     return this.bytes.subarray(at, this.end);
   }
 
-  /** Refuses bytes after the last field. */
+  /** Throws if there are trailing bytes. */
   finish(record: string): void {
     if (this.at !== this.end) throw new JuteError(`${record} has ${this.remaining} trailing bytes`);
   }
@@ -149,6 +149,6 @@ export class JuteReader {
   }
 
   private endsEarly(count: number): never {
-    throw new JuteError(`record ends at ${this.end}, ${count} bytes wanted at ${this.at}`);
+    throw new JuteError(`record ends at ${this.end}, but ${count} bytes are needed at ${this.at}`);
   }
 }

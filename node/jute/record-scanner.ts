@@ -1,14 +1,15 @@
 /**
- * Finds where a record ends in a stream that has no lengths in front of its records. The scan goes
- * on where the last one stopped, so each byte is scanned only once, even when they arrive one at a
- * time.
+ * Finds the end of a record in a stream without length prefixes. Each scan resumes where the last
+ * one stopped, so every byte is scanned only once, even if bytes arrive one at a time.
  */
 import { JuteError } from './errors.ts';
 
-/** A field of a fixed number of bytes, or one with an int32 length (-1 for null) in front. */
+/** A fixed size in bytes, or 'bytes' for a field with an int32 length prefix (-1 for null). */
 export type Field = number | 'bytes';
 
-/** The fields of a record: `head`, and where `items` is not null a counted vector of those. */
+/**
+ * A record consists of the `head` fields and, unless `items` is null, a counted vector of those.
+ */
 export interface Layout {
   readonly name: string;
   readonly head: readonly Field[];
@@ -33,8 +34,8 @@ export class RecordScanner {
   }
 
   /**
-   * The length of the record that starts at `start`, or null while `bytes` ends (at `end`) before
-   * it does. Until then every call must have the same record at `start`.
+   * Returns the length of the record at `start`, or null if it extends beyond `end`. After null,
+   * the next call must have the same record at `start`.
    */
   scan(bytes: Buffer, start: number, end: number): number | null {
     const available = end - start;
@@ -69,7 +70,7 @@ export class RecordScanner {
     return length;
   }
 
-  /** Every layout has items of one byte or more, so a false count soon runs out of bytes. */
+  /** Every item has at least one byte, so a bogus count soon runs out of input. */
   private beginItems(count: number): void {
     this.itemsLeft = Math.max(count, 0);
   }

@@ -1,11 +1,10 @@
 /**
- * The room for ZooKeeper's wire format: a file for each group of messages turns objects of the core
- * into bytes, and bytes into objects. Bytes from the other side are never trusted: a record that
- * does not match its layout throws JuteError, which ends only that connection, and no count or
- * length makes memory be allocated before the bytes are there.
+ * ZooKeeper's wire format. Each file in this module encodes and decodes one group of messages.
+ * Input is never trusted: a malformed record throws JuteError, which closes only that connection,
+ * and no count or length causes an allocation before the bytes have arrived.
  *
- * This file has the records that all others are built from: Id, ACL lists, Stat, lists of strings,
- * with the layouts of zookeeper.jute. `reader.ts` and `writer.ts` have the encoding itself.
+ * This file has the basic records from zookeeper.jute: Id, ACL lists, Stat and string lists.
+ * `reader.ts` and `writer.ts` implement the encoding itself.
  */
 import { type Acl, type AclList, type Id, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
 import type { Stat } from '../core/tree/stat.ts';
@@ -15,14 +14,14 @@ import { JuteWriter } from './writer.ts';
 /** Bytes of a Stat on the wire. */
 export const STAT_BYTES = 68;
 
-/** The least bytes an item takes, for the check of a vector's count. */
+/** Minimum item sizes, for validating vector counts. */
 const STRING_BYTES_MIN = 4;
 const ID_BYTES_MIN = 8;
 const ACL_BYTES_MIN = 4 + ID_BYTES_MIN;
 
 /**
- * Nearly every znode has this list. It is recognised by its bytes, which saves parsing, and all
- * those znodes share one list in memory.
+ * Nearly every znode has this ACL. Matching its bytes avoids parsing and lets all those znodes
+ * share one list in memory.
  */
 const OPEN_ACL_BYTES = new JuteWriter(32).vector(OPEN_ACL_UNSAFE, writeAcl).take();
 

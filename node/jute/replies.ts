@@ -1,8 +1,7 @@
 /**
- * Replies as a server writes them: each function appends one frame (length, ReplyHeader, record) to
- * a writer, so that everything a connection gets in one turn leaves in one socket write. A record
- * follows the header only when `err` is 0; a failed multi has `err` 0, and its results name the
- * failure.
+ * Encodes server replies. Each function appends one frame (length, ReplyHeader, record) to a
+ * writer, so that a connection needs one socket write per event-loop iteration. A record follows
+ * the header only if `err` is 0. A failed multi has `err` 0 and reports the failure in its results.
  */
 import { invariant } from '../core/invariant.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -105,10 +104,7 @@ export function writeGetChildren2Reply(
   finish(writer, start);
 }
 
-/**
- * The bytes in front of the record of a read. The record takes `recordBytes` and is written
- * elsewhere.
- */
+/** The header of a read reply whose record of `recordBytes` bytes is written separately. */
 export function replyHead(xid: number, zxid: Zxid, recordBytes: number): Uint8Array {
   const writer = new JuteWriter(HEAD_BYTES);
   const start = begin(writer, xid, zxid, 0);
@@ -134,7 +130,7 @@ export function writeIntReply(writer: JuteWriter, xid: number, zxid: Zxid, value
   finish(writer, start);
 }
 
-/** sasl, from a server without SASL: no token, and no zxid, as after any authentication. */
+/** sasl, from a server without SASL: no token and, like all authentication replies, no zxid. */
 export function writeSaslReply(writer: JuteWriter, xid: number): void {
   const start = begin(writer, xid, 0, 0);
   writer.buffer(null);
@@ -153,9 +149,7 @@ export function writeWhoAmIReply(
   finish(writer, start);
 }
 
-/**
- * One result of a multiRead; a client gets the names as a list, a server writes them from the tree.
- */
+/** One result of a multiRead. Clients get the names as a list; servers write them from the tree. */
 export type ReadResult<Names = readonly string[]> =
   | { readonly type: typeof OpCode.getData; readonly data: Data; readonly stat: Stat }
   | { readonly type: typeof OpCode.getChildren; readonly children: Names }
@@ -185,12 +179,12 @@ export function writeReadResult(writer: JuteWriter, result: ReadResult<ChildName
   }
 }
 
-/** Behind the last result of a multi or a multiRead. */
+/** Terminates the results of a multi or multiRead. */
 export function writeMultiEnd(writer: JuteWriter): void {
   writer.int(-1).boolean(true).int(-1);
 }
 
-/** A watch event. It is no reply, but keeps its place in the order of replies. */
+/** A watch event. It is ordered with the replies. */
 export function writeWatcherEvent(
   writer: JuteWriter,
   zxid: Zxid,
@@ -215,8 +209,8 @@ export function writeMultiReply(
 }
 
 /**
- * The reply to any write, from the result of applying its transaction. Not for createSession: its
- * answer is a ConnectResponse.
+ * The reply to a write, built from the result of its transaction. Not for createSession, which is
+ * answered with a ConnectResponse.
  */
 export function writeTxnReply(
   writer: JuteWriter,
@@ -254,7 +248,7 @@ export function writeTxnReply(
   }
 }
 
-/** MultiHeader (type, done, err) and record; an error code stands in both. */
+/** MultiHeader (type, done, err) and record. An error code appears in both. */
 function writeMultiResult(writer: JuteWriter, result: TxnResult): void {
   if (result.err !== 0 || result.type === OpCode.error) {
     writer.int(OpCode.error).boolean(false).int(result.err).int(result.err);
@@ -279,7 +273,7 @@ function writeMultiResult(writer: JuteWriter, result: TxnResult): void {
       writer.int(result.type).boolean(false).int(0);
       return;
     default:
-      invariant(false, 'the transaction can stand in a multi', { type: result.type });
+      invariant(false, 'the transaction is allowed in a multi', { type: result.type });
   }
 }
 

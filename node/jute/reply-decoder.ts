@@ -1,7 +1,7 @@
 /**
- * Replies as a client reads them: the header, then the record that the request's op code calls for
- * when `err` is 0. The counterpart of `replies.ts`. Each body decoder reads to the end of the frame
- * and throws JuteError when the record is not what its layout says.
+ * Decodes replies on the client; the counterpart of `replies.ts`. If `err` is 0, the header is
+ * followed by the record for the request's op code. Each body decoder reads to the end of the frame
+ * and throws JuteError if the record is malformed.
  */
 import { OpCode } from '../core/request/op-code.ts';
 import type { AclList, Id } from '../core/tree/acl/acl.ts';
@@ -135,7 +135,7 @@ export function decodeWatcherEvent(reader: JuteReader): WatcherEvent {
   return { type, state, path };
 }
 
-/** One result for each operation. createContainer and createTtl come back as create2. */
+/** One result for each operation. createContainer and createTtl are reported as create2. */
 export function decodeMultiReply(reader: JuteReader): TxnResult[] {
   const results: TxnResult[] = [];
   for (;;) {
@@ -172,7 +172,7 @@ function readMultiReadResult(type: number, reader: JuteReader): ReadResult {
     case OpCode.error:
       return { type, err: reader.int() };
     default:
-      throw new JuteError(`result of type ${type} cannot stand in a multiRead`);
+      throw new JuteError(`result type ${type} is not allowed in a multiRead`);
   }
 }
 
@@ -190,6 +190,6 @@ function readMultiResult(type: number, reader: JuteReader): TxnResult {
     case OpCode.error:
       return failed(reader.int());
     default:
-      throw new JuteError(`result of type ${type} cannot stand in a multi`);
+      throw new JuteError(`result type ${type} is not allowed in a multi`);
   }
 }

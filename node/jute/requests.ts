@@ -1,7 +1,7 @@
 /**
- * Requests: the header (xid, op code) and the record behind it, each way. A table from op code to
- * decoder says what is supported; a new operation is a new entry. What clients send is read as
- * ZooKeeper reads it: bytes after the record are skipped, and any byte but 0 is true.
+ * Encodes and decodes requests: a header (xid, op code) followed by a record. A table maps each
+ * supported op code to its decoder. Client input is parsed as in ZooKeeper: trailing bytes are
+ * ignored, and any nonzero byte is true.
  */
 import { assertNever } from '../core/invariant.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -24,9 +24,9 @@ import { readAclList, readStrings, writeAclList, writeStrings } from './records.
 import type { JuteWriter } from './writer.ts';
 
 export interface RequestHeader {
-  /** The client's count of its requests, or one of `Xid`. */
+  /** The client's request sequence number, or one of `Xid`. */
   readonly xid: number;
-  /** An op code, known or not. */
+  /** An op code, possibly unknown. */
   readonly type: number;
 }
 
@@ -38,7 +38,7 @@ export function decodeRequestHeader(reader: JuteReader): RequestHeader {
 
 type Decode<T> = (reader: JuteReader) => T;
 
-/** The operations of a multi: the records are those of the same op codes outside. */
+/** The operations allowed in a multi. They use the same records as standalone requests. */
 const MULTI_OPS: ReadonlyMap<number, Decode<MultiOp>> = new Map<number, Decode<MultiOp>>([
   [OpCode.create, (reader) => readCreate(OpCode.create, reader)],
   [OpCode.create2, (reader) => readCreate(OpCode.create2, reader)],
@@ -89,10 +89,9 @@ const REQUESTS: ReadonlyMap<number, Decode<Request>> = new Map<number, Decode<Re
 ]);
 
 /**
- * Decodes the record behind the header, whatever follows it. `data` and `auth` are views of the
- * frame. Throws UnknownOpCodeError for an op code outside the table and JuteError for a body that
- * is not what its layout says. It also decodes requests that peers forward to each other;
- * `isClientOpCode` tells whether a client may send the op code.
+ * Decodes the record after the header and ignores trailing bytes. `data` and `auth` are views of
+ * the frame. Throws UnknownOpCodeError for an unsupported op code and JuteError for a malformed
+ * body. It also decodes requests forwarded by peers; use `isClientOpCode` to check client requests.
  */
 export function decodeRequest(opCode: number, reader: JuteReader): Request {
   const decode = REQUESTS.get(opCode);
@@ -101,14 +100,14 @@ export function decodeRequest(opCode: number, reader: JuteReader): Request {
 }
 
 /**
- * Whether a client may send this op code. It may not send createSession, which only servers use:
- * that would begin a session that no client holds.
+ * Whether a client may send this op code. createSession is for servers only: from a client it would
+ * create a session without an owner.
  */
 export function isClientOpCode(opCode: number): boolean {
   return opCode !== OpCode.createSession && REQUESTS.has(opCode);
 }
 
-/** Appends header and record as one frame with its length. */
+/** Appends the header and record as one length-prefixed frame. */
 export function encodeRequestFrame(writer: JuteWriter, xid: number, request: Request): void {
   const start = writer.reserveInt();
   writer.int(xid).int(request.type);
@@ -116,7 +115,7 @@ export function encodeRequestFrame(writer: JuteWriter, xid: number, request: Req
   writer.patchInt(start, writer.length - start - 4);
 }
 
-/** Appends the record alone, as it stands behind a request header or in a REQUEST packet. */
+/** Appends only the record, as it appears after a request header or in a REQUEST packet. */
 export function encodeRequest(writer: JuteWriter, request: Request): void {
   switch (request.type) {
     case OpCode.create:
@@ -241,7 +240,7 @@ function readCreate(type: CreateRequest['type'], reader: JuteReader): CreateRequ
 
 /**
  * A null path is a marshalling error, as in ZooKeeper. For setData and setACL outside a multi,
- * ZooKeeper checks the path first and answers null like any other bad path: they use
+ * ZooKeeper validates the path first and treats null like any other bad path, so these use
  * `readPathOrNull`.
  */
 function readPath(reader: JuteReader): string {
@@ -372,7 +371,7 @@ function readOps<T>(
     reader.int();
     if (isDone) return ops;
     const decode = decoders.get(type);
-    if (decode === undefined) throw new JuteError(`op code ${type} cannot stand in a ${what}`);
+    if (decode === undefined) throw new JuteError(`op code ${type} is not allowed in a ${what}`);
     ops.push(decode(reader));
   }
 }

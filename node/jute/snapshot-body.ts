@@ -1,6 +1,6 @@
 /**
- * The tree as it stands behind a SNAP packet and in Apache's snapshot files, read record by record
- * and handed on at once, so that a snapshot never is in memory twice:
+ * Parses the tree that follows a SNAP packet or is stored in a ZooKeeper snapshot file. Records are
+ * passed on one by one, so the snapshot is never in memory twice:
  *
  *   int count · { long session · int timeout }*
  *   int count · { long aclId · vector<ACL> }*
@@ -9,9 +9,10 @@
  *   ustring "BenWasHere"                                           on the stream only; a file has
  *                                                                  its checksums there
  *
- * An Apache leader writes this while it goes on applying. A node may then show more than the SNAP
- * packet's zxid, and name an ACL that the map, written earlier, does not have. A later transaction
- * on this same stream sets it; until then the node gets the empty list, which allows no access.
+ * A ZooKeeper leader keeps applying transactions while it writes this. A node may therefore be
+ * newer than the SNAP packet's zxid and refer to an ACL that is not in the map, which was written
+ * earlier. A later transaction on the same stream sets it. Until then the node has an empty ACL,
+ * which denies all access.
  */
 import type { SessionId } from '../core/session-id.ts';
 import { type AclList, OPEN_ACL_UNSAFE } from '../core/tree/acl/acl.ts';
@@ -30,14 +31,14 @@ export interface SnapshotParts {
 }
 
 /**
- * Receives the parts of a snapshot (a TreeImage). The return value of `finish` becomes the image of
- * the SNAP message; an error that a method throws ends the connection.
+ * Receives the parts of a snapshot (a TreeImage). The result of `finish` becomes the image of the
+ * SNAP message. If a method throws, the connection is closed.
  */
 export interface SnapshotSink extends SnapshotParts {
   finish(zxid: Zxid): unknown;
 }
 
-/** The list of a node whose ACL id is not in the map. */
+/** The ACL of a node whose ACL id is not in the map. */
 export const UNKNOWN_ACL: AclList = [];
 
 /** The aclId of OPEN_ACL_UNSAFE, which is not in the map. */
@@ -83,7 +84,7 @@ export class SnapshotBody {
     this.scanner = new RecordScanner(LAYOUTS.sessionCount, recordBytesMax);
   }
 
-  /** Takes what has arrived; true once the end has been read. */
+  /** Consumes the available input. Returns true once the end has been read. */
   take(inflow: Inflow): boolean {
     while (!this.isComplete) {
       const length = this.scanner.scan(inflow.bytes, inflow.start, inflow.end);
@@ -97,7 +98,7 @@ export class SnapshotBody {
     return true;
   }
 
-  /** Reads one record; returns the state that the next one is in. */
+  /** Reads one record and returns the next state. */
   private read(reader: JuteReader): State {
     switch (this.state) {
       case 'sessionCount':
@@ -157,7 +158,7 @@ export class SnapshotBody {
     const aclId = BigInt.asIntN(64, reader.session().toBigInt());
     return {
       path: this.path,
-      // A copy: a view would keep the whole chunk of the stream alive for as long as the znode.
+      // Copied, because a view would keep the whole chunk alive as long as the znode.
       data: data === null ? null : new Uint8Array(data),
       acl: aclId === OPEN_ACL_ID ? OPEN_ACL_UNSAFE : (this.acls.get(aclId) ?? UNKNOWN_ACL),
       czxid: readZxid(reader, 'czxid'),

@@ -1,7 +1,7 @@
 /**
- * The sending side of SNAP: a walk over the tree as the chunks that follow the packet on the stream
- * (layout in `snapshot-body.ts`). The walk gives the next slice only when the last chunk has been
- * sent, so a large tree costs neither memory nor a long turn of the event loop.
+ * The sending side of SNAP: serializes a tree walk into the chunks that follow the packet (see
+ * `snapshot-body.ts` for the layout). The walk advances only after the previous chunk has been
+ * sent, so a large tree neither uses extra memory nor blocks the event loop.
  */
 import { invariant } from '../core/invariant.ts';
 import type { SessionId } from '../core/session-id.ts';
@@ -14,17 +14,17 @@ import { SIGNATURE } from './snapshot-body.ts';
 import { JuteWriter } from './writer.ts';
 
 /**
- * A TreeWalk, and the access control lists of the tree when the walk began: the format wants every
- * list in front of the first znode.
+ * A TreeWalk plus the tree's ACLs at the start of the walk, because the format puts all ACLs before
+ * the first znode.
  */
 export interface SnapshotSource {
   readonly zxid: Zxid;
   readonly sessions: Iterable<{ readonly id: SessionId; readonly timeoutMs: number }>;
-  /** Every list that a znode of the walk has, as the same object; repetitions are allowed. */
+  /** Every ACL of a walked znode, by identity. Duplicates are allowed. */
   readonly acls: Iterable<AclList>;
-  /** At most `limit` znodes more, parents before children, the root first; none at the end. */
+  /** Up to `limit` more znodes, starting at the root, parents before children. Empty at the end. */
   next(limit: number): readonly ZnodeRecord[];
-  /** Called when the walk has ended or is given up. */
+  /** Called when the walk completes or is abandoned. */
   close(): void;
 }
 
@@ -33,7 +33,7 @@ const NODES_A_SLICE = 256;
 const OPEN_ACL_ID = -1;
 
 /**
- * The bytes behind a SNAP packet in chunks of roughly `chunkBytes`. A snapshot file holds the same
+ * The bytes after a SNAP packet, in chunks of about `chunkBytes`. A snapshot file has the same
  * bytes without the signature.
  */
 export function* snapshotChunks(
@@ -82,7 +82,7 @@ function writeNode(writer: JuteWriter, node: ZnodeRecord, acls: AclIds): void {
   writer.session(node.ephemeralOwner).long(node.pzxid);
 }
 
-/** Numbers the distinct lists. Apache tells lists apart by their content, so equal ones are one. */
+/** Assigns ids to ACLs. ZooKeeper compares ACLs by content, so equal lists share an id. */
 class AclIds {
   private readonly byList = new Map<AclList, number>();
   private readonly lists: AclList[] = [];

@@ -1,6 +1,6 @@
 /**
- * The body of the packet in which a leader names its successor: one CBOR map, of which unknown keys
- * are skipped. It goes only to a peer that has announced that it understands the packet.
+ * Body of the packet in which a leader names its successor: one CBOR map; unknown keys are ignored.
+ * It is sent only to peers that have announced support.
  */
 import { Encoder } from 'cbor-x/encode';
 import { JuteError } from './errors.ts';
@@ -16,11 +16,11 @@ export function decodeSuccessorBody(bytes: Uint8Array): number {
   try {
     item = codec.decode(bytes);
   } catch {
-    throw new JuteError('a successor that is not CBOR');
+    throw new JuteError('successor packet is not valid CBOR');
   }
   const sid = typeof item === 'object' && item !== null && 'sid' in item ? item.sid : null;
   if (typeof sid !== 'number' || !Number.isSafeInteger(sid) || sid < 0) {
-    throw new JuteError('a packet of a successor without its sid');
+    throw new JuteError('successor packet has no sid');
   }
   return sid;
 }

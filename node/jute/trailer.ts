@@ -1,7 +1,7 @@
 /**
- * The bytes that Picket peers add behind the fields of FOLLOWERINFO, LEADERINFO and votes, where
- * Apache ZooKeeper does not look: one CBOR map. Unknown keys are skipped, so a later version may
- * add some; bytes that are no such map count as an empty one.
+ * Picket's protocol extension: one CBOR map appended to FOLLOWERINFO, LEADERINFO and votes, where
+ * Apache ZooKeeper ignores it. Unknown keys are ignored, so later versions can add more. An invalid
+ * trailer is treated as empty.
  */
 import { Encoder } from 'cbor-x/encode';
 import { type EnsembleId, isIdText } from '../core/zab/identity.ts';

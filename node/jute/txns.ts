@@ -1,9 +1,8 @@
 /**
- * Transactions as they stand in a PROPOSAL and in every peer's log: TxnHeader, then the record that
- * the header's type names. A transaction is encoded once, by the leader; the other peers keep the
- * bytes, and decode them only to apply them. Logs and leaders of Apache's differ in three ways that
- * the decoder allows: a TxnDigest may follow, closeSession may have no body, and a create of
- * ZooKeeper 3.3 has no parentCVersion.
+ * Transactions as they appear in a PROPOSAL and in the journal: a TxnHeader, then the record for
+ * its type. The leader encodes a transaction once; other peers store the bytes and decode them only
+ * to apply them. The decoder accepts three ZooKeeper variants: a TxnDigest may follow, closeSession
+ * may have no body, and a create from ZooKeeper 3.3 has no parentCVersion.
  */
 import { Buffer } from 'node:buffer';
 import { assertNever } from '../core/invariant.ts';
@@ -28,11 +27,11 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 export interface DecodedTxn {
   readonly header: TxnHeader;
   readonly txn: Txn;
-  /** The TxnDigest that followed, undecoded, or nothing. */
+  /** The undecoded TxnDigest; empty if there is none. */
   readonly rest: Uint8Array;
 }
 
-/** The encoded transaction, as a buffer of its own; the writer is empty before and after. */
+/** Returns the encoded transaction for the caller to keep. Resets the writer. */
 export function encodeTxn(writer: JuteWriter, header: TxnHeader, txn: Txn): Buffer {
   writer.reset();
   writer.session(header.session).int(header.cxid).long(header.zxid).long(header.timeMs);
@@ -52,9 +51,8 @@ export function encodeTxn(writer: JuteWriter, header: TxnHeader, txn: Txn): Buff
 }
 
 /**
- * Decodes header and record; `data` fields are views of `bytes`, so keeping one keeps all of
- * `bytes` in memory. Throws JuteError for a type that is not known, a short record and bytes that
- * are no digest.
+ * Decodes header and record. `data` fields are views that keep all of `bytes` in memory. Throws
+ * JuteError for an unknown type, a truncated record, or trailing bytes other than a digest.
  */
 export function decodeTxn(bytes: Uint8Array): DecodedTxn {
   const reader = new JuteReader(bufferOf(bytes));
@@ -69,21 +67,21 @@ export function decodeTxn(bytes: Uint8Array): DecodedTxn {
   return { header, txn, rest: reader.rest() };
 }
 
-/** The header alone, without looking at the record. Throws JuteError when it is short. */
+/** Decodes only the header. Throws JuteError if it is truncated. */
 export function decodeTxnHeader(bytes: Uint8Array): TxnHeader {
   txnHeaderType(bytes);
   return readHeader(new JuteReader(bufferOf(bytes)));
 }
 
-/** The op code in the header, without decoding. Throws JuteError when the header is short. */
+/** Reads only the op code. Throws JuteError if the header is truncated. */
 export function txnHeaderType(bytes: Uint8Array): number {
   if (bytes.length < TXN_HEADER_BYTES) {
-    throw new JuteError(`transaction of ${bytes.length} bytes has no whole header`);
+    throw new JuteError(`transaction of ${bytes.length} bytes has an incomplete header`);
   }
   return bufferOf(bytes).readInt32BE(TYPE_AT);
 }
 
-/** The time in the header, in milliseconds since 1970, without decoding; null for a short one. */
+/** Reads only the timestamp, in milliseconds since 1970. Null if the header is truncated. */
 export function txnTimeMs(bytes: Uint8Array): number | null {
   if (bytes.length < TXN_HEADER_BYTES) return null;
   let timeMs = 0;
@@ -153,7 +151,7 @@ function writeSingle(writer: JuteWriter, txn: SingleTxn): void {
   }
 }
 
-/** `isAlone`: not part of a multi, so a create may be of the older layout. */
+/** `isAlone`: not part of a multi, so a create may have the older layout. */
 function readSingle(type: number, reader: JuteReader, isAlone: boolean): SingleTxn {
   switch (type) {
     case OpCode.create:
@@ -203,9 +201,9 @@ function readSingle(type: number, reader: JuteReader, isAlone: boolean): SingleT
 }
 
 /**
- * Whether closeSession ends here, or only a digest follows. A digest begins with its version, 2.
- * Read as the count of a vector, that would mean two paths in the next eight bytes, which is too
- * little for two paths.
+ * Whether closeSession has no path list: the record ends here, or only a digest follows. A digest
+ * starts with its version, 2. As a vector count, that would mean two paths in the next eight bytes,
+ * which cannot fit.
  */
 function hasNoPaths(reader: JuteReader): boolean {
   if (reader.remaining === 0) return true;
@@ -213,9 +211,8 @@ function hasNoPaths(reader: JuteReader): boolean {
 }
 
 /**
- * A failed multi has an ErrorTxn for the operation that failed and for each after it. An Apache
- * leader keeps the records of the operations before the failed one: a single ErrorTxn voids all of
- * them.
+ * A failed multi has an ErrorTxn for the failed operation and each later one. A ZooKeeper leader
+ * keeps the records of the earlier operations, but a single ErrorTxn voids them all.
  */
 function readMulti(reader: JuteReader): Txn {
   const count = reader.vectorLength(TXN_BYTES_MIN);
@@ -232,12 +229,11 @@ function readMulti(reader: JuteReader): Txn {
 }
 
 /**
- * An Apache server that has applied a failed multi has changed the type of the operations before
- * the failed one to error, but kept their records. It sends them in that form when it synchronises
- * a learner.
+ * When ZooKeeper applies a failed multi, it changes the type of the operations before the failed
+ * one to error but keeps their records. It sends them in that form when it synchronizes a learner.
  */
 function isVoided(type: number, data: Buffer): boolean {
-  // Every record that can stand in a multi begins with its path.
+  // Every record that is allowed in a multi starts with its path.
   return type === OpCode.error && data.length > ERROR_BYTES && data[ERROR_BYTES] === SLASH;
 }
 

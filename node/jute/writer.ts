@@ -1,7 +1,7 @@
 /**
- * Writes jute records into one growing buffer. A writer is reused for many records: `reset`, write,
- * `take`. Bytes that were taken are never overwritten: the next record goes behind them, or into
- * new memory when there is no room.
+ * Writes jute records into a growing buffer. A writer is reused: `reset`, write, `take`. Taken
+ * bytes are never overwritten: the next record is written after them, or into a new buffer if it
+ * does not fit.
  */
 import { putInt32 } from '../core/int32.ts';
 import type { SessionId } from '../core/session-id.ts';
@@ -9,7 +9,7 @@ import { WriterFullError } from './errors.ts';
 
 const WORD = 2 ** 32;
 const LONG_MAX = 2 ** 63;
-/** A text up to this length is written character by character, as long as it is ASCII. */
+/** ASCII strings up to this length are written character by character. */
 const SHORT_TEXT = 64;
 
 export class JuteWriter {
@@ -17,7 +17,7 @@ export class JuteWriter {
   /** The bytes before this offset have been taken. */
   private start = 0;
   private at = 0;
-  /** The most bytes that may be written before `take`; beyond it, WriterFullError is thrown. */
+  /** Maximum number of bytes between calls to `take`. Exceeding it throws WriterFullError. */
   limit = Number.POSITIVE_INFINITY;
 
   constructor(capacity = 256) {
@@ -38,7 +38,7 @@ export class JuteWriter {
     return this;
   }
 
-  /** Removes the bytes written behind `length`. */
+  /** Discards the bytes written after `length`. */
   truncate(length: number): this {
     this.at = Math.min(this.at, this.start + length);
     return this;
@@ -51,8 +51,8 @@ export class JuteWriter {
   }
 
   /**
-   * A whole number as a 64-bit integer. 2^63 (to which a double rounds 2^63 - 1) is written as 2^63
-   * - 1.
+   * Writes a 64-bit integer. A double rounds Long.MAX_VALUE up to 2^63, so that value is written as
+   * Long.MAX_VALUE.
    */
   long(value: number): this {
     const at = this.room(8);
@@ -88,7 +88,7 @@ export class JuteWriter {
     return this;
   }
 
-  /** A string of `length` characters, one in each byte. */
+  /** Writes `length` Latin-1 bytes as a UTF-8 string. */
   latin1(bytes: Uint8Array, start: number, length: number): this {
     const begin = this.room(4 + length * 2);
     const target = this.bytes;
@@ -119,14 +119,14 @@ export class JuteWriter {
     return this;
   }
 
-  /** Bytes as they are, without a length. */
+  /** Writes bytes without a length prefix. */
   raw(value: Uint8Array): this {
     const at = this.room(value.length);
     this.bytes.set(value, at);
     return this;
   }
 
-  /** Leaves four bytes for an int that is known later; returns their position. */
+  /** Reserves four bytes for `patchInt` and returns their position. */
   reserveInt(): number {
     return this.room(4) - this.start;
   }
@@ -151,7 +151,7 @@ export class JuteWriter {
     return taken;
   }
 
-  /** False when the text has other characters; the bytes written are then invalid. */
+  /** Returns false for a long or non-ASCII string; the bytes written are then invalid. */
   private putAscii(text: string, start: number): boolean {
     if (text.length > SHORT_TEXT) return false;
     const { bytes } = this;
@@ -175,8 +175,8 @@ export class JuteWriter {
     const { length } = this;
     const needed = length + count;
     if (needed > this.limit) throw new WriterFullError(this.limit);
-    // New memory is as large as the old when that was only used up, and twice as large when a
-    // record needs more.
+    // Keep the buffer size if earlier records used it up; double it if the current record needs
+    // more.
     const wanted = length * 2 > this.bytes.length ? this.bytes.length * 2 : this.bytes.length;
     const grown = Buffer.allocUnsafe(Math.max(needed, Math.min(wanted, this.limit)));
     this.bytes.copy(grown, 0, this.start, this.at);

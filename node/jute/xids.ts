@@ -1,9 +1,6 @@
-/**
- * The xids that are not part of a client's own count (which starts at 1). They mark messages
- * outside the order of requests and replies.
- */
+/** Reserved xids for messages outside the request sequence, which starts at 1. */
 export const Xid = {
-  /** A watch event, sent by the server unasked. */
+  /** A watch event. */
   notification: -1,
   ping: -2,
   auth: -4,

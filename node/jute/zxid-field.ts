@@ -1,6 +1,6 @@
 /**
- * Reads a zxid or an epoch from the quorum port. The wire has 64 bits for a zxid, a JavaScript
- * number has 53: an epoch above EPOCH_MAX is refused here with a reason, and never rounded.
+ * Reads zxids from peers. A zxid has 64 bits on the wire but a JavaScript number has 53, so an
+ * epoch above EPOCH_MAX is rejected instead of being rounded.
  */
 import { EPOCH_MAX, epochOf, type Zxid } from '../core/zxid.ts';
 import { JuteError } from './errors.ts';
@@ -15,13 +15,13 @@ export function readZxid(reader: JuteReader, field: string): Zxid {
   if (zxid < -1) throw new JuteError(`${field} ${zxid} is negative`);
   if (epochOf(zxid) > EPOCH_MAX) {
     throw new JuteError(
-      `${field} has epoch ${epochOf(zxid)}, above ${EPOCH_MAX}: the ensemble must start afresh`,
+      `${field} has epoch ${epochOf(zxid)}, above ${EPOCH_MAX}: the ensemble must be recreated`,
     );
   }
   return zxid;
 }
 
-/** A zxid of a vote: as `readZxid`, or Long.MIN_VALUE from a peer that does not vote. */
+/** Like `readZxid`, but also accepts Long.MIN_VALUE from a non-voting peer. */
 export function readVoteZxid(reader: JuteReader, field: string): Zxid {
   const zxid = reader.long();
   if (zxid === LONG_MIN) return zxid;

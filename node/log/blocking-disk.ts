@@ -1,7 +1,7 @@
 /**
- * Offers the blocking calls of a disk through the interface of the others: each completion runs
- * within the call. So recovery makes segment files with the same code as a serving peer, which also
- * removes the files that a failed step leaves behind.
+ * Adapts a disk's synchronous calls to the callback interface; each callback runs before its call
+ * returns. This lets recovery create segment files with the same code as a running server,
+ * including the cleanup after a failed step.
  */
 import { errorCode } from '../core/system-error.ts';
 import type { Disk, DiskFile, Done, OpenMode, ReadDone } from './disk.ts';
@@ -82,9 +82,8 @@ class BlockingFile implements DiskFile {
 }
 
 /**
- * Errors of the operating system go to the completion, with `nothing` as the value; all others are
- * thrown. The completion runs outside the `try`: what it throws reaches the caller and is not taken
- * for an error of `action`.
+ * Passes system errors to `done`, with `nothing` as the value, and rethrows all others. `done` runs
+ * outside the `try`, so that its exceptions are not mistaken for errors of `action`.
  */
 function complete<T>(action: () => T, nothing: T, done: (error: Error | null, value: T) => void) {
   let value = nothing;

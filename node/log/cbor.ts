@@ -1,7 +1,7 @@
 /**
- * CBOR as the files of a peer hold it, and typed access to what was decoded. An integer of 2^32 and
- * more is written as a bigint, because cbor-x would make it a float; read back it is a number again
- * after a check that it is exact.
+ * CBOR encoding for data files, and typed accessors for decoded values. Integers of 2^32 or more
+ * are written as bigints, because cbor-x would write them as floats. They are read back as numbers
+ * after a check that no precision is lost.
  */
 import { Encoder } from 'cbor-x/encode';
 
@@ -9,10 +9,7 @@ const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Ar
 
 export type CborMap = ReadonlyMap<string, unknown>;
 
-/**
- * Thrown by the readers below. The caller knows the file and the offset and puts them into its
- * error.
- */
+/** The message describes the expected value. The caller adds the file and offset. */
 export class CborError extends Error {}
 
 export function encodeCbor(value: unknown): Uint8Array {
@@ -34,13 +31,13 @@ export function cborInteger(value: number): number | bigint {
 
 export function readMap(value: unknown, what: string): CborMap {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new CborError(`a map as ${what}`);
+    throw new CborError(`a map for ${what}`);
   }
   return new Map(Object.entries(value));
 }
 
 export function readList(value: unknown, what: string): readonly unknown[] {
-  if (!Array.isArray(value)) throw new CborError(`a list as ${what}`);
+  if (!Array.isArray(value)) throw new CborError(`a list for ${what}`);
   return value;
 }
 
@@ -52,25 +49,25 @@ export function readInteger(
 ): number {
   const number = typeof value === 'bigint' ? Number(value) : value;
   if (typeof number !== 'number' || !Number.isSafeInteger(number)) {
-    throw new CborError(`an integer as ${what}`);
+    throw new CborError(`an integer for ${what}`);
   }
   if (number < min || number > max) throw new CborError(`${what} between ${min} and ${max}`);
   return number;
 }
 
 export function readText(value: unknown, what: string): string {
-  if (typeof value !== 'string') throw new CborError(`a text as ${what}`);
+  if (typeof value !== 'string') throw new CborError(`a string for ${what}`);
   return value;
 }
 
 export function readBoolean(value: unknown, what: string): boolean {
-  if (typeof value !== 'boolean') throw new CborError(`a boolean as ${what}`);
+  if (typeof value !== 'boolean') throw new CborError(`a boolean for ${what}`);
   return value;
 }
 
-/** A copy, so that what is kept does not hold on to the buffer it was read from. */
+/** Returns a copy, so that the result does not keep the source buffer alive. */
 export function readBytesOrNull(value: unknown, what: string): Uint8Array | null {
   if (value === null) return null;
-  if (!(value instanceof Uint8Array)) throw new CborError(`bytes or null as ${what}`);
+  if (!(value instanceof Uint8Array)) throw new CborError(`bytes or null for ${what}`);
   return Buffer.from(value);
 }

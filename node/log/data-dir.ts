@@ -1,13 +1,12 @@
 /**
- * The room for what a peer must remember: the journal (`journal/`), the snapshots (`snapshots/`),
- * and the lock that keeps other processes out (`lock/`). In come records of the core and a walk
- * over the tree. Out go completions, once the data are on the medium, and at a start the history.
- * Never is a record called durable before its flush, a failed write or flush retried, damage taken
- * for a torn tail, or a directory used by two processes.
+ * A server's persistent storage: the journal (`journal/`), snapshots (`snapshots/`) and the
+ * directory lock (`lock/`). This module never reports a record as durable before its flush, retries
+ * a failed write or flush, mistakes damage for a torn tail, or lets two processes use one
+ * directory.
  *
- * This file comes first at a start: `openDataDirs` checks that the directories exist, can be
- * written, are locked for this peer, and do not hold the data of an Apache server, which this peer
- * would otherwise pass over and begin empty. Then `recoverJournal` reads them.
+ * At startup, `openDataDirs` checks that the directories exist and are writable, and locks them. It
+ * rejects Apache ZooKeeper data, because the server would otherwise ignore it and start empty.
+ * `recoverJournal` then reads the directories.
  */
 
 import fs from 'node:fs';
@@ -31,10 +30,10 @@ import { OsDisk } from './os-disk.ts';
 /** Where Apache ZooKeeper keeps its log and its snapshots. */
 const APACHE_DIRECTORY = 'version-2';
 
-/** An import keeps here what it has not published yet. The first peer that starts removes it. */
+/** Staging directory of an import. The first server to start removes it. */
 export const UNFINISHED_NAME = 'picket.unfinished';
 
-/** What file systems and desktops put on a medium that is otherwise empty. */
+/** Entries that file systems and desktops create on an otherwise empty disk. */
 const OF_MEDIUM = /^(\.|lost\+found$|System Volume Information$|\$RECYCLE\.BIN$)/;
 
 const { R_OK, W_OK, X_OK } = fs.constants;
@@ -42,7 +41,7 @@ const READ_WRITE_ENTER = R_OK | W_OK | X_OK;
 
 export interface DataDirs {
   readonly dataDir: string;
-  /** The same as `dataDir` unless the log has a disk of its own. */
+  /** The same as `dataDir` unless the journal has a dedicated disk. */
   readonly dataLogDir: string;
 }
 
@@ -54,7 +53,7 @@ export interface OpenedDataDirs {
 }
 
 /**
- * Call before recovery; release the lock last of all, when nothing can write there any more. Throws
+ * Call before recovery, and release the lock only after all writes have stopped. Throws
  * ApacheDataError, DataDirLockedError, JournalElsewhereError, DirectoryNotWritableError,
  * FilesDeniedError or DiskFullError.
  */
@@ -63,7 +62,7 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
   const journalDirectory = path.join(dirs.dataLogDir, 'journal');
   for (const directory of directories) {
     try {
-      // Durably: a power cut must not take away the directory that acknowledged writes are in.
+      // Durably, so that power loss cannot remove a directory with acknowledged writes.
       new OsDisk().makeDirectorySync(directory);
     } catch (error) {
       throw explainDirectoryError(error, directory);
@@ -76,8 +75,8 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
   const lock = lockDirectories([...directories, ...elsewhere], options);
   try {
     expectOwnFiles(journalDirectory, snapshotDirectory);
-    // Left by an import that was killed after it had published everything. From here on the data
-    // belong to a peer, and no later import may take them for leftovers of its own.
+    // Left by an import that was killed after publishing everything. The data now belongs to this
+    // server, so a later import must not treat it as leftovers.
     for (const directory of directories) removeUnfinished(path.join(directory, UNFINISHED_NAME));
   } catch (error) {
     lock.release();
@@ -86,7 +85,7 @@ export function openDataDirs(dirs: DataDirs, options?: LockOptions): OpenedDataD
   return { journalDirectory, snapshotDirectory, lock };
 }
 
-/** Throws what `openDataDirs` would, apart from the lock, but makes and changes nothing. */
+/** Performs the checks of `openDataDirs`, except for the lock, without changing anything. */
 export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
   const journalDirectory = path.join(dataLogDir, 'journal');
   for (const directory of [dataDir, dataLogDir]) expectNoApacheData(directory, journalDirectory);
@@ -101,11 +100,11 @@ export function inspectDataDirs({ dataDir, dataLogDir }: DataDirs): void {
 }
 
 function expectOwnFiles(journalDirectory: string, snapshotDirectory: string): void {
-  // Checked at the start, or the peer would fail later, at its first snapshot.
+  // Check now, or the server would fail at its first snapshot.
   for (const directory of [journalDirectory, snapshotDirectory]) {
     if (fs.existsSync(directory)) expectAccess(directory);
   }
-  // A denied file may be used again years later, and would then end a peer that serves.
+  // An inaccessible file may be recycled much later and would then stop a running server.
   const names = new OsDisk().listSync(journalDirectory).filter((name) => !OF_MEDIUM.test(name));
   const denied = deniedFiles(journalDirectory, names);
   if (denied.length > 0) throw new FilesDeniedError(journalDirectory, denied);
@@ -121,9 +120,9 @@ function expectAccess(directory: string): void {
 }
 
 /**
- * Snapshots and start marks are written only after the journal has begun. So one of them without a
- * journal means that the journal is lost, and with it what the peer has acknowledged and promised.
- * An interrupted import is the exception: it publishes the journal last. Throws
+ * Snapshots and start markers are written only after the journal exists. Finding one without a
+ * journal means that the journal is lost, along with the server's acknowledgments and promises. The
+ * exception is an interrupted import, which publishes the journal last. Throws
  * JournalElsewhereError.
  */
 export function expectJournal(journalDirectory: string, snapshotDirectory: string): void {
@@ -136,7 +135,7 @@ export function expectJournal(journalDirectory: string, snapshotDirectory: strin
   throw new JournalElsewhereError(journalDirectory, snapshotDirectory);
 }
 
-/** A link may lead to a directory that another peer uses, too. */
+/** A symlink may point to a directory that another server also uses. */
 function isLink(directory: string): boolean {
   return fs.existsSync(directory) && fs.lstatSync(directory).isSymbolicLink();
 }

@@ -1,6 +1,6 @@
 /**
- * What to do where the operating system denies access. Its error names a file, but the reason may
- * be any directory on the way there, or the one in which the file would have to be made.
+ * Builds remedies for permission errors. The error names a file, but the cause may be any ancestor
+ * directory, including the one in which the file would be created.
  */
 
 import fs from 'node:fs';
@@ -21,10 +21,10 @@ export function accessRemedy(file: string, isToBeDirectory = true): string {
   }
   if (fs.existsSync(full)) return `Give ${user} full access to ${full}`;
   if (!isToBeDirectory) return `Let ${user} write to ${path.dirname(full)}`;
-  // Opening the folder above it, /var/lib perhaps, would give away far more than the peer needs.
+  // Granting access to the parent, such as /var/lib, would allow far more than the server needs.
   const command = `sudo install -d -o ${process.getuid?.()} ${shellWord(full)}`;
   const choose = `Choose a directory that ${user} may write to`;
-  return process.getuid === undefined ? choose : `${choose}, or make this one with: ${command}`;
+  return process.getuid === undefined ? choose : `${choose}, or create this one with: ${command}`;
 }
 
 /** The files among `names` in `directory` that this user may not both read and write. */
@@ -38,12 +38,12 @@ export function deniedFilesRemedy(directory: string): string {
   const word = shellWord(path.resolve(directory));
   const isForeign = holdsForeignFiles(directory);
   const command = isForeign ? `sudo chown -R ${process.getuid?.()}` : 'chmod -R u+rwX';
-  return `Give ${thisUser()} full access to all that is in there, as with: ${command} ${word}`;
+  return `Give ${thisUser()} full access to everything in it, for example: ${command} ${word}`;
 }
 
 /**
- * One command that takes back every file that another user left in the data directories, or null
- * if there are none. The first denied file is only one of them.
+ * A remedy with one command that reclaims all files of other users in the data directories, not
+ * just the first one denied. Null if there are none.
  */
 export function ownershipRemedy(dataDirectories: readonly string[]): string | null {
   const used = dataDirectories
@@ -55,13 +55,13 @@ export function ownershipRemedy(dataDirectories: readonly string[]): string | nu
   const tops = [...new Set(used)].filter((it) => !isInside(it));
   if (!used.some(holdsForeignFiles) || !tops.every(isSafeToChown)) return null;
   const command = `sudo chown -R ${process.getuid?.()} ${tops.map(shellWord).join(' ')}`;
-  const cause = 'Some files belong to another user, as after a run with sudo';
-  return `${cause}. Give them to ${thisUser()}: ${command}`;
+  const cause = 'Some files belong to another user, for example after a run with sudo';
+  return `${cause}. Make ${thisUser()} their owner: ${command}`;
 }
 
 /**
- * The path to name for a denied system call: its directory if the file does not exist, which may
- * be a temporary one, or if the call changes only the directory.
+ * The path to report for a denied system call. This is the directory if the file does not exist (it
+ * may be a temporary file), or if the call modifies only the directory.
  */
 export function deniedPath(file: string, syscall: unknown): string {
   const directory = path.dirname(file);
@@ -112,7 +112,7 @@ function thisUser(): string {
   return process.getuid === undefined ? 'this user' : `this user (uid ${process.getuid()})`;
 }
 
-/** The directories on the way to `file`, from the root on. */
+/** The ancestors of `file`, starting at the root. */
 function directoriesAbove(file: string): string[] {
   const parent = path.dirname(file);
   return parent === file ? [] : [...directoriesAbove(parent), parent];

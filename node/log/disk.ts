@@ -1,30 +1,29 @@
 /**
- * The seam between the journal and the medium. The real disk and the simulated one pass the same
- * contract suite, so what the simulator proves about power cuts holds for the code that ships.
+ * The disk interface of the journal. The real and the simulated disk pass the same contract tests,
+ * so the simulator's power-loss results apply to the production code.
  *
- * Start-up may block and uses the `…Sync` half. A serving peer uses the other half: each call
- * submits work and ends in one completion, never in a promise, so that the simulator can choose
- * every interleaving. Errors carry the code of the operating system (`ENOSPC`, `EIO`). Nothing here
- * retries.
+ * Startup may block and uses the `…Sync` methods. A running server uses the callback methods. They
+ * do not return promises, so that the simulator can control every interleaving. Errors carry the
+ * system error code (`ENOSPC`, `EIO`). Nothing is retried.
  */
 export type Done = (error: Error | null) => void;
 export type ReadDone = (error: Error | null, bytes: Uint8Array | null) => void;
 
 /**
- * `create` fails when the file exists; `update` opens an existing file for writing; `durable` does
- * the same, but each write completes only when it is on the medium, which saves a call for the
- * flush; `read` opens an existing file for reading.
+ * `create` fails if the file exists. `update` opens an existing file for writing. `durable` does
+ * too, but each write completes only once it is on disk, which saves a flush call. `read` opens an
+ * existing file for reading.
  */
 export type OpenMode = 'create' | 'update' | 'durable' | 'read';
 
 export interface DiskFile {
   readonly path: string;
   /**
-   * Writes the buffers one after the other, starting at `offset` (bytes). Either all bytes are
-   * written, or `done` gets an error.
+   * Writes the buffers consecutively from `offset`. Either all bytes are written, or `done` gets an
+   * error.
    */
   write(buffers: readonly Uint8Array[], offset: number, done: Done): void;
-  /** What has been written, and the file's length, survive a power cut once this has completed. */
+  /** Once this completes, the written data and the file length survive power loss. */
   datasync(done: Done): void;
   /** Fills `target` from `offset`; fewer bytes only at the end of the file. */
   read(
@@ -40,19 +39,19 @@ export interface DiskFile {
 }
 
 export interface Disk {
-  /** The names of the files (not the folders) of a directory, sorted; none when it is missing. */
+  /** The sorted names of the regular files in a directory; empty if it does not exist. */
   listSync(directory: string): string[];
   readFileSync(path: string): Uint8Array;
-  /** Makes the directory and its parents, durable when this returns. */
+  /** Durably creates the directory and its parents. */
   makeDirectorySync(directory: string): void;
   openSync(path: string, mode: OpenMode): DiskFile;
-  /** Replaces `to` when it exists. Durable after a sync of the directory, as is `remove`. */
+  /** Replaces `to` if it exists. Like `remove`, it is durable only after a directory sync. */
   renameSync(from: string, to: string): void;
   removeSync(path: string): void;
   syncDirectorySync(directory: string): void;
   /**
-   * Bytes that this user may still write, as far as the file system says: a quota may allow less.
-   * Infinity where the file system says nothing.
+   * Free space available to this user, ignoring quotas. Infinity if the file system does not report
+   * it.
    */
   freeBytesSync(directory: string): number;
 
@@ -65,12 +64,12 @@ export interface Disk {
   remove(path: string, done: Done): void;
   syncDirectory(directory: string, done: Done): void;
   /**
-   * Reads from the medium itself, past the page cache: a card at the end of its life may accept
-   * writes and keep none. Offset and length are whole blocks of 4096 bytes. Where the file system
-   * cannot bypass the cache, this reads from the cache.
+   * Reads from the device, bypassing the page cache, because a worn-out SD card may accept writes
+   * without storing them. Offset and length are multiples of 4096. Falls back to the cache if the
+   * file system cannot bypass it.
    */
   readMedium(path: string, offset: number, length: number, done: ReadDone): void;
   readMediumSync(path: string, offset: number, length: number): Uint8Array;
-  /** Raw deflate, as fast as it goes. `bytes` must not change until it has completed. */
+  /** Raw deflate at the fastest level. `bytes` must not change until it completes. */
   deflate(bytes: Uint8Array, done: ReadDone): void;
 }

@@ -1,14 +1,13 @@
 /**
- * What can be wrong with the directories of a peer. Each error names the file, what was expected
- * there and the remedy. A peer never repairs damage by itself, because a peer that has lost part of
- * what it acknowledged must not vote as if it had not.
+ * Storage errors. Each names the file, what was expected and the remedy. A server never repairs
+ * damage automatically, because it must not vote after losing data that it acknowledged.
  */
 
 import { errorCode } from '../core/system-error.ts';
 import { accessRemedy, deniedFilesRemedy, deniedPath, ownershipRemedy } from './denied-access.ts';
 import { fileSystemOf } from './file-system.ts';
 
-/** Something about the data directories that an operator has to act on. */
+/** A problem with the data directories that needs operator action. */
 export class StorageError extends Error {
   readonly problem: string;
   readonly remedy: string;
@@ -21,19 +20,19 @@ export class StorageError extends Error {
   }
 }
 
-/** The file of remembered voters is not what this peer wrote. */
+/** The file of last known voters is corrupt. */
 export class VotersFileError extends StorageError {
   constructor(file: string) {
     super(
       'VotersFileError',
-      `${file} does not say which servers voted when this peer last served`,
-      'Copy the file from another board of the ensemble. If it has no other: picket members ' +
-        '--forget, with the zoo.cfg of this peer',
+      `${file} does not contain a valid list of the last known voters`,
+      'Copy the file from another board of the ensemble. If there is none, run picket members ' +
+        "--forget with this server's zoo.cfg",
     );
   }
 }
 
-/** The journal is not what this peer wrote, beyond what a power cut can explain. */
+/** The journal is corrupt in a way that power loss cannot explain. */
 export class JournalDamagedError extends StorageError {
   readonly file: string;
   readonly offset: number;
@@ -43,9 +42,9 @@ export class JournalDamagedError extends StorageError {
     super(
       'JournalDamagedError',
       `the journal is damaged: ${file} at byte ${offset}: expected ${expected}`,
-      'This peer must not vote with what is left. Move the directories of the journal and of ' +
-        'the snapshots away and start it again: it then copies everything from the leader. A ' +
-        'standalone peer has no leader: put a backup in their place',
+      'This server must not vote with incomplete data. Move the journal and snapshots ' +
+        'directories away and start it again: it then copies everything from the leader. For a ' +
+        'standalone server, restore a backup instead',
     );
     this.file = file;
     this.offset = offset;
@@ -53,7 +52,7 @@ export class JournalDamagedError extends StorageError {
   }
 }
 
-/** A snapshot file does not read back as it was written. Recovery falls back to the one before. */
+/** A snapshot file is corrupt. Recovery falls back to the previous one. */
 export class SnapshotDamagedError extends StorageError {
   readonly file: string;
 
@@ -61,7 +60,7 @@ export class SnapshotDamagedError extends StorageError {
     super(
       'SnapshotDamagedError',
       `the snapshot is damaged: ${file} at byte ${offset}: expected ${expected}`,
-      'The peer uses the snapshot before it and the journal from there. Check the medium',
+      'The server falls back to the previous snapshot and replays the journal. Check the disk',
     );
     this.file = file;
   }
@@ -71,7 +70,7 @@ export class ForeignJournalError extends StorageError {
   constructor(file: string, found: number, sid: number) {
     super(
       'ForeignJournalError',
-      `${file} belongs to server ${found}, and this is server ${sid}`,
+      `${file} belongs to server ${found}, but this is server ${sid}`,
       `Put the disk back into server ${found}, or correct myid, or use an empty dataDir`,
     );
   }
@@ -81,44 +80,46 @@ export class ApacheDataError extends StorageError {
   constructor(directory: string) {
     super(
       'ApacheDataError',
-      `${directory} holds the data of Apache ZooKeeper and no journal of Picket`,
-      'Set dataDir (and dataLogDir) to an empty directory with this myid in it: the peer copies ' +
-        'everything from its ensemble. If no server of it runs any more: picket import zoo.cfg',
+      `${directory} contains Apache ZooKeeper data and no Picket journal`,
+      'Set dataDir (and dataLogDir) to a directory that contains only this myid: the server ' +
+        'then copies everything from its ensemble. If the whole ensemble is stopped: picket ' +
+        'import zoo.cfg',
     );
   }
 }
 
-/** There is no journal, though the file or directory `witness` shows that there was one. */
+/** The journal is missing, although the file or directory `witness` shows that it existed. */
 export class JournalElsewhereError extends StorageError {
   constructor(journal: string, witness: string, remedy = findJournalOf(witness)) {
-    super('JournalElsewhereError', `${journal} holds no journal, but ${witness} exists`, remedy);
+    super('JournalElsewhereError', `${journal} contains no journal, but ${witness} exists`, remedy);
   }
 }
 
-/** The journal may be on a medium of its own that is not mounted. */
+/** The journal may be on a separate disk that is not mounted. */
 function findJournalOf(snapshots: string): string {
   return (
-    'Mount the medium of dataLogDir, or correct that key. After an import without ' +
-    '--to-log-dir, or where dataLogDir is new, the journal is in dataDir: move its directory ' +
-    'into dataLogDir. ' +
-    `Only if the journal is lost for good, move ${snapshots} away: the peer then begins empty`
+    'Mount the disk for dataLogDir, or correct that key. After an import without --to-log-dir, ' +
+    'or if dataLogDir was just added, the journal is in dataDir: move its directory into ' +
+    `dataLogDir. Only if the journal is permanently lost, move ${snapshots} away: the server ` +
+    'then starts empty'
   );
 }
 
 export class ImportUnfinishedError extends JournalElsewhereError {
   constructor(journal: string, unfinished: string) {
-    const remedy = 'An import was interrupted: run the same one again, or use an empty dataDir';
+    const remedy = 'An import was interrupted: run it again, or use an empty dataDir';
     super(journal, unfinished, remedy);
   }
 }
 
 const STOP_THE_OTHER =
-  'Two peers never share a dataDir. Stop that process, or give this peer its own dataDir';
+  'Servers cannot share a dataDir. Stop that process, or give this server its own dataDir';
 
 export class DataDirLockedError extends StorageError {
-  /** `pid` is null for a process that cannot be seen from here. */
+  /** `pid` is null if the process is not visible from here. */
   constructor(file: string, pid: number | null, remedy = STOP_THE_OTHER) {
-    const who = pid === null ? 'a process of another container or board' : `process ${pid}`;
+    const who =
+      pid === null ? 'a process in another container or on another board' : `process ${pid}`;
     super('DataDirLockedError', `${who} is using this directory (${file})`, remedy);
   }
 }
@@ -127,23 +128,22 @@ export class LockNotAFileError extends StorageError {
   constructor(file: string) {
     super(
       'LockNotAFileError',
-      `${file} is not a file, so it cannot say who uses this directory`,
-      'Remove it: the peer makes that file by itself',
+      `${file} is not a regular file, so it cannot be used as a lock`,
+      'Remove it: the server creates the file automatically',
     );
   }
 }
 
-/** The journal was put back from a copy, or the medium of the present one is not there. */
+/** The journal was restored from an old copy, or the disk with the current one is not mounted. */
 export class OldJournalError extends StorageError {
-  /** `witness` is the file that says how far the journal had come. */
+  /** `witness` is the file that records the journal's high-water mark. */
   constructor(journal: string, witness: string) {
     super(
       'OldJournalError',
-      `${journal} holds an older journal than the one that ${witness} was written with`,
-      'Mount the medium of dataLogDir, or correct that key. If the newer journal is lost, move ' +
-        'the directories of the journal and of the snapshots away: the peer then copies ' +
-        'everything from the leader. A standalone peer has no leader: put a backup of both in ' +
-        'their place',
+      `${journal} contains an older journal than the one that ${witness} was written with`,
+      'Mount the disk for dataLogDir, or correct that key. If the newer journal is lost, move ' +
+        'the journal and snapshots directories away: the server then copies everything from the ' +
+        'leader. For a standalone server, restore a backup of both instead',
     );
   }
 }
@@ -161,13 +161,13 @@ export class DirectoryNotWritableError extends StorageError {
   }
 }
 
-/** Another user, root perhaps, has run this peer before. */
+/** Another user, such as root, has run this server before. */
 export class FilesDeniedError extends StorageError {
   constructor(directory: string, names: readonly string[]) {
     super(
       'FilesDeniedError',
-      `not all files in ${directory} can be read and written: ${names.length} cannot, ` +
-        `the first is ${names[0]}`,
+      `cannot read and write ${names.length} of the files in ${directory}, starting with ` +
+        `${names[0]}`,
       deniedFilesRemedy(directory),
     );
   }
@@ -185,13 +185,13 @@ function remedyFor(code: string): string | undefined {
       return 'The file system is read-only. Look for disk errors in dmesg before remounting it';
     case 'ENOTDIR':
     case 'EEXIST':
-      return 'A part of that path is no directory. Move it, or correct the path';
+      return 'Part of that path is not a directory. Move it, or correct the path';
     case 'ENOENT':
     case 'ELOOP':
     case 'ENAMETOOLONG':
-      return 'The path leads nowhere. Correct it';
+      return 'The path cannot be resolved. Correct it';
     case 'EIO':
-      return 'The medium fails. Look for disk errors in dmesg, and replace it';
+      return 'The disk is failing. Look for disk errors in dmesg, and replace it';
     default:
       return undefined;
   }
@@ -201,30 +201,30 @@ export class DiskFullError extends StorageError {
   constructor(file: string) {
     super(
       'DiskFullError',
-      `no room left to write ${file}`,
-      'Free room on that file system, but never delete the journal or the snapshots by hand',
+      `not enough free space to write ${file}`,
+      'Free up space on that file system, but never delete the journal or the snapshots by hand',
     );
   }
 }
 
-/** Writes and flushes succeed, but the medium still holds its old contents. */
+/** Writes and flushes succeed, but the disk still returns its old contents. */
 export class MediumForgetsError extends StorageError {
   constructor(file: string) {
     super(
       'MediumForgetsError',
-      `the medium does not keep what is written to it: ${file} reads back as it was before`,
-      'Cards at the end of their life turn read-only like this. Replace it, and start this peer ' +
-        'with an empty dataDir: it copies everything from the leader',
+      `the disk does not store writes: ${file} still has its old contents`,
+      'Worn-out SD cards become read-only in this way. Replace the disk and start this server ' +
+        'with an empty dataDir: it then copies everything from the leader',
     );
   }
 }
 
-/** How shared folders and FUSE answer a system call that they do not have. */
+/** The errors that shared folders and FUSE return for unsupported system calls. */
 const UNSUPPORTED: ReadonlySet<string> = new Set(['EINVAL', 'ENOSYS', 'ENOTSUP']);
 
 /**
- * Gives the errors of the operating system that have a remedy their own type. `file` is named where
- * the error itself names none.
+ * Converts system errors that have a remedy to StorageErrors. `file` is used if the error has no
+ * path.
  */
 export function explainDiskError(error: unknown, file: string): Error {
   const code = errorCode(error);
@@ -238,14 +238,17 @@ export function explainDiskError(error: unknown, file: string): Error {
   }
   if (UNSUPPORTED.has(code) && error instanceof Error && 'syscall' in error) {
     const remedy =
-      `Its file system (${fileSystemOf(file)}) lacks ${error.syscall} as a peer needs it: ` +
-      'choose a directory on another one, such as ext4';
+      `Its file system (${fileSystemOf(file)}) does not support ${error.syscall} as Picket ` +
+      'requires: choose a directory on another file system, such as ext4';
     return new DirectoryNotWritableError(file, code, true, remedy);
   }
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** The same for a `directory` that could not be made or listed. Here every reason has a remedy. */
+/**
+ * Like `explainDiskError`, for a directory that could not be created or listed. Every system error
+ * gets a remedy.
+ */
 export function explainDirectoryError(error: unknown, directory: string): Error {
   const explained = explainDiskError(error, directory);
   const code = errorCode(error);
@@ -253,7 +256,9 @@ export function explainDirectoryError(error: unknown, directory: string): Error 
   return new DirectoryNotWritableError(directory, code);
 }
 
-/** Replaces the remedy of a denied access if another user's files are in the data directories. */
+/**
+ * Replaces the remedy of a permission error if the data directories contain another user's files.
+ */
 export function explainOwnership<T>(error: T, directories: readonly string[]): T | StorageError {
   const isDenied =
     error instanceof FilesDeniedError ||

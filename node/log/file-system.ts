@@ -1,8 +1,8 @@
-/** Finds the file system that a path is on, or will be on when somebody makes it. */
+/** Finds the file system that a path is on, or would be created on. */
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** As `mount` calls it, like `exfat`; `unknown` on a system without /proc. */
+/** The type as shown by `mount`, such as `exfat`; `unknown` without /proc. */
 export function fileSystemOf(file: string): string {
   try {
     const real = path.join(fs.realpathSync(nearestExisting(path.resolve(file))), '/');
@@ -17,7 +17,7 @@ export function fileSystemOf(file: string): string {
   }
 }
 
-/** `file` itself, or the nearest thing above it that this user can see. */
+/** `file` or its nearest ancestor that this user can see. */
 export function nearestExisting(file: string): string {
   const parent = path.dirname(file);
   return fs.existsSync(file) || parent === file ? file : nearestExisting(parent);

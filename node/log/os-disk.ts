@@ -14,12 +14,12 @@ const FLAGS: Readonly<Record<OpenMode, string | number>> = {
   durable: O_RDWR | O_DSYNC,
   read: 'r',
 };
-/** Windows cannot flush a directory. The names of files are left to the journal of NTFS. */
+/** Windows cannot flush a directory, so we rely on the NTFS journal for file names. */
 const FLUSHES_DIRECTORIES = process.platform !== 'win32';
 const WASM_PAGE_BYTES = 65_536;
 /** The smallest chunk that node:zlib accepts. */
 const DEFLATE_CHUNK_BYTES_MIN = 64;
-/** Node has it; the types of ECMAScript do not. */
+/** Node provides this, but the ECMAScript type definitions do not. */
 declare const WebAssembly: {
   readonly Memory: new (pages: { readonly initial: number }) => { readonly buffer: ArrayBuffer };
 };
@@ -48,7 +48,7 @@ export class OsDisk implements Disk {
     const full = path.resolve(directory);
     const first = fs.mkdirSync(full, { recursive: true });
     if (first === undefined) return;
-    // Each new name stands in its parent, up to the parent of the first one made.
+    // Flush the parent of every directory that was created.
     const top = path.dirname(first);
     for (let at = path.dirname(full); at.length >= top.length; at = path.dirname(at)) {
       this.syncDirectorySync(at);
@@ -81,7 +81,7 @@ export class OsDisk implements Disk {
   freeBytesSync(directory: string): number {
     try {
       const { blocks, bfree, bavail, bsize } = fs.statfsSync(directory);
-      // `bavail` leaves out what is reserved for root. Some file systems do not count blocks.
+      // `bavail` excludes the blocks reserved for root. Some file systems report no block counts.
       if (blocks > 0) return (process.getuid?.() === 0 ? bfree : bavail) * bsize;
     } catch {
       // The next write there reports the error.
@@ -142,7 +142,7 @@ export class OsDisk implements Disk {
   }
 
   deflate(bytes: Uint8Array, done: ReadDone): void {
-    // One chunk holds the whole output: each further one costs another round trip to a thread.
+    // Use one chunk for the whole output: each extra chunk costs a thread pool round trip.
     const chunkSize = Math.max(DEFLATE_CHUNK_BYTES_MIN, bytes.length);
     deflateRaw(bytes, { level: 1, chunkSize }, done);
   }
@@ -162,7 +162,7 @@ function openPastCache(file: string): number {
   }
 }
 
-/** Reads past the cache need memory that begins at a page, which Node's buffers do not. */
+/** Direct I/O needs page-aligned memory, which Node's buffers do not guarantee. */
 function alignedMemory(bytes: number): Uint8Array {
   const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / WASM_PAGE_BYTES) });
   return new Uint8Array(buffer, 0, bytes);
@@ -171,10 +171,7 @@ function alignedMemory(bytes: number): Uint8Array {
 const BLOCK_BYTES = 4096;
 let blocksWritten = 0;
 
-/**
- * The bytes that this process has written to files, in whole blocks, because a medium writes no
- * less.
- */
+/** Bytes that this process has written to files, rounded up to whole disk blocks. */
 export function writtenBytes(): number {
   return blocksWritten * BLOCK_BYTES;
 }
@@ -263,7 +260,7 @@ function totalLength(buffers: readonly Uint8Array[]): number {
   return buffers.reduce((sum, buffer) => sum + buffer.length, 0);
 }
 
-/** The kernel writes fewer bytes than it was given only when it runs out of room on the way. */
+/** The kernel does a short write only when it runs out of space. */
 function shortWrite(file: string, written: number, length: number): Error | null {
   if (written === length) return null;
   const error = new Error(`ENOSPC: short write (${written} of ${length} bytes), ${file}`);

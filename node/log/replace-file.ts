@@ -1,11 +1,11 @@
-/** Replaces a small file as a whole, so that a power cut leaves the old one or the new one. */
+/** Atomically replaces a small file: after power loss, either the old or the new version exists. */
 import path from 'node:path';
 import type { Disk, Done } from './disk.ts';
 import { TEMPORARY_SUFFIX } from './journal/segment-pool.ts';
 
 /**
- * `done` runs when the file is on the medium, or with an error when the old file is still in place.
- * Only one call for a file may be under way, and a temporary file of an earlier run must be gone.
+ * Calls `done` once the file is durable, or with an error if the old file is still in place. Calls
+ * for one file must not overlap, and any temporary file from an earlier incarnation must be gone.
  * Once `isGivenUp` returns true, nothing more is written and `done` is not called.
  */
 export function replaceFile(

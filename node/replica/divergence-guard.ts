@@ -1,8 +1,8 @@
 /**
- * Finds out when this peer's tree is not the ensemble's: Picket learners tell a Picket leader the
- * digest of their tree after synchronisation, at every 128th zxid and when nothing has been written
- * for a second; the leader compares (see DigestJury). Each peer also checks whether its own znodes
- * have changed without a transaction. A peer that has diverged marks its data and stops.
+ * Detects when this server's tree diverges from the ensemble's. Picket learners send their tree
+ * digest to a Picket leader after synchronization, at every 128th zxid, and after a second without
+ * writes. The leader compares them (see DigestJury). Each server also scrubs its own znodes for
+ * changes made without a transaction. A diverged server marks its data and halts.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -16,7 +16,7 @@ import { formatZxid, type Zxid } from '../core/zxid.ts';
 import type { Quarantine } from './quarantine.ts';
 import type { Replica } from './replica.ts';
 
-/** What the guard asks of the peer. */
+/** The actions that the guard needs from the runtime. */
 export interface DivergenceActions {
   /** Sends nothing to a leader that does not compare digests. */
   readonly toLeader: (message: ZabMessage) => void;
@@ -40,13 +40,13 @@ export class DivergenceGuard {
   private readonly options: DivergenceGuardOptions;
   private readonly scrub = new TreeScrub();
   private cancelLook: Cancel | null = null;
-  /** Where the tree was at the last look, and what was reported last. */
+  /** The tree's zxid at the last poll, and the last zxid reported. */
   private seenZxid: Zxid = 0;
   private reportedZxid: Zxid = 0;
   private isSuspect: boolean;
   private role: Role = 'looking';
   private jury: DigestJury;
-  /** The link over which each learner has reported last. */
+  /** The link on which each learner last reported. */
   private readonly links = new Map<number, number>();
 
   constructor(options: DivergenceGuardOptions) {
@@ -54,7 +54,7 @@ export class DivergenceGuard {
     this.isSuspect = options.isSuspect;
     this.jury = new DigestJury(options.verifier);
     if (!options.isSuspect) return;
-    options.log.warn('this peer had diverged: it takes the tree of a leader before it serves', {
+    options.log.warn("this server diverged earlier: it will copy a leader's tree before serving", {
       copy: options.quarantine.directory,
     });
   }
@@ -70,7 +70,7 @@ export class DivergenceGuard {
     if (this.isSuspect) {
       this.isSuspect = false;
       this.options.quarantine.resynchronised();
-      this.options.log.info('resynchronised after a divergence');
+      this.options.log.info('resynchronized after a divergence');
     }
     this.reportAt(this.options.replica.tree.lastZxid);
   }
@@ -79,25 +79,25 @@ export class DivergenceGuard {
     if (this.role !== 'looking' && isCheckpoint(zxid)) this.reportAt(zxid);
   }
 
-  /** As leader: a learner's report. */
+  /** On the leader: handles a learner's digest. */
   fromLearner(link: number, sid: number, message: ZabMessage): void {
     if (message.type !== 'digest' || this.role !== 'leading') return;
     const { zxid, digest } = message;
     const own = this.options.replica.digests.at(zxid);
-    // Too long ago: without its own digest at this zxid, a leader judges nobody.
+    // The zxid is too old: the leader no longer has its own digest to compare with.
     if (own === undefined) return;
     this.links.set(sid, link);
     this.judge(this.jury.report(this.options.sid, zxid, own));
     this.judge(this.jury.report(sid, zxid, digest));
   }
 
-  /** As learner: the leader's verdict on this peer. */
+  /** On a learner: handles the leader's verdict. */
   fromLeader(message: ZabMessage): void {
     if (message.type !== 'diverged') return;
     const { zxid, digest } = message;
     const own = this.options.replica.digests.at(zxid);
     if (own !== undefined && own !== digest) return this.diverged(zxid, own, digest);
-    this.options.log.warn('the leader reports a divergence that this peer does not find', {
+    this.options.log.warn('the leader reports a divergence that this server cannot confirm', {
       zxid: formatZxid(zxid),
       own: own ?? 'forgotten',
       quorum: digest,
@@ -132,7 +132,7 @@ export class DivergenceGuard {
       return this.diverged(zxid, replica.digests.at(zxid) ?? 'forgotten', digest);
     }
     const link = this.links.get(sid);
-    log.error(`the tree of peer ${sid} differs from that of a quorum`, {
+    log.error(`the tree of server ${sid} differs from that of a quorum`, {
       zxid: formatZxid(zxid),
       quorum: digest,
     });
@@ -141,7 +141,7 @@ export class DivergenceGuard {
 
   private undecided({ zxid, digests }: Extract<Ruling, { readonly type: 'undecided' }>): void {
     const each = [...digests].map(([sid, digest]) => `${sid}: ${digest}`).join(', ');
-    this.options.log.error('trees differ, and no quorum says which is right', {
+    this.options.log.error('trees differ, and no quorum agrees on one of them', {
       zxid: formatZxid(zxid),
       digests: each,
     });
@@ -149,7 +149,10 @@ export class DivergenceGuard {
 
   private diverged(zxid: Zxid, own: string, quorum: string): void {
     const at = formatZxid(zxid);
-    this.end(`the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`);
+    this.end(
+      `the tree differs from that of a quorum at ${at}: local digest ${own}, quorum digest ` +
+        `${quorum}`,
+    );
   }
 
   private lookSoon(): void {
@@ -157,7 +160,7 @@ export class DivergenceGuard {
       const { tree } = this.options.replica;
       const damaged = this.scrub.next(tree);
       if (damaged !== null) {
-        return this.end(`${damaged.path} has changed in memory without having been written`);
+        return this.end(`${damaged.path} changed in memory without a transaction`);
       }
       this.lookSoon();
       const isAtRest = tree.lastZxid === this.seenZxid;
@@ -172,12 +175,12 @@ export class DivergenceGuard {
     this.stop();
     this.role = 'looking';
     try {
-      // A peer that is alone has no other to take a tree from, so its own data stay in use.
+      // A sole voter has no peer to copy a tree from, so it keeps using its own data.
       if ([...verifier.participants].some((other) => other !== sid)) quarantine.mark(reason);
     } catch (error) {
       log.error('could not mark the data as diverged', { error: String(error) });
     }
-    log.error(`this peer stops: ${reason}`);
+    log.error(`halting: ${reason}`);
     halt(reason);
   }
 }

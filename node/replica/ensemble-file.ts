@@ -1,10 +1,10 @@
 /**
- * The file `ensemble` in dataDir: this server's ensemble id (core/zab/identity.ts). It is not a
- * journal record, because earlier versions take an unknown record for a torn tail.
+ * The `ensemble` file in dataDir stores this server's ensemble id (core/zab/identity.ts). It is not
+ * a journal record, because earlier versions treat an unknown record as a torn tail.
  *
- * The id describes one journal. An empty file `NAME.id` in the journal's directory names the
- * journal, and `ensemble` repeats that name. So the id is void once the journal has been removed,
- * imported anew, or replaced by that of another server.
+ * The id belongs to one journal. An empty file `NAME.id` in the journal directory names the
+ * journal, and `ensemble` repeats that name. The id is therefore void once the journal is removed,
+ * imported again, or replaced by another server's.
  */
 import path from 'node:path';
 import type { Log } from '../core/log-sink.ts';
@@ -19,8 +19,8 @@ export const ENSEMBLE_NAME = 'ensemble';
 const MARKER = /^[0-9a-f]{32}\.id$/;
 
 /**
- * Blocks. The name of the journal; null if it has none. Call it before recovery, which starts a new
- * journal if there is none: that one must not inherit the name.
+ * Blocks. Returns the journal's name, or null if it has none. Call this before recovery, so that a
+ * newly created journal does not inherit the name.
  */
 export function journalName(disk: Disk, { dataLogDir }: DataDirs): string | null {
   const directory = path.join(dataLogDir, 'journal');

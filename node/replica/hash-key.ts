@@ -1,4 +1,4 @@
-/** The random key of this process for the hashes of paths (`core/tree/table/path-hash.ts`). */
+/** This process's random key for path hashes (`core/tree/table/path-hash.ts`). */
 import { randomInt } from 'node:crypto';
 import type { HashKey } from '../core/tree/table/path-hash.ts';
 

@@ -1,6 +1,6 @@
 /**
- * A leader's snapshot on its way to become this peer's tree: it is completed with the transactions
- * committed while it was sent, written to the medium, and only then adopted.
+ * Stages a snapshot from the leader: applies the transactions committed during the transfer, writes
+ * the tree to disk, and only then adopts it.
  */
 
 import { configText } from '../config/config-text.ts';

@@ -1,11 +1,11 @@
 /**
- * The mark of a peer that has diverged, in `diverged` in its dataDir. At the next start, journal
- * and snapshots are copied there for examination, and the peer must take a leader's tree before it
- * may serve or lead. The journal stays in use with its promises and acknowledgements, so a peer
- * that is resynchronised has forgotten nothing.
+ * Tracks a diverged server in dataDir/diverged. At the next startup, the journal and snapshots are
+ * copied there for inspection, and the server must receive a leader's tree before it may serve or
+ * lead. The journal stays in use, so a resynchronized server keeps its promises and
+ * acknowledgments.
  *
- * The name of one file is the state: `found`, `copied`, `resynchronised`. Only the copy of the last
- * divergence is kept.
+ * The state is the name of a marker file: `found`, `copied` or `resynchronised`. Only the copy from
+ * the last divergence is kept.
  */
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
@@ -39,15 +39,15 @@ export class Quarantine {
     disk.syncDirectorySync(this.directory);
   }
 
-  /** Whether a leader's tree has yet to take the place of the one on the medium. */
+  /** Whether the tree on disk still has to be replaced by a leader's. */
   get isMarked(): boolean {
     const marks = this.options.disk.listSync(this.directory);
     return marks.includes('found') || marks.includes('copied');
   }
 
   /**
-   * True when this peer must be resynchronised. Blocks. Call it before the journal is opened, which
-   * may cut the journal. Throws when there is no room for the copy.
+   * Blocks. Returns true if this server must resynchronize. Call this before opening the journal,
+   * which may truncate it. Throws if there is no space for the copy.
    */
   open(): boolean {
     const marks = this.options.disk.listSync(this.directory);
@@ -61,7 +61,7 @@ export class Quarantine {
     return marks.includes('copied');
   }
 
-  /** A leader's tree has replaced this peer's, and an established leader vouches for it. */
+  /** Records that the tree has been replaced by that of an established leader. */
   resynchronised(): void {
     this.rename('copied', 'resynchronised');
   }

@@ -1,6 +1,6 @@
 /**
- * What a peer starts with, built while its journal is read: the tree with all transactions that are
- * known to be committed, and those of them that the window of the history holds.
+ * Builds the startup state while the journal is being read: the tree with all transactions known to
+ * be committed, and the most recent of them for the history window.
  */
 import { performance } from 'node:perf_hooks';
 import { DataTree } from '../core/tree/data-tree.ts';
@@ -56,7 +56,9 @@ export class RecoveredTree implements CommittedSink {
     return this.window.entriesAfter(this.base);
   }
 
-  /** The time for the transactions includes that for reading the journal, as ZooKeeper's does. */
+  /**
+   * Records startup metrics. As in ZooKeeper, the transaction time includes reading the journal.
+   */
   note({ summaries }: MetricsRegistry): void {
     summaries.startup_snap_load_time.note(Math.floor(this.loadMs));
     summaries.startup_txns_load_time.note(Math.floor(performance.now() - this.loadedMs));

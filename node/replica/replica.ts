@@ -1,11 +1,10 @@
 /**
- * Entry of the room `replica`, this peer's tree and its memory on disk (`store.ts`). This file is
- * the state machine that Zab replicates: the tree and the watches on it. Transactions come in
- * through `apply`; their results go out to the sessions, events to the watchers, and changes to the
- * `ChangeListener`.
+ * The `replica` module holds this server's tree and its persistent state (`store.ts`). This file is
+ * the state machine that Zab replicates: the tree and its watches. `apply` returns a transaction's
+ * result for the session, fires watches and notifies the `ChangeListener`.
  *
- * Must never apply a transaction that may still be truncated, nor change the tree in another way
- * than by `apply`, or by `replace` with a leader's snapshot.
+ * A transaction that may still be truncated must never be applied. The tree changes only through
+ * `apply`, or through `replace` with a leader's snapshot.
  */
 import { LIMITS } from '../core/limits.ts';
 import type { DataTree, TreeListener } from '../core/tree/data-tree.ts';
@@ -21,10 +20,10 @@ import { MetricsRegistry } from '../metrics/metrics.ts';
 
 export type ChangeKind = 'created' | 'changed' | 'deleted' | 'acl';
 
-/** Hears every committed change of data or ACL, on every peer, in zxid order. */
+/** Called for every committed data or ACL change, on every server, in zxid order. */
 export type ChangeListener = (kind: ChangeKind, node: Znode, header: TxnHeader) => void;
 
-/** Hears every committed change while the znode still has the values that the change destroys. */
+/** Called for every committed change while the znode still has its old values. */
 export interface ChangeRecorder {
   record(kind: 'created' | 'data' | 'acl' | 'deleted', node: Znode, header: TxnHeader): void;
   /** The tree was replaced, so the changes in between are unknown. */
@@ -76,7 +75,7 @@ export class Replica implements TreeListener {
     return { header, txn, result };
   }
 
-  /** A leader's snapshot takes the tree's place. No client is being served, so no watch is lost. */
+  /** Replaces the tree with a leader's snapshot. No client is being served, so no watch is lost. */
   replace(tree: DataTree): void {
     this.dataTree.listener = null;
     this.dataTree = tree;

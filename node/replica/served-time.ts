@@ -1,14 +1,14 @@
 /**
- * How long this peer has served, over all its starts. Time without power, without a quorum or in
- * which the process could not run does not count: no client could renew a lease then.
+ * Measures how long this server has served, across restarts. Time without power, without a quorum
+ * or with the process paused is excluded, because no client could renew a lease then.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 
 export interface ServedTimeOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'after'>;
-  /** The time served before this start. */
+  /** The time served by earlier incarnations. */
   readonly servedMs: number;
-  /** How often the time is counted; a pause of the process counts as twice that at most. */
+  /** The sampling interval. A process pause counts as at most two intervals. */
   readonly beatMs: number;
   readonly onBeat: () => void;
 }
@@ -16,7 +16,7 @@ export interface ServedTimeOptions {
 export class ServedTime {
   private readonly options: ServedTimeOptions;
   private servedMs: number;
-  /** Counted up to this moment; null while the peer does not serve. */
+  /** The time of the last sample; null while not serving. */
   private countedAtMs: number | null = null;
   private cancelBeat: Cancel | null = null;
 

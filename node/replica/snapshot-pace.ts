@@ -1,14 +1,14 @@
 /**
- * How fast a snapshot is written, and when none may be. A snapshot is never urgent: the journal's
- * flushes would wait behind its bytes, and a board that is too hot or short of voltage has better
- * uses for its power. A hold gives up the snapshot under way, because a walk over the tree that
- * stands still would gather a copy of each znode that is written meanwhile.
+ * Rate-limits and suspends snapshots. A snapshot is never urgent: it delays the journal's flushes,
+ * and it adds load to a board that is overheating or has low voltage. A hold aborts the current
+ * snapshot instead of pausing it, because a paused tree walk would accumulate a copy of every znode
+ * written meanwhile.
  */
 import type { Timers } from '../core/clock.ts';
 
-/** Cheap cards take 4 MiB a second beside a journal. */
+/** 4 MiB per second, an estimate of what a cheap SD card sustains alongside the journal. */
 const BYTES_PER_MS = 4194;
-/** Copies of written znodes that a walk may gather; beyond, it goes on without pauses. */
+/** Once a walk has accumulated this many znode copies, it continues without rate limiting. */
 const BACKLOG_MAX = 2000;
 
 export class SnapshotHeldError extends Error {}
@@ -16,7 +16,7 @@ export class SnapshotHeldError extends Error {}
 export class SnapshotPace {
   private readonly timers: Timers;
   private readonly reasons = new Set<string>();
-  /** Ends the pause that a snapshot is in. */
+  /** Ends the current pause early. */
   private wake: (() => void) | null = null;
 
   constructor(timers: Timers) {
@@ -36,7 +36,7 @@ export class SnapshotPace {
     this.reasons.delete(reason);
   }
 
-  /** Calls back when the next bytes may be written, or with an error when a hold has begun. */
+  /** Calls `done` when writing may continue, or with an error if snapshots are on hold. */
   next(bytes: number, backlog: number, done: (error: SnapshotHeldError | null) => void): void {
     const delayMs = backlog > BACKLOG_MAX ? 0 : bytes / BYTES_PER_MS;
     const finish = (): void => {

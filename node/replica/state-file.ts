@@ -1,6 +1,6 @@
 /**
- * A small text file in dataDir that the core replaces as a whole: `voters` or `ensemble`. Lines
- * that begin with # are comments. If several writes wait, only the last one is carried out.
+ * A small text file in dataDir that is replaced atomically: `voters` or `ensemble`. Lines that
+ * start with # are comments. If several writes are queued, only the last one is performed.
  */
 import path from 'node:path';
 import type { Disk } from '../log/disk.ts';
@@ -23,7 +23,7 @@ export class StateFile {
   private next: { readonly text: string; readonly token: number } | null = null;
   private isClosed = false;
 
-  /** Blocks: creates the directory, and removes the temporary file that a power cut has left. */
+  /** Blocks: creates the directory and removes any temporary file left by a crash. */
   constructor(
     disk: Disk,
     file: string,
@@ -44,7 +44,7 @@ export class StateFile {
     if (!this.isWriting) this.write();
   }
 
-  /** Nothing more is written. */
+  /** Stops all writes. */
   close(): void {
     this.isClosed = true;
   }
@@ -63,7 +63,7 @@ export class StateFile {
         this.isWriting = false;
         if (error !== null) return this.onFailed(error);
         this.onStored(next.token);
-        // `onStored` may have begun the next write.
+        // `onStored` may have started the next write.
         if (!this.isWriting) this.write();
       },
     );

@@ -1,7 +1,7 @@
 /**
- * A peer's memory on disk: opens journal and snapshots, rebuilds the tree from the transactions
- * that are known to be committed, and takes snapshots when the journal has grown enough. All of the
- * runtime's disk work goes through here.
+ * A server's persistent state. Opens the journal and snapshots, rebuilds the tree from the
+ * transactions known to be committed, and takes a snapshot when the journal has grown enough. All
+ * of the runtime's disk I/O goes through this class.
  */
 
 import { randomInt } from 'node:crypto';
@@ -33,21 +33,21 @@ export interface StoreOptions {
   readonly sid: number;
   readonly journal: JournalConfig;
   readonly log: Log;
-  /** A write or flush has failed: the peer must halt. Called once. */
+  /** A write or flush failed, and the server must halt. Called once. */
   readonly onFailed: (error: Error) => void;
-  /** The medium has only room left to stop in good order. Called once. */
+  /** The disk has only enough space left for a clean shutdown. Called once. */
   readonly onFull: (error: Error) => void;
-  /** A snapshot could not be written: the peer must halt, though its journal is whole. */
+  /** A snapshot could not be written. The server must halt, although its journal is intact. */
   readonly onSnapshotFailed: (error: Error) => void;
   readonly metrics: MetricsRegistry;
   readonly onFlushed?: (flushMs: number) => void;
   readonly newSeed: (() => number) | undefined;
-  /** No snapshot is due before so much has been logged; LOG_BYTES_MIN unless given. */
+  /** Minimum journal size that triggers a snapshot. Default: LOG_BYTES_MIN. */
   readonly snapshotLogBytesMin?: number | undefined;
-  /** Runs when the input of this turn has been read. */
+  /** Schedules `run` after the I/O of this event-loop iteration. */
   readonly defer: (run: () => void) => void;
   readonly timers: Timers;
-  /** The append with this token, and all before it, are on the medium. */
+  /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
 }
 
@@ -57,9 +57,9 @@ export interface OpenedStore {
   readonly history: HistoryState;
 }
 
-const CLOSED = new SnapshotHeldError('this peer stops');
+const CLOSED = new SnapshotHeldError('the server is stopping');
 
-/** Room for so many files of the journal is left when snapshots cannot wait any longer. */
+/** Snapshots become urgent when there is only space for this many more segments. */
 const SPARE_SEGMENTS = 8;
 
 export class Store {
@@ -82,7 +82,7 @@ export class Store {
     this.pace = new SnapshotPace(options.timers);
   }
 
-  /** Blocks. Throws the errors of recovery, each with its remedy. */
+  /** Blocks. Throws the same errors as `recoverJournal`. */
   static open(options: StoreOptions): OpenedStore {
     const { summaries } = options.metrics;
     const startMs = performance.now();
@@ -93,7 +93,7 @@ export class Store {
       snapshotDirectory: snapshotDirectory(options),
       sid: options.sid,
       newSeed: options.newSeed ?? (() => randomInt(2 ** 32)),
-      // The appends of a turn have been gathered already.
+      // The appends of one event-loop iteration are already batched.
       defer: (run) => run(),
       after: (delayMs, run) => options.timers.after(delayMs, run),
       ...options.journal,
@@ -109,7 +109,7 @@ export class Store {
     rebuilt.note(options.metrics);
     for (const damage of recovered.damagedSnapshots) options.log.warn(damage);
     if (recovered.tornBytesDropped > 0) {
-      options.log.warn('cut a torn tail off the journal: what stood after the last valid record', {
+      options.log.warn('truncated a torn journal tail after the last valid record', {
         bytes: recovered.tornBytesDropped,
       });
     }
@@ -141,7 +141,7 @@ export class Store {
     this.appends.add(append);
   }
 
-  /** Hands the journal what this turn has gathered, before it ends. */
+  /** Submits the batched appends now instead of at the end of the event-loop iteration. */
   flush(): void {
     this.appends.flush();
   }
@@ -160,7 +160,7 @@ export class Store {
       this.isSnapshotting = false;
       if (this.isClosed) return;
       if (error instanceof SnapshotHeldError) {
-        return this.options.log.info(`gave up a snapshot: ${error.message}`);
+        return this.options.log.info(`aborted a snapshot: ${error.message}`);
       }
       if (error !== null) return this.options.onSnapshotFailed(error);
       const record: JournalRecord = { type: 'snapshot', zxid, isReset: false };
@@ -168,15 +168,15 @@ export class Store {
     });
   }
 
-  /** Appends a record that the core has not asked for; `done` runs when it is on the medium. */
+  /** Appends a record that does not come from the core. `done` runs once it is durable. */
   log(record: JournalRecord, committed: Zxid, done: () => void): void {
     this.appends.flush();
     this.journal.append([record], committed, done);
   }
 
   /**
-   * No snapshot is taken from now on, and one that is under way is given up, until the same reason
-   * is released: the board is too hot, say, or its voltage is low.
+   * Aborts the current snapshot and suspends further ones until the same reason is released.
+   * Reasons include overheating and low voltage.
    */
   holdSnapshots(reason: string): void {
     this.pace.hold(reason);
@@ -187,8 +187,8 @@ export class Store {
   }
 
   /**
-   * Whether the medium fills: files of the journal are used again only after a snapshot, and a full
-   * medium ends the peer.
+   * Whether free space is low. Segments are recycled only after a snapshot, and a full disk stops
+   * the server.
    */
   get isSpaceShort(): boolean {
     const { disk, dataDir, dataLogDir, journal } = this.options;
@@ -197,8 +197,8 @@ export class Store {
   }
 
   /**
-   * Writes a snapshot of `tree` as it is now, without pauses and in spite of holds, because a peer
-   * waits for it. `done` runs when it is on the medium, unless the store is closed before.
+   * Writes a snapshot of `tree`, ignoring the rate limit and holds, because the server is waiting
+   * for it. `done` runs once it is durable, unless the store is closed first.
    */
   writeTree(tree: DataTree, done: (error: Error | null) => void): { readonly zxid: Zxid } {
     const walk = tree.startWalk();
@@ -239,7 +239,7 @@ export class Store {
     );
   }
 
-  /** The peer has halted: no write begins any more, of the journal or of a snapshot. */
+  /** For a halted server: starts no more journal or snapshot writes. */
   abandon(): void {
     this.isClosed = true;
     this.isAbandoned = true;
@@ -247,8 +247,8 @@ export class Store {
   }
 
   /**
-   * Takes no more appends and gives up a snapshot that is under way. `done` runs when all that was
-   * appended is durable and nothing is being written.
+   * Stops accepting appends and aborts any snapshot. `done` runs once all appends are durable and
+   * no write is in progress.
    */
   close(done: () => void): void {
     this.isClosed = true;
@@ -281,7 +281,7 @@ function noteTxns({ journal }: MetricsRegistry, records: readonly JournalRecord[
   }
 }
 
-/** The way of a transaction to the medium, under the names of ZooKeeper's SyncRequestProcessor. */
+/** Records a batch's metrics under the names of ZooKeeper's SyncRequestProcessor. */
 function noteBatch(metrics: MetricsRegistry, batch: BatchReport): void {
   const { summaries, detailed, journal } = metrics;
   journal.flushes += 1;

@@ -1,8 +1,8 @@
 /**
- * The ages by which containers and TTL znodes expire, kept by every peer, because any may lead
- * next. They outlast a restart in a file beside the snapshots. To spare the flash, the file is
- * written seldom, and only where such znodes exist. A process that is killed forgets the time it
- * has served since the last save, so leases last that much longer.
+ * Tracks the ages by which containers and TTL znodes expire. Every server does this, because any
+ * may become the leader. The ages are saved in the snapshot directory. To limit flash wear, the
+ * file is written rarely, and only if such znodes exist. A killed process loses the time served
+ * since the last save, so leases last that much longer.
  */
 
 import path from 'node:path';
@@ -18,7 +18,7 @@ import { ServedTime } from './served-time.ts';
 
 export interface TransientAgesOptions {
   readonly disk: Disk;
-  /** Of the snapshots. */
+  /** The snapshot directory. */
   readonly directory: string;
   readonly replica: Replica;
   readonly clock: Clock;
@@ -27,14 +27,14 @@ export interface TransientAgesOptions {
 }
 
 /**
- * A process first saves after this time, and the wait doubles with each save. So a kill costs at
- * most half of the time that the process had served.
+ * Delay before the first save. It doubles after each save, so a kill loses at most half of the time
+ * that the process has served.
  */
 const FIRST_SAVE_MS = 10_000;
-/** The longest wait, and so the most that a kill can cost. */
+/** The longest interval, and therefore the most time that a kill can lose. */
 const SAVE_INTERVAL_MAX_MS = 3_600_000;
 
-/** Znodes that are compared to tell whether two trees have one history. */
+/** Number of znodes compared to decide whether two trees share a history. */
 const WITNESSES_MAX = 1000;
 
 export class TransientAges {
@@ -43,13 +43,13 @@ export class TransientAges {
   private readonly served: ServedTime;
   private saveIntervalMs = FIRST_SAVE_MS;
   private nextSaveMs: number;
-  /** The file was written for another tree, in which its zxids may mean other transactions. */
+  /** The file was written for another tree, whose zxids may denote other transactions. */
   private isFileOfOtherTree = false;
   private isSaving = false;
   private onSaved: (() => void) | null = null;
   private isAbandoned = false;
 
-  /** Blocks: reads what an earlier process has saved. */
+  /** Blocks to load the saved ages. */
   constructor(options: TransientAgesOptions) {
     this.options = options;
     const saved = load(options);
@@ -61,28 +61,28 @@ export class TransientAges {
       onBeat: () => this.saveIfDue(),
     });
     this.nextSaveMs = this.served.nowMs + FIRST_SAVE_MS;
-    // Transactions after the last save count as new. The file may know later zxids than the tree,
-    // which begins with the transactions that are known to be committed.
+    // Transactions after the last save count as new. The file may have later zxids than the tree,
+    // which initially has only the transactions known to be committed.
     this.applied();
   }
 
-  /** The time since the transaction was applied: what is known of it, never more than it was. */
+  /** A lower bound for the time since the transaction was applied. */
   ageOf(zxid: Zxid): number {
     return this.ages.ageOf(zxid, this.served.nowMs);
   }
 
-  /** Further transactions are in the tree. */
+  /** Call this after transactions have been applied to the tree. */
   applied(): void {
     this.ages.applied(this.options.replica.tree.lastZxid, this.served.nowMs);
   }
 
-  /** Ages grow only while the peer serves. */
+  /** Ages advance only while the server is serving. */
   setServing(isServing: boolean): void {
     if (isServing) this.served.begin();
     else this.served.end();
   }
 
-  /** A leader's tree has taken the place of `before`. */
+  /** Call this after a leader's tree has replaced `before`. */
   treeReplaced(before: DataTree): void {
     const { tree } = this.options.replica;
     this.ages.cut(isContinued(before, tree) ? tree.lastZxid : 0);
@@ -91,14 +91,14 @@ export class TransientAges {
     this.nextSaveMs = 0;
   }
 
-  /** The peer stops in good order: `done` runs when its ages are saved, or cannot be. */
+  /** For a clean shutdown. `done` runs once the ages are saved or the save has failed. */
   close(done: () => void): void {
     this.served.end();
     if (this.isSaving && !this.isAbandoned) this.onSaved = () => this.save(done);
     else this.save(done);
   }
 
-  /** The peer has halted and writes nothing more. */
+  /** For a halted server: stops all writes. */
   abandon(): void {
     this.isAbandoned = true;
     this.served.end();
@@ -128,7 +128,7 @@ export class TransientAges {
       (error) => {
         this.isSaving = false;
         if (error !== null) {
-          const text = 'cannot save how old TTL znodes are; after a restart they may live longer';
+          const text = 'cannot save the ages of TTL znodes; they may live longer after a restart';
           log.warn(text, { error: error.message });
         }
         done();
@@ -146,14 +146,14 @@ function load({ disk, directory, log }: TransientAgesOptions): SavedAges | null 
   } catch (error) {
     const file = path.join(directory, AGES_NAME);
     const message = error instanceof Error ? error.message : String(error);
-    log.warn(`${file} cannot be read: TTL znodes begin their time anew`, { error: message });
+    log.warn(`cannot read ${file}: the ages of TTL znodes restart from zero`, { error: message });
     return null;
   }
 }
 
 /**
- * Whether `before` is an earlier state of `after`, judged by the znodes that have an age. For a
- * peer that has moved to another ensemble, the same zxids mean other transactions.
+ * Whether `before` is an earlier state of `after`, judging by containers and TTL znodes. After a
+ * server moves to another ensemble, the same zxids denote other transactions.
  */
 function isContinued(before: DataTree, after: DataTree): boolean {
   let witnesses = 0;

@@ -1,7 +1,7 @@
 /**
- * Gathers what the core appends within one turn of the event loop: it goes to the journal as one
- * append with one flush, and transactions in a row get one `durable`. So a follower that joins an
- * epoch has the first proposals on the medium together with the epoch.
+ * Batches the core's appends from one event-loop iteration into one journal append with one flush.
+ * Consecutive transactions share one `durable` input. A follower that joins an epoch thus persists
+ * the first proposals together with the epoch.
  */
 import type { JournalRecord } from '../core/zab/journal-record.ts';
 import type { Output } from '../core/zab/outputs.ts';
@@ -12,19 +12,19 @@ export type Append = Omit<Extract<Output, { readonly type: 'append' }>, 'type'>;
 
 export interface TurnAppendsOptions {
   readonly journal: Pick<Journal, 'append'>;
-  /** Runs the action when the input of this turn has been read. */
+  /** Schedules `run` after the I/O of this event-loop iteration. */
   readonly defer: (run: () => void) => void;
-  /** The append with this token, and all before it, are on the medium. */
+  /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
 }
 
-/** The journal writes whole appends, so a gathered append must not swell its batches. */
+/** The journal never splits an append, so a batched one must stay small. */
 const GATHERED_BYTES_MAX = 64 * 1024;
 
 export class TurnAppends {
   private readonly options: TurnAppendsOptions;
   private records: JournalRecord[] = [];
-  /** Tokens for `durable`: the last of transactions in a row, and that of each other append. */
+  /** Tokens to report as durable. Of consecutive transactions, only the last token is kept. */
   private tokens: number[] = [];
   private endsWithTxn = false;
   private bytes = 0;
@@ -52,7 +52,7 @@ export class TurnAppends {
     }
   }
 
-  /** Hands over what is gathered. */
+  /** Submits the batch to the journal. */
   flush(): void {
     if (this.records.length === 0) return;
     const { records, tokens } = this;

@@ -1,8 +1,8 @@
 /**
- * The file `voters` in dataDir: the lists of voters that this peer remembers from one run to the
- * next (why: core/zab/membership-memory.ts). It stands beside journal and snapshots, not in them,
- * so that earlier versions read those as before, and a copy of them can found another ensemble. One
- * list a line; lines that begin with # are for people.
+ * The `voters` file in dataDir stores the last known voter lists across restarts (see
+ * core/zab/membership-memory.ts). It is separate from the journal and snapshots, so that earlier
+ * versions can still read those, and a copy of them can seed another ensemble. The file has one
+ * list per line; lines that start with # are comments.
  */
 import path from 'node:path';
 import { type VoterList, verifierOf } from '../core/zab/voter-list.ts';
@@ -16,7 +16,7 @@ const EXPLANATION = `# The servers with a vote when this peer last served.
 # It needs a majority of them even with an old zoo.cfg: see picket members.
 `;
 
-/** Blocks. Throws VotersFileError for a file that is not as it was written. */
+/** Blocks. Throws VotersFileError if the file is invalid. */
 export function readVoters(disk: Disk, dataDir: string): readonly VoterList[] {
   const lists = readStateLines(disk, dataDir, VOTERS_NAME);
   if (lists === null) return [];

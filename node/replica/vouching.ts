@@ -1,7 +1,7 @@
 /**
- * Whether a peer's data count as complete, so that its vote counts, although the peer cannot know
- * that itself (see core/zab/amnesia.ts). They do where the file `initialize`, ZooKeeper's sign for
- * it, is in dataDir; and for a peer that is alone, as no other knows better.
+ * Grants a vote to a server that cannot tell whether its data is complete (see
+ * core/zab/amnesia.ts). The data counts as complete if dataDir contains ZooKeeper's bootstrap
+ * marker, the file `initialize`, or if the server is the only voter.
  */
 import path from 'node:path';
 import { quorumVerifierOf } from '../config/config-text.ts';
@@ -16,14 +16,14 @@ export function hasBootstrapMarker(disk: Disk, dataDir: string): boolean {
   return disk.listSync(dataDir).includes(BOOTSTRAP_MARKER);
 }
 
-/** Blocks. Call it once the peer serves: until then the marker may be needed again. */
+/** Blocks. Call this once the server is serving; until then the marker may be needed again. */
 export function removeBootstrapMarker(disk: Disk, dataDir: string): void {
   if (!hasBootstrapMarker(disk, dataDir)) return;
   disk.removeSync(path.join(dataDir, BOOTSTRAP_MARKER));
   disk.syncDirectorySync(dataDir);
 }
 
-/** The history, with a vote if its data count as complete. */
+/** Returns the history, with a vote if its data counts as complete. */
 export function vouchedFor(
   disk: Disk,
   config: PeerConfig,
@@ -33,7 +33,7 @@ export function vouchedFor(
   const { participants } = quorumVerifierOf(config);
   const isAlone = participants.size === 1 && participants.has(sid);
   if (history.hasVote || !(isAlone || hasBootstrapMarker(disk, dataDir))) return history;
-  // All further promises of this peer come behind this record in the journal.
+  // All of this server's later promises follow this record in the journal.
   store.log({ type: 'vote', hasVote: true }, history.confirmed, () => undefined);
   return { ...history, hasVote: true };
 }

@@ -1,6 +1,6 @@
 /**
- * The TypeScript client's further operations on a Picket server, over TCP and within its process;
- * on Apache's in test/interop.
+ * The TypeScript client's advanced operations against a Picket server, over TCP and in-process.
+ * test/interop runs them against ZooKeeper.
  */
 import { describe, test } from 'node:test';
 import {
@@ -13,8 +13,8 @@ import { LocalPeers } from '../helpers/servers/local-peers.ts';
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const COURSES = [
-  ['asks for subtrees, ephemerals, identities and membership', questionsAndAnswers],
-  ['keeps persistent watches over a reconnect, and removes them', watchesThatStay],
+  ['queries subtrees, ephemerals, identities and membership', questionsAndAnswers],
+  ['keeps persistent watches across a reconnect, and removes them', watchesThatStay],
 ] as const;
 
 describe('the client on a Picket server', () => {
@@ -30,7 +30,7 @@ describe('the client on a Picket server', () => {
   }
 });
 
-describe('the client within the process of the server', () => {
+describe('the in-process client', () => {
   for (const [what, course] of COURSES) {
     test(what, { timeout: 120_000 }, async () => {
       const peers = await LocalPeers.start(1);
@@ -40,7 +40,7 @@ describe('the client within the process of the server', () => {
         dial: () => clientPort.connectFor('127.0.0.1'),
         kill: async () => {
           for (const connection of [...clientPort.connections]) connection.close('cut');
-          // Both clients have to notice.
+          // Let both clients notice the disconnect.
           await turns();
         },
         restart: async () => undefined,

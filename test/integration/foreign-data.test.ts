@@ -1,5 +1,5 @@
 /**
- * Real servers on data that is foreign or that the ensemble has lost, and the commands they name.
+ * Real servers with foreign data or writes that the ensemble lost, and the commands they suggest.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -48,7 +48,7 @@ async function picket(...args: string[]): Promise<{ code: number | null; text: s
   return { code, text: program.output };
 }
 
-/** The arguments of the first such command that the server's log names. */
+/** The arguments of the first matching command that the server's log suggests. */
 function advised(ensemble: PicketEnsemble, sid: number, command: RegExp): Promise<string[]> {
   return until(`server ${sid} to advise ${command}`, WAIT_MS, () => {
     return command.exec(ensemble.log(sid, 200))?.[1]?.split(' ');
@@ -91,7 +91,7 @@ test('a card from another ensemble is refused, and joins once it is set aside', 
   assert.match(kept.text, /\/foreign/);
 });
 
-test('the only holder of lost writes exits with code 29 and can list them', async (context) => {
+test('the only server with lost writes exits with code 29 and can list them', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   await create(ensemble, 3, '/kept');
@@ -126,7 +126,7 @@ test('the only holder of lost writes exits with code 29 and can list them', asyn
   assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
 });
 
-test('set-aside waits for a journal on another disk, and leaves it there', async (context) => {
+test("set-aside requires a journal's disk to be mounted, and keeps the journal there", async (context) => {
   const ensemble = await PicketEnsemble.start(1);
   context.after(() => ensemble.stop());
   await create(ensemble, 1, '/old');

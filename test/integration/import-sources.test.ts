@@ -1,4 +1,4 @@
-/** What `picket import` and `export` find by themselves, and what they refuse to do without. */
+/** How `picket import` and `export` locate data, and when they refuse incomplete data. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -10,7 +10,7 @@ import { claimPorts, Program, SOURCE_MAPS } from '../helpers/system/processes.ts
 
 let fixture: ApacheFixture;
 let home: ServerHome;
-/** The fixture's log has a directory of its own. */
+/** The fixture's separate log directory. */
 let logDir: string;
 
 beforeEach(() => {
@@ -40,7 +40,7 @@ function imported(args: readonly string[], cwd?: string): string {
   return output;
 }
 
-/** Exit code 2, nothing written, and the message. */
+/** Asserts exit code 2, the message, and that nothing was written. */
 function refused(args: readonly string[], message: RegExp, cwd?: string): void {
   const before = fs.readdirSync(home.dir, { recursive: true });
   const { code, output } = picket(args, cwd);
@@ -55,10 +55,10 @@ function writeConfig(file: string, ...lines: readonly string[]): string {
   return file;
 }
 
-test('zoo.cfg is enough: both directories and the sid stand in it or behind it', () => {
+test('zoo.cfg alone provides both directories and the sid', () => {
   fs.writeFileSync(path.join(fixture.dataDir, 'myid'), '3\n');
   const file = path.join(home.dir, 'their.cfg');
-  // No server starts with such a port, and the data are where it says all the same.
+  // The invalid port would stop a server, but must not stop the import.
   writeConfig(
     file,
     `dataDir = ${fixture.dataDir}/`,
@@ -70,7 +70,7 @@ test('zoo.cfg is enough: both directories and the sid stand in it or behind it',
   assert.match(output, /^wrote .*data, for server 3;/m);
 });
 
-test('without --to the peer starts with the zoo.cfg of the server', async () => {
+test("without --to, Picket starts with ZooKeeper's zoo.cfg", async () => {
   const [clientPort = 0] = await claimPorts(1);
   home.configure(clientPort, [`dataLogDir=${logDir}`], fixture.dataDir);
   assert.match((await home.end()).output, /holds the data of Apache ZooKeeper/);
@@ -82,7 +82,7 @@ test('without --to the peer starts with the zoo.cfg of the server', async () => 
   refused(['import', fixture.dataDir], /--to is missing/);
 });
 
-test('relative directories are looked for where a server may have been started', () => {
+test('relative directories are resolved against likely working directories', () => {
   const zookeeper = path.join(home.dir, 'zookeeper');
   fs.mkdirSync(zookeeper);
   fs.cpSync(fixture.dataDir, path.join(zookeeper, 'data'), { recursive: true });
@@ -91,7 +91,7 @@ test('relative directories are looked for where a server may have been started',
   writeConfig(file, 'dataDir=data', 'dataLogDir=./logs');
   imported([file, '--to', 'new']);
   imported(['conf/zoo.cfg', '--to', 'new'], zookeeper);
-  // A second server was once started beside its configuration.
+  // Simulate a second server that was once started in the conf directory.
   for (const name of ['data', 'logs']) {
     fs.cpSync(path.join(zookeeper, name), path.join(zookeeper, 'conf', name), { recursive: true });
   }
@@ -104,7 +104,7 @@ test('relative directories are looked for where a server may have been started',
   );
 });
 
-test('a dataDir whose log is elsewhere is refused, and the places are named', () => {
+test('a dataDir whose log is elsewhere is refused with a hint', () => {
   const to = ['--to', home.dataDir];
   const file = path.join(fixture.dataDir, 'zoo.cfg');
   refused(['import', fixture.dataDir, ...to], /holds no log: .*--log-is-complete/);
@@ -114,8 +114,8 @@ test('a dataDir whose log is elsewhere is refused, and the places are named', ()
   imported([fixture.dataDir, '--log-dir', logDir, ...to]);
 });
 
-test('a log that goes on elsewhere is found by the zoo.cfg beside it', () => {
-  // As when dataLogDir was set later, and the old log was left where it was.
+test('a log that continues elsewhere is detected through a nearby zoo.cfg', () => {
+  // Simulate setting dataLogDir later without moving the old log.
   fs.copyFileSync(path.join(logDir, 'version-2/log.1'), path.join(fixture.files, 'log.1'));
   const to = ['--to', home.dataDir];
   fixture.snapshot();
@@ -130,7 +130,7 @@ test('a log that goes on elsewhere is found by the zoo.cfg beside it', () => {
   assert.match(picket(['import', file, ...to]).output, /zxid 0x3$/m);
 });
 
-test('a file that is no configuration is refused', () => {
+test('a file that is not a configuration is refused', () => {
   const log = path.join(logDir, 'version-2/log.1');
   refused(['import', log, '--to', 'x'], /log\.1: dataDir: is not set; name the zoo\.cfg/);
   refused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
@@ -138,7 +138,7 @@ test('a file that is no configuration is refused', () => {
   refused(there, /none\.cfg: file: does not exist; name an existing zoo\.cfg/);
 });
 
-test('what is exported is whole without a log, until a ZooKeeper has worked with it', () => {
+test('an export needs no log until ZooKeeper has run on it', () => {
   const peer = writeConfig(path.join(home.dir, 'peer.cfg'), 'dataDir=peer', 'dataLogDir=peer-log');
   imported([fixture.dataDir, '--log-dir', logDir, '--to', peer]);
   assert.ok(fs.existsSync(path.join(home.dir, 'peer-log/journal')));
@@ -152,7 +152,7 @@ test('what is exported is whole without a log, until a ZooKeeper has worked with
   refused(['import', 'back', '--to', 'once-more'], /holds no log/);
 });
 
-test('a server that runs without writing is seen by its command line', async () => {
+test('a running server that has not written yet is detected by its command line', async () => {
   const file = path.join(home.dir, 'zoo.cfg');
   writeConfig(file, 'dataDir=data', `dataLogDir=${logDir}`);
   fs.symlinkSync(fixture.dataDir, path.join(home.dir, 'data'));

@@ -1,4 +1,4 @@
-/** `picket import`, from files as Apache's server leaves them to a peer that serves them. */
+/** `picket import` end to end, from ZooKeeper's files to a running Picket server. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ import { claimPorts, run } from '../helpers/system/processes.ts';
 
 const noMount = mountMissing();
 
-test('a peer whose journal has a medium of its own starts from what was imported', async () => {
+test('a server with its journal on a separate disk starts from imported data', async () => {
   const home = new ServerHome();
   const fixture = new ApacheFixture();
   const dataLogDir = path.join(home.dir, 'log');

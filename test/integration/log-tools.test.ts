@@ -1,4 +1,4 @@
-/** `picket log` on the data of a peer that runs, that has stopped, and that were damaged. */
+/** `picket log` on the data of a running server, a stopped server, and on damaged data. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -49,7 +49,7 @@ async function verify(target = home.dataDir): Promise<{
   return { code, ...JSON.parse(output) };
 }
 
-/** The segment that has `text`, and where. */
+/** Finds `text` in the journal and returns its segment and offset. */
 function find(text: string): { file: string; offset: number } {
   const directory = path.join(home.dataDir, 'journal');
   for (const name of fs.readdirSync(directory)) {
@@ -60,7 +60,7 @@ function find(text: string): { file: string; offset: number } {
   throw new Error(`no segment has ${text}`);
 }
 
-test('a peer that writes has whole files, and every record can be read', async () => {
+test('verify and dump work while the server is writing', async () => {
   const server = await home.serve();
   await client.connect();
   let isWriting = true;
@@ -92,17 +92,17 @@ test('a peer that writes has whole files, and every record can be read', async (
   assert.ok(new Set(records.map(({ place }) => place.split(':')[0])).size > 1, 'several segments');
   const { tree, history } = readPicketData({ dataDir: home.dataDir, dataLogDir: home.dataDir });
   assert.ok(made.every((znode) => tree.get(znode) !== undefined));
-  assert.ok(history.txns.length < 10, 'what the tree holds is not kept beside it');
+  assert.ok(history.txns.length < 10, 'applied transactions are not retained');
   const [, second = ''] = home.files('journal');
   const purged: unknown[] = [];
   dumpJournal(path.dirname(second), (place, { type }) => {
     fs.rmSync(second, { force: true });
     if (type === 'purged') purged.push(place);
   });
-  assert.deepEqual(purged, [path.basename(second)], 'what goes while it is read leaves a word');
+  assert.deepEqual(purged, [path.basename(second)], 'a segment purged meanwhile is listed');
 });
 
-test('what transactions cost is in mntr, and read from the journal', async () => {
+test('mntr and log wear report the write cost of transactions', async () => {
   const server = await home.serve();
   await client.connect();
   await Promise.all(Array.from({ length: 50 }, (_, i) => client.create(`/n${i}`, 'data')));
@@ -112,7 +112,7 @@ test('what transactions cost is in mntr, and read from the journal', async () =>
   assert.ok(value('avg_journal_bytes_per_txn') > 50, 'bytes');
   const flushes = value('avg_journal_flushes_per_txn');
   assert.ok(flushes > 0 && flushes < 1, `${flushes} flushes`);
-  assert.ok(value('storage_written_bytes') > 50 * 4, 'all that was written');
+  assert.ok(value('storage_written_bytes') > 50 * 4, 'total bytes written');
   await server.stop('SIGTERM');
   const { code, output } = await picket('log', 'wear', '--json', home.configFile);
   assert.equal(code, ExitCode.ok);
@@ -122,7 +122,7 @@ test('what transactions cost is in mntr, and read from the journal', async () =>
   assert.match((await picket('log', 'wear', home.dataDir)).output, /^journal {3}51 transactions/m);
 });
 
-test('what a crash cut off is torn, what was flushed and is not there is damaged', async () => {
+test('an interrupted write is reported as torn, and corrupt flushed data as damaged', async () => {
   const server = await home.serve();
   await client.connect();
   await client.create('/a', 'the first');
@@ -146,11 +146,15 @@ test('what a crash cut off is torn, what was flushed and is not there is damaged
   assert.equal((await verify(last.file)).code, ExitCode.journalDamaged);
   const dump = await picket('log', 'dump', last.file);
   assert.equal(dump.code, ExitCode.journalDamaged);
-  assert.match(dump.output, /data="the first".*the journal is damaged/s, 'what stands before it');
+  assert.match(
+    dump.output,
+    /data="the first".*the journal is damaged/s,
+    'records before the damage',
+  );
   assert.doesNotMatch(dump.output, /the last/);
 });
 
-test('what is no data of a peer is named, with what to name instead', async () => {
+test('an invalid target is rejected with a hint', async () => {
   for (const [target, message] of [
     [path.join(home.dir, 'none'), /none does not exist. Name a peer's dataDir/],
     [home.configFile, /has no name that Picket or ZooKeeper gives/],

@@ -1,4 +1,4 @@
-/** Real peers remember with whom they served, and a command forgets it. */
+/** Real servers store their last known voters, and `picket members --forget` clears them. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -14,7 +14,7 @@ function members(...args: readonly string[]) {
   return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });
 }
 
-test('a peer with an old file that names it alone does not serve before it may forget', async (t) => {
+test('a former ensemble member refuses to serve alone until it forgets its voters', async (t) => {
   const ensemble = await PicketEnsemble.start(3);
   const home = new ServerHome();
   t.after(async () => {
@@ -49,7 +49,7 @@ test('a peer with an old file that names it alone does not serve before it may f
   await alone.stop();
 });
 
-test('a damaged file of voters is no reason to go without', async (t) => {
+test('a damaged voters file prevents startup', async (t) => {
   const home = new ServerHome();
   t.after(() => home.remove());
   home.configure((await claimPorts(1))[0] ?? 0);

@@ -1,6 +1,4 @@
-/**
- * What released versions have written opens, whole: in the tools, and in a peer that starts on it.
- */
+/** The tools and the server can read all data written by released versions. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -32,7 +30,7 @@ function expectedOf(folder: string): PeerContent {
   return JSON.parse(fs.readFileSync(path.join(FIXTURES, folder, 'expected.json'), 'utf8'));
 }
 
-/** A home whose data directory is a copy, because a peer writes to it. */
+/** A server home with a copy of the fixture, because the server writes to it. */
 function homeWith(folder: string): ServerHome {
   const home = new ServerHome();
   fs.cpSync(path.join(FIXTURES, folder, 'data'), home.dataDir, { recursive: true });
@@ -83,7 +81,7 @@ for (const { version } of RELEASES) {
 
 for (const folder of folders) {
   describe(folder, { timeout: 60_000 }, () => {
-    test('is read by the tools as that release read it', (context) => {
+    test('the tools read the same content as that release', (context) => {
       const home = homeWith(folder);
       context.after(() => home.remove());
       const { dataDir } = home;
@@ -91,7 +89,7 @@ for (const folder of folders) {
       assert.deepEqual(contentOf(tree), expectedOf(folder));
     });
 
-    test('a peer starts on it, serves all of it, and goes on', async (context) => {
+    test('a server starts from it, serves all of it and accepts writes', async (context) => {
       const home = homeWith(folder);
       context.after(() => home.remove());
       const [port = 0] = await claimPorts(1);

@@ -1,4 +1,4 @@
-/** What a peer does about a journal, a snapshot or a medium that is not what it was. */
+/** How a server handles a damaged journal, a damaged snapshot and a full disk. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -39,14 +39,14 @@ beforeEach(async () => {
 
 afterEach(() => home.remove());
 
-/** Files that hold the journal; others are ready for it, or put by. */
+/** The journal's segments, excluding prepared and spare files. */
 function segments(): string[] {
   const directory = path.join(home.dataDir, 'journal');
   const { seqs } = findJournal(new OsDisk(), directory, 1);
   return seqs.map((seq) => path.join(directory, segmentName(seq)));
 }
 
-/** Leaves of one more batch what a power cut may leave: its first sector. */
+/** Simulates a torn batch by writing only its first sector. */
 function tearBatch(file: string): void {
   const { header, bytes } = openSegment(file, fs.readFileSync(file));
   const { end, lastCrc, batch } = scanSegment(openSegment(file, bytes), null);
@@ -68,7 +68,7 @@ async function withClient<T>(body: (client: ZooKeeperClient) => Promise<T>): Pro
   }
 }
 
-/** Serves until `count` znodes of `bytes` each are acknowledged. */
+/** Runs a server until it has acknowledged `count` znodes of `bytes` each. */
 async function filled(count: number, bytes: number): Promise<void> {
   const program = await home.serve();
   await withClient(async (client) => {
@@ -85,7 +85,7 @@ async function assertFilled(count: number): Promise<void> {
   });
 }
 
-test('a journal damaged before its tail is refused, with the place and the remedy', async () => {
+test('a journal damaged before its tail is refused, with the location and the remedy', async () => {
   await filled(40, 5000);
   const files = segments();
   assert.ok(files.length > 3);
@@ -110,7 +110,7 @@ test('a journal damaged before its tail is refused, with the place and the remed
   await program.stop();
 });
 
-test('a torn tail is cut, and nothing that was acknowledged is in it', async () => {
+test('a torn tail is truncated without losing acknowledged writes', async () => {
   await filled(10, 100);
   tearBatch(segments().at(-1) ?? '');
   const program = await home.serve();
@@ -119,13 +119,13 @@ test('a torn tail is cut, and nothing that was acknowledged is in it', async () 
   await program.stop();
 });
 
-test('a damaged snapshot is passed over for the one before; with none left the peer refuses', async () => {
+test('a damaged snapshot falls back to the previous one; with none left, startup fails', async () => {
   const program = await home.serve();
   await withClient(async (client) => {
     await client.create('/s', '');
     for (let i = 0; i < 10; i += 1) await client.create(`/n${i}`, Buffer.alloc(100, i));
     const block = Buffer.alloc(900_000, 7);
-    // They are written at a pace of their own, however fast the log grows.
+    // Snapshots are rate-limited, however fast the journal grows.
     await until('two snapshots', 60_000, async () => {
       await client.setData('/s', block);
       return program.output.split('wrote a snapshot').length >= 3;
@@ -149,8 +149,8 @@ test('a damaged snapshot is passed over for the one before; with none left the p
   assert.match(output, /damaged/);
 });
 
-test('a medium with no room at the start', { skip: noMount }, async () => {
-  // Room for nothing at all, and for the lock but not for the journal.
+test('a server does not start on a full disk', { skip: noMount }, async () => {
+  // First no space at all, then space for the lock but not for the journal.
   for (const filledPages of [2, 1]) {
     mountTmpfs(home.dataDir, 'size=8k');
     try {
@@ -164,7 +164,7 @@ test('a medium with no room at the start', { skip: noMount }, async () => {
   }
 });
 
-test('a medium that fills up ends the peer; with more room all is there', {
+test('a disk that fills up stops the server without losing data', {
   skip: noMount,
 }, async () => {
   mountTmpfs(home.dataDir, 'size=1m');
@@ -193,7 +193,7 @@ test('a medium that fills up ends the peer; with more room all is there', {
   }
 });
 
-test('one full disk of three: the others go on, and the peer comes back', {
+test('with one of three disks full, the others keep serving and the server rejoins', {
   skip: noMount,
 }, async () => {
   const config = [`picket.journal.segmentBytes=${SEGMENT_BYTES}`];
@@ -225,7 +225,7 @@ test('one full disk of three: the others go on, and the peer comes back', {
   }
 });
 
-/** Writes through the other peers until `sid` has ended, and once more. */
+/** Writes through the other servers until `sid` has exited, and then once more. */
 async function fillUp(ensemble: PicketEnsemble, sid: number): Promise<void> {
   const others = [1, 2, 3].filter((it) => it !== sid);
   const client = await clientOf(ensemble, others);

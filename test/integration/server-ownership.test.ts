@@ -1,4 +1,4 @@
-/** The remedies for denied access to the data directories, run as they are printed. */
+/** Runs the printed remedies for permission errors in the data directories. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -53,14 +53,14 @@ describe('a service user', { skip: process.getuid?.() !== 0 && 'needs root' }, (
     await followRemedy();
   });
 
-  it('starts after one chown when root has made two directories with odd names', async () => {
+  it('starts after one chown when root has created two directories with odd names', async () => {
     const dataLogDir = path.join(home.dir, "the pi's log");
     home.configure(port, [NO_ADMIN, `dataLogDir=${dataLogDir}`], path.join(home.dir, 'my data'));
     await (await home.serve()).stop('SIGKILL');
     await followRemedy();
   });
 
-  it("is not told to take a shared directory or another service's", async () => {
+  it("is not advised to chown a shared directory or another service's", async () => {
     await (await home.serve()).stop('SIGTERM');
     const other = path.join(home.dataDir, 'dpkg');
     fs.mkdirSync(other);

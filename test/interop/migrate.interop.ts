@@ -1,6 +1,6 @@
 /**
- * Data directories from Apache's servers to Picket's peers and back: what a client reads is the
- * same before and after, and a client that was connected all the time keeps its session.
+ * Migrates data directories from ZooKeeper to Picket and back. Clients read the same data before
+ * and after, and a client that stays open keeps its session.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -20,7 +20,7 @@ import { interopTest, withEnsemble } from './harness.ts';
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const SECRET = { perms: 31, id: { scheme: 'auth', id: '' } };
-/** Sessions of up to 40 s outlast a change of servers. */
+/** Allows sessions of up to 40 s, which outlast the migration. */
 const TICK_MS = 2000;
 const SESSION_MS = 40_000;
 const TTL = '-Dzookeeper.extendedTypesEnabled=true';
@@ -34,7 +34,7 @@ function dataOf(ensemble: Ensemble, sid: number): string {
   return path.join(ensemble.server(sid).dir, 'data');
 }
 
-/** Ends every server and takes its data away, but for `myid`. */
+/** Stops every server and deletes its data, except for `myid`. */
 async function emptied(ensemble: Ensemble): Promise<void> {
   for (const { sid } of ensemble.servers) {
     await ensemble.kill(sid);
@@ -44,7 +44,7 @@ async function emptied(ensemble: Ensemble): Promise<void> {
   }
 }
 
-/** One of each kind, with versions and counters that differ. */
+/** Creates one znode of each kind, with varied versions and counters. */
 async function fill(client: ZooKeeperClient): Promise<void> {
   await client.addAuth('digest', 'picket:secret');
   await client.create('/app', 'a');
@@ -64,7 +64,7 @@ async function fill(client: ZooKeeperClient): Promise<void> {
   await client.create('/here', 'as long as the session', { flags: CreateMode.ephemeral });
 }
 
-/** Reads the tree with a client of its own, so that a server's answer is its own. */
+/** Reads the tree through a client connected only to server `sid`. */
 async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
   const client = await clientOf(ensemble, [sid]);
   try {
@@ -78,11 +78,11 @@ async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
 interface Move {
   readonly from: Ensemble;
   readonly to: Ensemble;
-  /** `picket import` or `picket export` from the one's data to the other's. */
+  /** Runs `picket import` or `picket export` between the two data directories. */
   readonly copy: (from: string, to: string) => Promise<unknown>;
 }
 
-/** A client is connected to `from`, its servers end, `to` starts from their data. */
+/** Connects a client to `from`, stops its servers, and starts `to` from their data. */
 async function move({ from, to, copy }: Move): Promise<void> {
   await emptied(to);
   const resident = new ZooKeeperClient({
@@ -102,13 +102,13 @@ async function move({ from, to, copy }: Move): Promise<void> {
     for (const { sid } of to.servers) await copy(dataOf(from, source), dataOf(to, sid));
     for (const { sid } of to.servers) await to.restart(sid, false);
     await to.serving();
-    // The ephemeral is the session's, and the session is the one from before.
+    // The session survived and still owns its ephemeral.
     assert.deepEqual(await resident.getEphemerals(), ['/here']);
     for (const { sid } of to.servers) assert.deepEqual(await treeOf(to, sid), before);
     const next = await resident.create('/app/item-', '', {
       flags: CreateMode.persistentSequential,
     });
-    assert.equal(next, '/app/item-0000000021', 'the counter of the parent goes on');
+    assert.equal(next, '/app/item-0000000021', 'the parent counter continues');
   } finally {
     await resident.close();
   }
@@ -143,7 +143,7 @@ for (const count of [1, 3]) {
           to,
           copy: (source, target) => picket('export', source, '--to', target),
         });
-        // Apache compares the digest of the snapshot when it loads it, and that of each write.
+        // ZooKeeper checks the snapshot's digest when loading it, and the digest of each write.
         for (const { sid, clientPort } of to.servers) {
           const metrics = parseMntr(await fourLetter(clientPort, 'mntr'));
           assert.equal(metrics.get('zk_digest_mismatches_count'), '0');
@@ -154,7 +154,7 @@ for (const count of [1, 3]) {
   );
 }
 
-/** Fills a server, restarts it so that there is a snapshot of what it has, and adds to that. */
+/** Fills a server, restarts it to force a snapshot, and writes more. */
 async function restoredFrom(
   jvmFlags: readonly string[],
 ): Promise<{ restored: RestoredTree; digest: string }> {
@@ -167,7 +167,7 @@ async function restoredFrom(
       await server.restart(1);
       await client.create('/later', '');
     } finally {
-      // An open one would keep this file from ending.
+      // An open client would keep the test process from exiting.
       await client.close();
     }
     const dataDir = dataOf(server, 1);
@@ -176,7 +176,7 @@ async function restoredFrom(
     const restored = await restoreApacheTree(options);
     assert.deepEqual(restored.warnings, []);
     assert.ok(restored.tree.get('/later') !== undefined);
-    assert.equal(restored.tree.get('/here'), undefined, 'went with its session');
+    assert.equal(restored.tree.get('/here'), undefined, 'deleted with its session');
     return { restored, digest: restored.tree.digest.text };
   } finally {
     await server.stop();
@@ -184,7 +184,7 @@ async function restoredFrom(
 }
 
 for (const method of ['gz', 'snappy']) {
-  interopTest(`import: snapshots compressed by ${method}`, ['zookeeper'], async () => {
+  interopTest(`import: snapshots compressed with ${method}`, ['zookeeper'], async () => {
     const flags = [`-Dzookeeper.snapshot.compression.method=${method}`];
     const { restored } = await restoredFrom(flags);
     assert.ok(restored.snapshot?.endsWith(`.${method}`), `${restored.snapshot}`);
@@ -198,7 +198,7 @@ interopTest('import: files as before 3.6, without digests', ['zookeeper'], async
   assert.equal(restored.digestsMatched, 0);
 });
 
-interopTest('import: an epoch in which nobody wrote, and a lost log', ['zookeeper'], async () => {
+interopTest('import: an epoch without writes, and a lost log', ['zookeeper'], async () => {
   const server = await startApache(3);
   try {
     const client = await clientOf(server, [1]);
@@ -214,7 +214,7 @@ interopTest('import: an epoch in which nobody wrote, and a lost log', ['zookeepe
       const options = { dataDir, mustMatchDigests: true, onProgress: () => {} };
       const { tree, currentEpoch } = await restoreApacheTree(options);
       assert.ok(currentEpoch > epochOf(tree.lastZxid), `server ${sid}`);
-      // As if a log of the new epoch had been made, and lost, a while after the epoch began.
+      // Simulate a log of the new epoch that was created later and then lost.
       const later = new Date(Date.now() + 5000);
       fs.utimesSync(path.join(dataDir, 'version-2'), later, later);
       await assert.rejects(restoreApacheTree(options), ApacheDataMissingError);
@@ -244,8 +244,8 @@ interopTest(
       assert.ok(snapshots.length > 5, `${snapshots.length} snapshots`);
       const byAge = snapshots.sort((a, b) => zxidIn(b) - zxidIn(a));
       const digests = new Set<string>();
-      // Each snapshot is fuzzy in its own way, and its log leads to the same tree; so does all of
-      // the log without one.
+      // Each fuzzy snapshot plus its log must give the same tree, and so must the complete log
+      // alone.
       for (const name of [...byAge, null]) {
         const options = { dataDir, mustMatchDigests: true, onProgress: () => {} };
         const { tree, snapshot } = await restoreApacheTree(options);
@@ -264,7 +264,7 @@ function zxidIn(name: string): number {
   return Number.parseInt(name.split('.')[1] ?? '', 16);
 }
 
-/** Creates, changes and deletes, each in a place that others change as well. */
+/** Creates, updates or deletes a znode, overlapping with concurrent calls. */
 async function change(client: ZooKeeperClient, round: number, i: number): Promise<unknown> {
   const child = (of: number, n: number): string => `/p${n % 7}/c${of}-${n}`;
   if (round === 0) return await client.create(`/p${i}`, '');

@@ -1,9 +1,9 @@
 /**
- * The entry to what `picket log` does: the files of a peer come in, records, verdicts and figures
- * go out. Never is a file locked or written, because the peer may run meanwhile.
+ * `picket log` inspects a server's files. It never locks or writes a file, because the server may
+ * be running.
  *
- * `picket log dump` prints every record of a journal, a snapshot, or a file of ZooKeeper's, in
- * order. A record that a running peer is writing may be cut off.
+ * `picket log dump` prints every record of a journal, a snapshot or a ZooKeeper file, in order. A
+ * record that a running server is still writing may be incomplete.
  */
 import path from 'node:path';
 import { isApacheLog, isApacheSnapshot } from '../../apache/files.ts';
@@ -43,15 +43,15 @@ export async function dumpFile(file: string, emit: Emit): Promise<void> {
   if (isApacheSnapshot(name)) await readApacheSnapshot(file, sinkFor(name, emit));
 }
 
-/** Whether `dumpFile` knows files of this name. */
+/** Whether `dumpFile` supports files with this name. */
 export function isDumpable(name: string): boolean {
   const isOurs = segmentSeq(name) !== null || snapshotZxid(name) !== null;
   return isOurs || isApacheLog(name) || isApacheSnapshot(name);
 }
 
 /**
- * The segments in order, each up to the end that the next one states. Segments that a running peer
- * takes away meanwhile are named, so that the gap is visible.
+ * Dumps the segments in order, each up to the end recorded in the next one. Segments that a running
+ * server purges in the meantime are listed, so that the gap is visible.
  */
 export function dumpJournal(directory: string, emit: Emit): void {
   for (const { seq, segment, seal } of readSegments(new OsDisk(), directory)) {

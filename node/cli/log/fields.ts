@@ -1,6 +1,4 @@
-/**
- * The contents of a record as named fields: one line of text for a person, one object for a script.
- */
+/** Formats a record as named fields, printed as a line of text or a JSON object. */
 import { isUtf8 } from 'node:buffer';
 import { escaped } from '../../core/printable.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -18,9 +16,9 @@ export interface Fields {
 }
 
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
-/** The most characters of a value in a line of text. */
+/** Maximum length of a value in text output. */
 const TEXT_MAX = 80;
-/** A spreadsheet that cuts a line at blanks, commas or semicolons would run this as a formula. */
+/** A spreadsheet that splits at spaces, commas or semicolons would run this as a formula. */
 const FORMULA_START = /(?<=[ ,;])[=+@-](?=[^,;]*[(|])/g;
 
 export function recordFields(record: JournalRecord): Fields {
@@ -38,7 +36,7 @@ export function recordFields(record: JournalRecord): Fields {
   }
 }
 
-/** The fields of a transaction in a log, Picket's or ZooKeeper's. Throws JuteError. */
+/** The fields of a Picket or ZooKeeper transaction. Throws JuteError. */
 export function txnFields(bytes: Uint8Array): Fields {
   const { header, txn } = decodeTxn(bytes);
   const head = headerFields(header);
@@ -64,7 +62,7 @@ export function znodeFields(node: ZnodeRecord): Fields {
   };
 }
 
-/** `type name=value …`; long values are cut. */
+/** `type name=value …`, with long values truncated. */
 export function lineOf({ type, ...fields }: Fields): string {
   const words = Object.entries(fields).map(([name, value]) => `${name}=${shown(value)}`);
   return [type, ...words].join(' ');
@@ -94,7 +92,7 @@ function opFields(txn: SingleTxn): Fields {
   return fields;
 }
 
-/** Data as text when they are UTF-8, else as base64 under another name. */
+/** Valid UTF-8 is returned as `data`, anything else as `base64`. */
 function dataFields(data: Uint8Array | null): Fields {
   if (data === null) return { data: null };
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
@@ -102,7 +100,7 @@ function dataFields(data: Uint8Array | null): Fields {
   return { bytes: data.length, ...content };
 }
 
-/** A wrong clock may have written a time that no date can show. */
+/** A faulty clock may have written a timestamp outside the range of Date. */
 function timeText(timeMs: number): string {
   const date = new Date(timeMs);
   return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString();

@@ -1,6 +1,6 @@
 /**
- * `picket log`: prints what the files of a peer hold, whether they are whole, and how much they
- * wear the card. It only reads, so the peer may run meanwhile; the command then says so.
+ * `picket log`: dumps and verifies a server's files and estimates flash wear. It only reads, so the
+ * server may be running; the command prints a note in that case.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -26,16 +26,16 @@ import { journalCost, wearLines } from './wear.ts';
 export interface LogOptions {
   readonly json?: boolean;
   readonly logDir?: string;
-  /** Of `dump`: only transactions with a higher zxid are printed. */
+  /** For `dump`: print only transactions with a higher zxid. */
   readonly after?: number;
 }
 
-/** Verifying gives up after this time when a running peer changes its files too fast. */
+/** `verify` gives up after this time if a running server keeps changing its files. */
 const PATIENCE_MS = 60_000;
 
 const TOO_BUSY =
-  'the peer uses its files again faster than they can be read, so nobody can say whether they ' +
-  'are whole. Try again when it writes less';
+  'cannot verify the files: the server recycles them faster than they can be read. Try again ' +
+  'when the write load is lower';
 
 /** Resolves to the exit code, as do the next two functions. */
 export function runDump(target: string, options: LogOptions): Promise<number> {
@@ -87,7 +87,7 @@ export function runVerify(target: string, options: LogOptions): Promise<number> 
   });
 }
 
-/** `target` is a zoo.cfg, which may state the rated life of the card, or a dataDir. */
+/** `target` is a dataDir, or a zoo.cfg, which may set the card's endurance rating. */
 export function runWear(target: string, options: LogOptions): Promise<number> {
   return runTool(new Progress(), async () => {
     const isConfig = fs.statSync(target, { throwIfNoEntry: false })?.isFile() === true;
@@ -103,18 +103,21 @@ export function runWear(target: string, options: LogOptions): Promise<number> {
   });
 }
 
-/** `owner` is a result of `lockOwner`. */
+/** `owner` is the result of `lockOwner`. */
 function noteOwner(owner: number | null | undefined): void {
   if (owner === undefined) return;
-  const who = owner === null ? 'a process of another container or board' : `process ${owner}`;
-  process.stderr.write(`${who} uses this directory: what it is writing may look torn\n`);
+  const who =
+    owner === null ? 'a process in another container or on another board' : `process ${owner}`;
+  process.stderr.write(`${who} is using this directory: a write in progress may look torn\n`);
 }
 
 function* linesOf({ files, state, canStart, problem }: DataReport): Generator<string> {
   for (const report of files) yield fileLine(report);
   if (problem !== null) yield `damaged: ${problem}`;
-  else if (state === 'damaged' && canStart) yield 'a snapshot is damaged; a peer starts without it';
-  else if (state === 'torn') yield 'whole, but for an unacknowledged write that a crash cut off';
+  else if (state === 'damaged' && canStart)
+    yield 'a snapshot is damaged; the server can start without it';
+  else if (state === 'torn')
+    yield 'whole, except for an unacknowledged write that a crash interrupted';
   else yield 'whole';
 }
 
@@ -127,13 +130,13 @@ function isFile(target: string): boolean {
   const stat = fs.statSync(target, { throwIfNoEntry: false });
   if (stat === undefined) throw new NotPicketDataError(`${target} does not exist`, NAME_ONE);
   if (stat.isFile() && !isDumpable(path.basename(target))) {
-    throw new NotPicketDataError(`${target} has no name that Picket or ZooKeeper gives`, NAME_ONE);
+    throw new NotPicketDataError(`${target} is not a Picket or ZooKeeper file name`, NAME_ONE);
   }
   return stat.isFile();
 }
 
 const NAME_ONE =
-  "Name a peer's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
+  "Specify a server's dataDir, or a file: *.seg, *.snap, or ZooKeeper's log.* or snapshot.*";
 
 function directoriesOf(
   dataDir: string,
@@ -148,11 +151,14 @@ function directoriesOf(
     logDir === undefined &&
     fs.existsSync(journalDirectoryOf({ dataDir: above, dataLogDir: above }))
   ) {
-    throw new NotPicketDataError(`${dataDir} is no dataDir`, `Name the folder above it: ${above}`);
+    throw new NotPicketDataError(
+      `${dataDir} is not a dataDir`,
+      `Specify its parent directory: ${above}`,
+    );
   }
   throw new NotPicketDataError(
     `${journal} does not exist`,
-    "Name the peer's dataDir, and with --log-dir its dataLogDir where that is another one",
+    "Specify the server's dataDir, and add --log-dir if it has a separate dataLogDir",
   );
 }
 
@@ -163,9 +169,9 @@ function refuseApacheDirectory(directory: string): void {
     const name = names.find((it) => isApacheLog(it) || isApacheSnapshot(it));
     if (name === undefined) continue;
     throw new NotPicketDataError(
-      `${directory} holds the files of Apache ZooKeeper, not a journal of Picket`,
-      `Name one of them, as in: picket log verify ${quoted(path.join(folder, name))}. This reads ` +
-        `all of them and changes none: picket import ${quoted(home)} --to NEW-DIRECTORY`,
+      `${directory} contains Apache ZooKeeper files, not a Picket journal`,
+      `Specify one file, as in: picket log verify ${quoted(path.join(folder, name))}. To check ` +
+        `all of them without changing any: picket import ${quoted(home)} --to NEW-DIRECTORY`,
     );
   }
 }

@@ -1,12 +1,12 @@
 /**
- * The verdict of `picket log verify` on a peer that may run. A running peer removes files and uses
- * them again while they are read, which may look like damage, but never twice the same. So only
- * damage that two readings in a row agree on is reported.
+ * Repeats `picket log verify` until its result is stable. A running server deletes and recycles
+ * files while they are being read. That can look like damage, but never the same damage twice, so
+ * damage is reported only when two consecutive passes agree.
  */
 import { errorCode } from '../../core/system-error.ts';
 import type { DataReport } from './verify.ts';
 
-/** Null when `isLate` returns true before two readings have agreed. */
+/** Returns null if `isLate` returns true before two passes agree. */
 export function settledReport(read: () => DataReport, isLate: () => boolean): DataReport | null {
   let before = '';
   do {

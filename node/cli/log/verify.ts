@@ -1,7 +1,7 @@
 /**
- * `picket log verify`: reads every byte as a starting peer does, and reports for each file whether
- * it is whole, torn or damaged. Torn means that a crash interrupted a write: no client was told
- * that it was stored, and the peer drops it by itself.
+ * `picket log verify`: reads every byte as a starting server does, and reports each file as whole,
+ * torn or damaged. Torn means that a crash interrupted a write. That write was never acknowledged,
+ * and the server discards it automatically.
  */
 import path from 'node:path';
 import { ApacheDataDamagedError, NotApacheDataError } from '../../apache/errors.ts';
@@ -51,7 +51,7 @@ export interface FileReport extends Fields {
 export interface DataReport {
   readonly files: readonly FileReport[];
   readonly state: FileState;
-  /** Whether a peer can start from these data: it can do so without a damaged snapshot. */
+  /** Whether a server can start from this data. A damaged snapshot need not prevent that. */
   readonly canStart: boolean;
   readonly problem: string | null;
 }
@@ -85,14 +85,14 @@ export function verifyData(directories: PicketDirectories): DataReport {
       expectNoSnapshot(disk, journal, snapshots);
       expectJournal(journal, snapshots);
     }
-    // A missing snapshot has no file with a state of its own.
+    // A missing snapshot has no entry in `files`.
     else if (reading.history.damagedSnapshots.length > 0) states.add('damaged');
   });
   const state = problem !== null || states.has('damaged') ? 'damaged' : worstOf(states);
   return { files, state, canStart: problem === null, problem };
 }
 
-/** Judges a file with a name that `isDumpable` accepts. */
+/** Verifies a file whose name `isDumpable` accepts. */
 export async function verifyFile(file: string): Promise<FileReport> {
   const name = path.basename(file);
   const zxid = snapshotZxid(name);
@@ -112,16 +112,14 @@ export async function verifyFile(file: string): Promise<FileReport> {
   return { file, state: 'whole', znodes, sessions };
 }
 
-/**
- * Drops the transactions once they are checked, because they may take as much memory as the tree.
- */
+/** Discards transactions after checking them, because they may need as much memory as the tree. */
 const FORGET: CommittedSink = { begin() {}, apply() {} };
 
 function worstOf(states: ReadonlySet<FileState>): FileState {
   return states.has('torn') ? 'torn' : 'whole';
 }
 
-/** The end of each segment, where the next one states it. */
+/** The end of each segment, as recorded in the next one. */
 function sealsOf(journal: string): ReadonlyMap<number, Seal> {
   let seals: ReadonlyMap<number, Seal> = new Map();
   problemOf(() => {
@@ -180,7 +178,7 @@ function judged<T>(file: string, report: () => T): T | FileReport {
   }
 }
 
-/** Errors that are not damage are thrown again. */
+/** Rethrows errors other than damage. */
 function damaged(file: string, error: unknown): FileReport {
   return { file, state: 'damaged', problem: damageOf(error).problem };
 }

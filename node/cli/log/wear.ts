@@ -1,6 +1,6 @@
 /**
- * `picket log wear`: how much was written to the medium of a journal, how long it will last, and
- * how much of that the transactions in the journal have cost.
+ * `picket log wear`: reports the bytes written to the journal's disk, its estimated remaining life,
+ * and the write cost of the transactions in the journal.
  */
 
 import type { FlashDevice } from '../../../firmware-host/signals/flash-device.ts';
@@ -15,7 +15,7 @@ import { RecordType } from '../../log/journal/record.ts';
 import { scanSegment } from '../../log/journal/segment-reader.ts';
 import { OsDisk } from '../../log/os-disk.ts';
 
-/** The contents of the existing segments; snapshots are not included. */
+/** Totals over the existing segments, excluding snapshots. */
 export interface JournalCost {
   readonly txns: number;
   readonly txnBytes: number;
@@ -48,7 +48,7 @@ export function journalCost(directory: string): JournalCost {
 
 export function* wearLines({ device, estimate, journal }: WearReport): Generator<string> {
   if (device === null || estimate === null) {
-    yield 'device    not known: the kernel counts no writes for this file system';
+    yield 'device    unknown: the kernel has no write counters for this file system';
   } else yield* deviceLines(device, estimate);
   const { txns, txnBytes, flushes, journalBytes } = journal;
   if (txns === 0) yield 'journal   no transactions yet';
@@ -56,20 +56,20 @@ export function* wearLines({ device, estimate, journal }: WearReport): Generator
     const bytes = bytesText(journalBytes / txns);
     const amplification = (journalBytes / txnBytes).toFixed(1);
     yield `journal   ${txns} transactions in ${flushes} flushes: ${bytes} and ` +
-      `${(flushes / txns).toFixed(2)} flushes each, ${amplification} times what they hold`;
+      `${(flushes / txns).toFixed(2)} flushes each, ${amplification} times their payload`;
   }
 }
 
 function* deviceLines(device: FlashDevice, estimate: WearEstimate): Generator<string> {
   const { ratedBytes, isRatingAssumed, writtenBytes, bytesPerDay, daysLeft } = estimate;
-  const kind = device.isCard ? 'card' : 'no card';
+  const kind = device.isCard ? 'card' : 'not an SD card';
   yield `device    ${device.name}, ${kind}, ${bytesText(device.sizeBytes)}`;
   const perDay = bytesPerDay === null ? '' : `, ${bytesText(bytesPerDay)} a day`;
-  yield `written   ${bytesText(device.writtenBytes)} since the board was started${perDay}`;
+  yield `written   ${bytesText(device.writtenBytes)} since boot${perDay}`;
   yield `lifetime  ${bytesText(writtenBytes)} or more`;
-  if (device.usedPercent !== null) yield `it says   up to ${device.usedPercent} % used`;
+  if (device.usedPercent !== null) yield `reported  up to ${device.usedPercent} % used`;
   if (ratedBytes === null) {
-    yield 'rating    not known: set picket.flash.ratedTerabytes to what the maker says';
+    yield "rating    unknown: set picket.flash.ratedTerabytes to the manufacturer's rating";
     return;
   }
   const origin = isRatingAssumed
@@ -77,6 +77,6 @@ function* deviceLines(device: FlashDevice, estimate: WearEstimate): Generator<st
     : '';
   yield `rating    ${bytesText(ratedBytes)}${origin}`;
   yield daysLeft === null
-    ? 'left      known when the board has been up for an hour'
-    : `left      ${daysText(daysLeft)} at this rate, at best: a card writes more than it is told`;
+    ? 'left      unknown until the board has been up for an hour'
+    : `left      ${daysText(daysLeft)} at this rate, at best: a card amplifies writes internally`;
 }

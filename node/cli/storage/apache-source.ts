@@ -1,6 +1,6 @@
 /**
- * Finds the data of an Apache server, by its zoo.cfg or by directories that a person names, and
- * suggests other places when some are missing.
+ * Locates a ZooKeeper server's data from its zoo.cfg or from directories on the command line, and
+ * suggests other locations when files are missing.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { directoriesIn, isFile, type NamedDirectories } from './config-directori
 
 export interface ApacheSource {
   readonly dataDir: string;
-  /** Undefined when the place of the log is not known. */
+  /** Undefined if the log directory is unknown. */
   readonly dataLogDir: string | undefined;
 }
 
@@ -28,16 +28,17 @@ export function apacheSourceOf(place: string, logDir: string | undefined): Apach
   const places = [found, ...others].map((it) => it?.dataDir).join(' and ');
   const message =
     found === undefined
-      ? `is relative to where the server was started, and holds no ${VERSION_DIRECTORY} below ` +
-        `${basesOf(file).join(', ')}; name the directory in place of the file`
-      : `is relative to where the server was started: ${places} hold data; name one of them`;
+      ? `is relative to the server's working directory, and no ${VERSION_DIRECTORY} was found ` +
+        `from ${basesOf(file).join(', ')}; specify the directory instead of this file`
+      : `is relative to the server's working directory, and ${places} contain data; specify ` +
+        'one of them';
   const value = named.dataDir;
   throw new ConfigError([{ file, line: undefined, key: 'dataDir', value, message }]);
 }
 
 /**
- * Directories in which the server may have been started, which is not recorded. `conf` usually is
- * beside `bin` and `data`.
+ * Candidates for the server's working directory, which is not recorded. `conf` is usually next to
+ * `bin` and `data`.
  */
 function basesOf(file: string): string[] {
   const beside = path.dirname(file);
@@ -45,8 +46,8 @@ function basesOf(file: string): string[] {
 }
 
 /**
- * The directories as absolute paths; several when a relative dataDir leads to data from more than
- * one base.
+ * Resolves the directories to absolute paths. Returns several results if a relative dataDir
+ * contains data under more than one base.
  */
 function resolvedFrom(
   file: string,
@@ -64,7 +65,7 @@ function resolvedFrom(
   );
 }
 
-/** The places of zoo.cfg in Debian, ZooKeeper's own archive, its image and the BSDs. */
+/** Default zoo.cfg paths of Debian, the ZooKeeper tarball, its container image and the BSDs. */
 const USUAL_CONFIGS = [
   '/etc/zookeeper/conf/zoo.cfg',
   '/etc/zookeeper/zoo.cfg',
@@ -75,18 +76,18 @@ const USUAL_CONFIGS = [
 
 const HINTS_MAX = 3;
 
-/** The same error, with places where the missing files may be. Nothing is read from there. */
+/** Adds possible locations of the missing files to the error. The files there are not read. */
 export function withWhereabouts(
   error: ApacheDataMissingError,
   { dataDir }: ApacheSource,
 ): ApacheDataMissingError {
   const configs = configsOf(dataDir);
-  const hints = configs.map((it) => `${it.file} says that the log is in ${it.dataLogDir}`);
+  const hints = configs.map((it) => `${it.file} sets dataLogDir to ${it.dataLogDir}`);
   const isWanted = error.missing === 'log' ? isApacheLog : isApacheSnapshot;
   for (const directory of neighboursOf(dataDir)) {
     const isSaid = configs.some((it) => it.dataLogDir === directory);
     if (isSaid || !filesOf(directory).some(isWanted)) continue;
-    hints.push(`${directory} holds a ${error.missing}`);
+    hints.push(`${directory} contains a ${error.missing}`);
   }
   if (hints.length === 0) return error;
   const { missing, problem, remedy } = error;
@@ -95,9 +96,9 @@ export function withWhereabouts(
 }
 
 /**
- * Throws ApacheDataMissingError where a zoo.cfg names this dataDir and a dataLogDir elsewhere, in
- * which a log begins behind `lastZxid`. Needed when only a directory was named, because its files
- * do not show such a log.
+ * Throws ApacheDataMissingError if a zoo.cfg pairs this dataDir with a separate dataLogDir that has
+ * a log starting after `lastZxid`. This check is needed when only a directory was specified,
+ * because its files do not reveal such a log.
  */
 export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
   for (const { file, dataLogDir } of configsOf(dataDir)) {
@@ -107,9 +108,9 @@ export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
     if (later === undefined) continue;
     throw new ApacheDataMissingError(
       'log',
-      `${file} says that the log of this server is in ${dataLogDir}, and ${later} there is later ` +
-        'than everything here',
-      'Import that zoo.cfg, or name the directory with --log-dir',
+      `${file} sets this server's dataLogDir to ${dataLogDir}, where ${later} is newer than ` +
+        'all data here',
+      'Import that zoo.cfg, or specify the directory with --log-dir',
     );
   }
 }
@@ -119,7 +120,7 @@ interface Config {
   readonly dataLogDir: string;
 }
 
-/** Every zoo.cfg near `dataDir`, or in a usual place, that names `dataDir` and a log elsewhere. */
+/** Finds each zoo.cfg near `dataDir` or at a default path that pairs it with a separate log. */
 function configsOf(dataDir: string): Config[] {
   const home = realPath(dataDir);
   const near = [home, path.dirname(home)].flatMap((directory) =>
@@ -134,7 +135,7 @@ function configsOf(dataDir: string): Config[] {
         if (realPath(named.dataDir) === home && isOther) found.push({ file, ...named });
       }
     } catch {
-      // The file is no configuration, or this user may not read it: it gives no hint.
+      // Skip files that are unreadable or are not configurations.
     }
   }
   return found;
@@ -148,7 +149,7 @@ function realPath(name: string): string {
   }
 }
 
-/** The directories in and beside `dataDir`. */
+/** The subdirectories and siblings of `dataDir`. */
 function neighboursOf(dataDir: string): string[] {
   const home = realPath(dataDir);
   return [home, path.dirname(home)]
@@ -156,7 +157,7 @@ function neighboursOf(dataDir: string): string[] {
     .filter((directory) => directory !== home && path.basename(directory) !== VERSION_DIRECTORY);
 }
 
-/** The files of ZooKeeper in `directory`. */
+/** The ZooKeeper files in `directory`. */
 function filesOf(directory: string): string[] {
   return listed(path.join(directory, VERSION_DIRECTORY));
 }

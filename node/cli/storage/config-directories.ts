@@ -1,6 +1,6 @@
 /**
- * The directories that a zoo.cfg names, ZooKeeper's or a peer's. All other keys are ignored: a file
- * with errors that would stop a server still names its directories.
+ * Reads the directories from a ZooKeeper or Picket zoo.cfg. All other keys are ignored, so this
+ * also works on a file that a server would reject.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,10 +10,10 @@ import { decodeWritten } from '../../config/written-text.ts';
 import { explainDirectoryError } from '../../log/errors.ts';
 import type { PicketDirectories } from './picket-data.ts';
 
-/** A longer file is no configuration, but perhaps a log. */
+/** A larger file is not a configuration; it may be a log. */
 const CONFIG_BYTES_MAX = 1024 * 1024;
 
-/** The directories as they are written in the file. */
+/** The directories as written in the file. */
 export interface NamedDirectories {
   readonly dataDir: string;
   readonly dataLogDir: string | undefined;
@@ -32,11 +32,11 @@ export function directoriesIn(file: string): NamedDirectories {
   const values = valuesIn(file);
   const dataDir = values.get('dataDir') ?? '';
   if (dataDir !== '') return { dataDir, dataLogDir: values.get('dataLogDir') || undefined };
-  const message = 'is not set; name the zoo.cfg of the server, or the directory of its data';
+  const message = "is not set; specify the server's zoo.cfg or its data directory";
   throw new ConfigError([{ ...NOWHERE, file, key: 'dataDir', message }]);
 }
 
-/** Whether `place` is the zoo.cfg of an ensemble, and neither a standalone one nor a directory. */
+/** Whether `place` is an ensemble's zoo.cfg, as opposed to a standalone one or a directory. */
 export function listsServers(place: string): boolean {
   const keys = isFile(place) ? [...valuesIn(place).keys()] : [];
   const servers = keys.filter((key) => key.startsWith('server.'));
@@ -49,17 +49,18 @@ function valuesIn(file: string): Map<string, string> {
   return new Map(entries.map(({ key, value }) => [key, value]));
 }
 
-/** The place of a problem that is in no line of the file. */
+/** Location of a problem that concerns the whole file. */
 const NOWHERE = { line: undefined, key: 'file', value: undefined };
 
 /**
- * The directories of a peer or, for an export, of a server. `place` is its zoo.cfg or its dataDir.
+ * The directories of a Picket server, or of the target of an export. `place` is a zoo.cfg or a
+ * dataDir.
  */
 export function picketDirectoriesOf(place: string, logDir: string | undefined): PicketDirectories {
   const isConfig = isFile(place);
-  // Otherwise the data would go into a new directory with that name.
+  // Otherwise the data would be written to a new directory with that name.
   if (!isConfig && place.endsWith('.cfg') && !fs.existsSync(place)) {
-    const message = 'does not exist; name an existing zoo.cfg, or a directory';
+    const message = 'does not exist; specify an existing zoo.cfg or a directory';
     throw new ConfigError([{ ...NOWHERE, file: place, message }]);
   }
   const named = isConfig ? directoriesIn(place) : { dataDir: place, dataLogDir: undefined };

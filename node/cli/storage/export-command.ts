@@ -1,6 +1,6 @@
 /**
- * `picket export SOURCE --to PLACE`: writes the tree of a stopped Picket peer as a data directory
- * that Apache ZooKeeper starts from.
+ * `picket export SOURCE --to PLACE`: writes the tree of a stopped Picket server as an Apache
+ * ZooKeeper data directory.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -25,7 +25,7 @@ export interface ExportOptions {
   readonly logDir?: string;
 }
 
-/** `place` is the peer's zoo.cfg or its dataDir. Resolves to the exit code. */
+/** `place` is the server's zoo.cfg or dataDir. Resolves to the exit code. */
 export function runExport(place: string, options: ExportOptions): Promise<number> {
   const progress = new Progress();
   return runTool(progress, async () => {
@@ -85,7 +85,7 @@ async function write(
   }
 }
 
-/** The expected size of the file: paths and data, and the fields between them. */
+/** Estimates the file size from paths, data and per-znode overhead. */
 function estimatedBytes(tree: DataTree): number {
   return tree.approximateDataSize + 76 * tree.nodeCount;
 }
@@ -99,8 +99,8 @@ function report(tree: DataTree, epoch: number, target: string): string {
     `wrote     ${target}; read back and compared`,
     '',
     'A standalone server can start now. For an ensemble, copy the directory to every server, each',
-    'with its own myid, before the first one starts. Take the peer with the highest epoch, and',
-    'among those the highest zxid: it alone has all that was acknowledged.',
+    'with its own myid, before starting any. Export from the server with the highest epoch and,',
+    'among those, the highest zxid: only that server is sure to have all acknowledged writes.',
   ];
   const withTtl = [...tree.transientNodes()].filter(
     ({ ephemeralOwner }) => ownerKind(ephemeralOwner) === 'ttl',
@@ -108,7 +108,7 @@ function report(tree: DataTree, epoch: number, target: string): string {
   if (withTtl > 0) {
     lines.push(
       `There are ${withTtl} TTL znodes: without -Dzookeeper.extendedTypesEnabled=true ZooKeeper`,
-      'takes them for ephemerals without a session and deletes them when it starts.',
+      'treats them as ephemerals without a session and deletes them at startup.',
     );
   }
   return lines.join('\n');

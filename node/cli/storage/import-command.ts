@@ -1,6 +1,6 @@
 /**
- * `picket import SOURCE --to PLACE`: turns the data of an Apache ZooKeeper server, or a backup from
- * the AdminServer, into those of a Picket peer. The source is only read.
+ * `picket import SOURCE --to PLACE`: converts an Apache ZooKeeper data directory, or an AdminServer
+ * backup, into Picket data. The source is not modified.
  */
 
 import path from 'node:path';
@@ -43,7 +43,7 @@ export function runImport(place: string, options: ImportOptions): Promise<number
   return runTool(progress, async () => {
     const isBackup = isFile(place) && isBackupFile(place);
     if (options.to === undefined && (isBackup || !isFile(place))) {
-      process.stderr.write('--to is missing: only with a zoo.cfg as source may it be left out\n');
+      process.stderr.write('--to is required unless the source is a zoo.cfg\n');
       return ExitCode.invalidInvocation;
     }
     const reading: Reading = {
@@ -54,7 +54,7 @@ export function runImport(place: string, options: ImportOptions): Promise<number
       ? await restoreBackup(place, reading)
       : await restore(apacheSourceOf(place, options.logDir), options, reading);
     const directories = targetOf(place, options);
-    // A backup names no server, and a guess would make every board of an ensemble server 1.
+    // A backup has no server id, and a default would make every board of an ensemble server 1.
     const usual = isBackup && listsServers(options.to ?? '') ? null : (restored.sid ?? 1);
     const sid = sidOf(directories.dataDir, options.sid, usual);
     progress.clear();
@@ -90,36 +90,34 @@ async function restore(
   }
 }
 
-/**
- * Without --to, the peer will start with the server's zoo.cfg, so its data go into the directories
- * of that file.
- */
+/** Without --to, Picket will start with ZooKeeper's zoo.cfg, so use that file's directories. */
 function targetOf(place: string, { to, toLogDir, logDir }: ImportOptions): PicketDirectories {
   if (to !== undefined) return picketDirectoriesOf(to, toLogDir);
   const source = apacheSourceOf(place, logDir);
   return picketDirectoriesOf(source.dataDir, toLogDir ?? source.dataLogDir);
 }
 
-/** The sid in `myid` of the target counts. A string says what is wrong. */
+/** Returns the sid, or an error message. The target's `myid` takes precedence. */
 function sidOf(dataDir: string, asked: number | undefined, usual: number | null): number | string {
   const file = path.join(dataDir, 'myid');
   const sid = readMyId(file, readTextIfThere) ?? asked ?? usual;
   if (sid === null)
-    return `${file} is missing: give --sid N, with the N of this board's server line`;
+    return `${file} is missing: pass --sid N, where server.N is this board's line in zoo.cfg`;
   if (typeof sid === 'string') return sid;
-  if (sid > SID_MAX) return `the server has the id ${sid}: give the peer a --sid ${SID_RANGE}`;
+  if (sid > SID_MAX) return `the ZooKeeper server has id ${sid}: pass a --sid ${SID_RANGE}`;
   if (asked === undefined || asked === sid) return sid;
-  return `${file} says ${sid}: correct it, or leave --sid out`;
+  return `${file} contains ${sid}: correct it, or omit --sid`;
 }
 
 const AFTER_DIRECTORY = [
-  'A standalone peer can start now. For an ensemble, import the same directory on every board,',
-  'each with its own --sid, before the first peer starts. Take the directory of the server with',
-  'the highest epoch, and among those the highest zxid: it alone has all that was acknowledged.',
+  'A standalone server can start now. For an ensemble, import the same directory on every board,',
+  'each with its own --sid, before starting any. Import from the server with the highest ' +
+    'epoch and,',
+  'among those, the highest zxid: only that server is sure to have all acknowledged writes.',
 ];
 const AFTER_BACKUP = [
-  'A standalone peer can start now. For an ensemble, import the same file on every board, each',
-  'with its own --sid, before the first peer starts.',
+  'A standalone server can start now. For an ensemble, import the same file on every board, each',
+  'with its own --sid, before starting any.',
 ];
 
 function report(
@@ -150,8 +148,8 @@ function comparison(restored: RestoredTree, isBackup: boolean): string {
   const { tree, hasDifference, comparedUntil } = restored;
   const theirs = isBackup ? "the backup's" : "ZooKeeper's";
   if (comparedUntil === 0 && isBackup) return 'not compared: the backup has no digest';
-  if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (it does so since 3.6)';
-  if (hasDifference) return `not equal to ${theirs}, ignored as asked`;
+  if (comparedUntil === 0) return 'not compared: ZooKeeper wrote no digest (requires 3.6 or later)';
+  if (hasDifference) return `not equal to ${theirs}, ignored as requested`;
   if (comparedUntil === tree.lastZxid) return `equal to ${theirs}`;
   return `equal to ${theirs} until ${formatZxid(comparedUntil)}, its last digest`;
 }

@@ -1,7 +1,7 @@
 /**
- * `picket members FILE`: says with whom the peer of this configuration has to agree before it
- * serves, and forgets it for who has lost the others for good. Why peers remember that:
- * core/zab/membership-memory.ts.
+ * `picket members FILE`: shows the configured and the last known voters. `--forget` clears the last
+ * known voters, for when they are permanently lost. See core/zab/membership-memory.ts for why
+ * servers store them.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -23,8 +23,8 @@ export interface MembersOptions {
 }
 
 const COST = [
-  'Who forgets them may lose writes: all that only the missing servers had acknowledged. Those',
-  'must never start again with their data: empty their dataDir first, all but myid.',
+  'Forgetting voters loses any writes that only the missing servers had acknowledged.',
+  'Those servers must never start again with their old data: empty their dataDir, except for myid.',
 ];
 
 /** Resolves to the exit code. */
@@ -43,35 +43,37 @@ function remembered({ dataDir }: PeerConfig): readonly VoterList[] {
 
 function describe(config: PeerConfig, lists: readonly VoterList[]): string[] {
   const own = voterListOf(quorumVerifierOf(config));
-  const servers = config.servers.length === 0 ? 'no server lines: the peer is alone' : listed(own);
-  const last = lists.length === 0 ? 'nobody yet' : lists.map(listed).join(', and before with ');
+  const servers = config.servers.length === 0 ? 'no server lines: standalone' : listed(own);
+  const last =
+    lists.length === 0 ? 'no voters yet' : lists.map(listed).join(', and before that with ');
   const head = [`zoo.cfg has    ${servers}`, `last served    with ${last}`];
   if (lists.every((list) => list === own))
-    return [...head, '', 'The peer needs a majority of them.'];
-  if (config.servers.length === 0) return [...head, '', 'Without server lines it asks nobody.'];
+    return [...head, '', 'The server needs a majority of these voters.'];
+  if (config.servers.length === 0)
+    return [...head, '', 'Without server lines, the server needs no other voters.'];
   return [
     ...head,
     '',
-    'The peer waits until a majority of each list is there. If zoo.cfg is an old one, correct it.',
-    'If too many of the others are lost for good: picket members --forget',
+    'The server waits for a majority of each list. If zoo.cfg is out of date, correct it.',
+    'If too many of the other servers are permanently lost: picket members --forget',
     ...COST,
   ];
 }
 
 function forgetVoters(config: PeerConfig): string[] {
   const { dataDir } = config;
-  if (!fs.existsSync(dataDir)) return ['There is nothing to forget: this peer remembers nobody.'];
+  if (!fs.existsSync(dataDir)) return ['Nothing to forget: this server has no stored voters.'];
   const lock = lockDirectory(dataDir);
   try {
     const lists = readable(config);
-    if (lists?.length === 0) return ['There is nothing to forget: this peer remembers nobody.'];
+    if (lists?.length === 0) return ['Nothing to forget: this server has no stored voters.'];
     const disk = new OsDisk();
     disk.removeSync(path.join(dataDir, VOTERS_NAME));
     disk.syncDirectorySync(dataDir);
-    const whom = lists === null ? '' : `: ${lists.map(listed).join(', and before ')}`;
+    const whom = lists === null ? '' : `: ${lists.map(listed).join(', and before that ')}`;
     return [
-      `Forgotten with whom this peer last served${whom}.`,
-      'It now needs a majority of the servers in its zoo.cfg alone.',
+      `Forgot the last known voters${whom}.`,
+      'The server now needs only a majority of the servers in its zoo.cfg.',
       ...COST,
     ];
   } finally {
@@ -79,7 +81,7 @@ function forgetVoters(config: PeerConfig): string[] {
   }
 }
 
-/** Null where the file cannot be understood: it goes all the same. */
+/** Returns null if the file is invalid. It is deleted anyway. */
 function readable(config: PeerConfig): readonly VoterList[] | null {
   try {
     return remembered(config);

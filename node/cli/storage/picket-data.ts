@@ -1,7 +1,7 @@
 /**
- * Reads the data of a stopped Picket peer as a tree: the newest snapshot and everything that the
- * journal has behind it. The last acknowledged transactions may not be marked as committed there,
- * so the whole history counts, as it does for Apache's servers.
+ * Loads the tree of a stopped Picket server from its newest snapshot and the journal. The last
+ * acknowledged transactions may not be marked as committed, so the entire history is applied, as
+ * ZooKeeper does.
  */
 import path from 'node:path';
 import type { DataTree } from '../../core/tree/data-tree.ts';
@@ -34,8 +34,8 @@ export function snapshotDirectoryOf({ dataDir }: PicketDirectories): string {
 }
 
 /**
- * The history of any peer; null when there is no journal. `sink` gets the committed transactions.
- * Throws StorageError.
+ * Reads the journal regardless of its sid; null if there is none. `sink` receives the committed
+ * transactions. Throws StorageError.
  */
 export function readHistory(
   directories: PicketDirectories,
@@ -51,20 +51,21 @@ export function readHistory(
 export function readPicketData(directories: PicketDirectories): PicketData {
   const disk = new OsDisk();
   refuseUnfit(directories, disk);
-  // The tree is built while the journal is read, because the transactions may take as much memory
-  // as the tree.
+  // Build the tree while reading the journal, because the transactions may need as much memory as
+  // the tree.
   const rebuilt = new RecoveredTree(disk, snapshotDirectoryOf(directories));
   const history = readHistory(directories, rebuilt);
   if (history === null) {
     throw new NotPicketDataError(
-      `${journalDirectoryOf(directories)} holds no journal of Picket`,
-      "Name the peer's dataDir, and with --log-dir its dataLogDir where that is another one",
+      `${journalDirectoryOf(directories)} contains no Picket journal`,
+      "Specify the server's dataDir, and add --log-dir if it has a separate dataLogDir",
     );
   }
   const { committed, confirmed, txns } = history;
   if (confirmed < committed) {
     throw new UnfitPeerError(
-      `this peer was stopped while a leader brought it up to ${formatZxid(committed)}`,
+      'this server was stopped while it was synchronizing with a leader up to ' +
+        `${formatZxid(committed)}`,
     );
   }
   const { tree } = rebuilt;
@@ -81,10 +82,10 @@ export class NotPicketDataError extends StorageError {
   }
 }
 
-/** The data are whole, but may differ from what the ensemble agreed on. */
+/** The data is intact but may differ from what the ensemble committed. */
 class UnfitPeerError extends StorageError {
   constructor(problem: string) {
-    super('UnfitPeerError', problem, 'Take the data of another peer, or start this one first');
+    super('UnfitPeerError', problem, 'Use the data of another server, or start this one first');
   }
 }
 
@@ -94,5 +95,5 @@ function refuseUnfit(directories: PicketDirectories, disk: OsDisk): void {
     if (pid !== undefined) throw new DataDirLockedError(path.join(directory, LOCK_NAME), pid);
   }
   if (!new Quarantine({ disk, ...directories }).isMarked) return;
-  throw new UnfitPeerError('the tree of this peer differed from that of its quorum');
+  throw new UnfitPeerError("this server's tree diverged from that of its quorum");
 }

@@ -1,4 +1,4 @@
-/** Shows the progress of a long command in one line of the terminal; prints nothing elsewhere. */
+/** One-line progress display for long commands. Prints nothing unless the output is a terminal. */
 const INTERVAL_MS = 100;
 
 export class Progress {
@@ -10,7 +10,7 @@ export class Progress {
     this.stream = stream;
   }
 
-  /** `part` from 0 to 1. */
+  /** `part` is a fraction from 0 to 1. */
   show(what: string, part: number): void {
     if (!this.stream.isTTY || performance.now() - this.shownAtMs < INTERVAL_MS) return;
     this.shownAtMs = performance.now();

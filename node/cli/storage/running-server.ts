@@ -1,6 +1,6 @@
 /**
- * Finds the Apache server that runs with a data directory, even one without writes: it opens its
- * log only with the first write, so the check reads command lines, which Linux shows.
+ * Finds the ZooKeeper server that is running with a given data directory. It searches the command
+ * lines in /proc, because a server does not open its log until the first write.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -9,7 +9,7 @@ import { directoriesIn } from './config-directories.ts';
 const MAIN_CLASS =
   /^org\.apache\.zookeeper\.server\.(?:quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;
 
-/** The server's pid, as far as this user may see; null when there is none. */
+/** The server's pid, or null if this user can see no such server. */
 export function serverOn(dataDir: string): number | null {
   const wanted = identityOf(dataDir);
   for (const name of wanted === null ? [] : processes()) {
@@ -24,8 +24,8 @@ function processes(): string[] {
 }
 
 /**
- * The server's dataDir as a path of this process, also when the server runs in a container; empty
- * for another program.
+ * The server's dataDir as a path valid in this process, even if the server runs in a container.
+ * Empty for other programs.
  */
 function dataDirOf(proc: string): string {
   try {
@@ -34,16 +34,16 @@ function dataDirOf(proc: string): string {
     if (main === -1) return '';
     const cwd = fs.readlinkSync(path.join(proc, 'cwd'));
     const inside = (name: string): string => path.join(proc, 'root', path.resolve(cwd, name));
-    // The arguments are a configuration file, or a port, a directory and more.
+    // The arguments are either a configuration file, or a port followed by a directory.
     const [first = '', second = ''] = words.slice(main + 1);
     return inside(/^\d+$/.test(first) ? second : directoriesIn(inside(first)).dataDir);
   } catch {
-    // The process has ended meanwhile, or belongs to another user.
+    // The process has exited or belongs to another user.
     return '';
   }
 }
 
-/** Identifies a directory: two names of one directory give the same text. */
+/** Device and inode, which are the same for all paths to a directory. */
 function identityOf(directory: string): string | null {
   try {
     const { dev, ino } = fs.statSync(directory);

@@ -43,12 +43,14 @@ function setAside({ dataDir, dataLogDir, mode }: PeerConfig): string[] {
   const inData = (name: string): string => path.resolve(dataDir, name);
   const journal = path.resolve(dataLogDir, 'journal');
   const snapshots = inData('snapshots');
-  // A journal on an unmounted disk would return without its ensemble id, and pass for a member's.
+  // A journal on an unmounted disk would later reappear without its ensemble id and be mistaken for
+  // a member's.
   if (holdsData(snapshots) && !holdsData(journal) && !wasSetAside(journal)) {
     throw new JournalElsewhereError(journal, snapshots);
   }
-  // An interruption must not let the server vote with part of its data. It refuses to start on
-  // snapshots without their journal, and the marker would give an empty server a vote.
+  // The order ensures that an interrupted run cannot let the server vote with partial data. The
+  // server refuses to start with snapshots but no journal, and the marker would give an empty
+  // server a vote.
   const sources = [
     inData(BOOTSTRAP_MARKER),
     journal,
@@ -84,14 +86,14 @@ function wasSetAside(journal: string): boolean {
   return fs.existsSync(place) && fs.readdirSync(place).some((name) => name.startsWith(PREFIX));
 }
 
-/** A link or a mount point puts its directory on another disk, where the new data belongs too. */
+/** A symlink or mount point must stay, so that new data is written to the same disk. */
 function mustStay(source: string): boolean {
   const stat = fs.statSync(source);
   const isElsewhere = stat.dev !== fs.statSync(path.dirname(source)).dev;
   return stat.isDirectory() && (isElsewhere || fs.lstatSync(source).isSymbolicLink());
 }
 
-/** The newest segments stay longest: the server refuses a journal that lacks its beginning. */
+/** Oldest first, because the server rejects a journal whose first segments are missing. */
 function dataFilesIn(directory: string): string[] {
   const names = new OsDisk().listSync(directory).filter((name) => !name.startsWith('picket.'));
   return names.map((name) => path.join(directory, name));
@@ -114,7 +116,7 @@ function moveInto(directory: string, entry: string): void {
   } catch (error) {
     const problem = `cannot move ${entry} into ${directory}: ${errorMessage(error)}`;
     const remedy =
-      'Nothing was deleted. Remove the cause and run this again, as the owner of the data';
+      'Nothing was deleted. Fix the cause and run the command again as the owner of the data';
     throw new StorageError('SetAsideError', problem, remedy);
   }
 }

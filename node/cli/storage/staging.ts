@@ -1,11 +1,9 @@
 /**
- * The entry to what `picket import` and `picket export` share: the directories that a person names
- * come in, data that were read back and compared go out. Never is an existing file overwritten, and
- * never does an interruption leave data from which a server would start.
+ * Staging for `picket import` and `picket export`. These commands verify their output by reading it
+ * back, never overwrite a file, and never leave partial data that a server would start from.
  *
- * For that, this file has everything written beside its place and moved there when it is whole.
- * Meanwhile the directories are locked as by a peer, so unfinished files found there belong to no
- * running process.
+ * All files are written to a staging directory and renamed into place when complete. The target
+ * directories are locked meanwhile, as by a server, so any staged files found there are leftovers.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -16,20 +14,20 @@ import { OsDisk } from '../../log/os-disk.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
- * This file is written among the unfinished files before the first path is published, and names the
- * last path. While that path is missing, the published ones are leftovers of an interruption.
+ * Written to the staging directory before the first path is published; contains the last path.
+ * While that path is missing, the paths published so far are leftovers of an interrupted command.
  */
 const MARK_NAME = 'publishing';
 
-/** The place where `write` of `publishWhole` makes the files that will go into `directory`. */
+/** The staging directory for `directory`. */
 export function unfinishedIn(directory: string): string {
   return path.join(directory, UNFINISHED_NAME);
 }
 
 /**
- * Lets `write` make the files or directories that `paths` name, then publishes them in this order:
- * the last one makes the others valid. They are durable when this resolves. Throws when one of them
- * exists already, or when another process uses a directory that they belong into.
+ * Calls `write` to stage `paths`, then publishes them in order: the last one makes the others
+ * valid. They are durable when this resolves. Throws if one already exists, or if another process
+ * has locked a target directory.
  */
 export async function publishWhole(
   paths: readonly string[],
@@ -42,19 +40,19 @@ export async function publishWhole(
   const removeUnfinished = (): void => {
     for (const to of paths.filter(isLeftover)) fs.rmSync(to, { recursive: true, force: true });
     for (const directory of directories) {
-      // Tries again when a write under way has just made a file.
+      // Retry in case a write in progress has just created a file.
       fs.rmSync(unfinishedIn(directory), { recursive: true, force: true, maxRetries: 3 });
     }
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     removeUnfinished();
     lock.release();
-    // The handlers are removed, so the signal now ends this process as usual.
+    // The handlers are removed, so the signal now has its default effect.
     process.kill(process.pid, signal);
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);
   try {
-    // A command that was killed could not remove its unfinished files.
+    // A killed command leaves its staged files behind.
     removeUnfinished();
     for (const directory of directories) makeDirectory(unfinishedIn(directory));
     await write();
@@ -71,7 +69,11 @@ export async function publishWhole(
 
 export class TargetExistsError extends StorageError {
   constructor(file: string) {
-    super('TargetExistsError', `${file} exists`, 'Nothing is overwritten: name an empty directory');
+    super(
+      'TargetExistsError',
+      `${file} exists`,
+      'Nothing is overwritten: specify an empty directory',
+    );
   }
 }
 
@@ -81,14 +83,14 @@ function refuseExisting(paths: readonly string[]): void {
 }
 
 /**
- * True for a leftover of an interrupted command. A peer that has used the data since has removed
- * the mark: see openDataDirs.
+ * True for a leftover of an interrupted command. A server that has used the data since then has
+ * removed the marker: see openDataDirs.
  */
 function isLeftover(file: string): boolean {
   const markFile = path.join(unfinishedIn(path.dirname(file)), MARK_NAME);
   if (!fs.existsSync(markFile)) return false;
   const last = fs.readFileSync(markFile, 'utf8');
-  // A mark that a power cut tore was written before anything was published.
+  // If power loss tore the marker, nothing had been published yet.
   return path.isAbsolute(last) && !fs.existsSync(last);
 }
 
@@ -104,7 +106,10 @@ function makeDirectory(directory: string): void {
   }
 }
 
-/** Some work blocks for seconds. A signal from that time is handled in the second turn after it. */
+/**
+ * Some steps block for seconds. A signal received meanwhile is handled two event-loop iterations
+ * later.
+ */
 async function signalsToArrive(): Promise<void> {
   for (let turn = 0; turn < 2; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,4 +1,4 @@
-/** Ends a storage command that could not do its work, with a message and an exit code. */
+/** Turns the errors of storage commands into a message and an exit code. */
 
 import {
   ApacheDataDamagedError,
@@ -16,9 +16,7 @@ import { NotPicketDataError } from './picket-data.ts';
 import type { Progress } from './progress.ts';
 import { TargetExistsError } from './staging.ts';
 
-/**
- * Runs `body`, which resolves to the exit code; errors with a remedy are printed without a stack.
- */
+/** Runs `body`, which resolves to the exit code. Known errors are printed without a stack trace. */
 export async function runTool(progress: Progress, body: () => Promise<ExitCode>): Promise<number> {
   try {
     return await body();

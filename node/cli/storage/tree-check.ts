@@ -1,6 +1,6 @@
 /**
- * Compares what was written with the tree it was made from, znode by znode as it is read back, so
- * that no second tree is in memory. The digest alone covers neither ACLs nor sessions.
+ * Compares a written snapshot with its source tree, znode by znode, to avoid holding a second tree
+ * in memory. Comparing digests would miss ACLs and sessions.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SessionId } from '../../core/session-id.ts';
@@ -40,8 +40,8 @@ export class TreeCheck {
   private differs(what: string): never {
     throw new StorageError(
       'WrittenWrongError',
-      `${this.file} does not read back as it was written: ${what} differs`,
-      'Check the medium, and the memory of this board',
+      `${this.file} failed verification after writing: ${what} differs`,
+      "Check this board's disk and memory",
     );
   }
 }

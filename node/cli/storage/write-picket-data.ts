@@ -1,7 +1,6 @@
 /**
- * Writes a tree as the data of a Picket peer that has never run. The peer's own store does it, in
- * the same way as for a tree that a leader sends: a snapshot, the record that makes it the history,
- * the epochs.
+ * Writes a tree as the initial data of a Picket server. It uses the server's Store in the same way
+ * as for a snapshot from a leader: the snapshot, then the reset record, then the epochs.
  */
 
 import fs from 'node:fs';
@@ -28,7 +27,7 @@ export interface Epochs {
   readonly currentEpoch: number;
 }
 
-/** Throws StorageError, also where the directories hold data of Picket already. */
+/** Throws StorageError, for example if the directories already contain Picket data. */
 export async function writePicketData(
   directories: PicketDirectories,
   sid: number,
@@ -37,7 +36,7 @@ export async function writePicketData(
 ): Promise<void> {
   const { dataDir, dataLogDir } = directories;
   const idFile = path.join(dataDir, 'myid');
-  // The journal is published last: without one, no peer starts on the rest.
+  // Publish the journal last: a server does not start from the other files without it.
   const paths = [snapshotDirectoryOf(directories), journalDirectoryOf(directories)];
   if (!fs.existsSync(idFile)) paths.unshift(idFile);
   await publishWhole(paths, async () => {
@@ -60,8 +59,8 @@ function write(
   // A standalone server has no epoch yet.
   if (currentEpoch > 0) records.push({ type: 'epoch', epoch: currentEpoch, base: zxid });
   records.push({ type: 'promise', epoch: acceptedEpoch });
-  // A new journal has no vote, because it may follow one that was lost. This one has the vote: the
-  // person who imports vouches that it holds everything that the ensemble acknowledged.
+  // A new journal normally has no vote, because it may replace a lost one. This one gets a vote: by
+  // importing, the operator asserts that the data includes every acknowledged write.
   records.push({ type: 'vote', hasVote: true });
   return new Promise((resolve, reject) => {
     const { store } = Store.open({
@@ -87,7 +86,7 @@ function write(
   });
 }
 
-/** Reads everything back as a peer would when it starts. */
+/** Reads everything back as a starting server would. */
 function check(directories: PicketDirectories, tree: DataTree): void {
   const disk = new OsDisk();
   const snapshots = snapshotDirectoryOf(directories);

@@ -1,39 +1,39 @@
 /**
- * Lays out a batch: the MARK, then the records, filled up with zeros to whole blocks, so that the
- * kernel need not read a block before it can write to it. All of it is copied into one piece of
- * memory: a list of buffers costs the kernel and Node several times as much as the copy does, and
- * is flushed piece by piece when it is long.
+ * Lays out a batch: the MARK, then the records, zero-padded to whole blocks so that the kernel need
+ * not read a block before writing it. The batch is copied into one buffer, because a buffer list
+ * costs the kernel and Node several times as much as the copy, and a long list is flushed in
+ * pieces.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import { type RecordBody, RecordType, recordBytes, recordKey, writeRecord } from './record.ts';
 import { encodeMark, MARK_PAYLOAD_BYTES } from './record-body.ts';
 
-/** The end of a segment so far, to which the next record is chained. */
+/** The current end of a segment, to which the next record is chained. */
 export interface ChainState {
   readonly seed: number;
-  /** Bytes; the next batch begins there. */
+  /** Byte offset of the next batch. */
   readonly offset: number;
   readonly lastCrc: number;
   readonly batch: number;
 }
 
-/** The blocks of the medium, and whether a flush may write to one that was flushed before. */
+/** The disk's block size, and whether a batch may rewrite a flushed block. */
 export interface BlockRule {
-  /** What is written begins and ends at multiples of this, except as `isPacked` allows. */
+  /** Writes start and end at multiples of this, unless `isPacked` is set. */
   readonly blockBytes: number;
-  /** A batch begins where the one before ends, in the same block. */
+  /** Each batch starts directly after the previous one, in the same block. */
   readonly isPacked: boolean;
 }
 
 export interface LaidBatch {
   readonly bytes: Buffer;
-  /** Offset behind the last record. */
+  /** Offset after the last record. */
   readonly end: number;
   /** The end of the segment after this batch. */
   readonly chain: ChainState;
 }
 
-/** Records are aligned to this, so packed batches are, too. */
+/** The record alignment, which also applies to packed batches. */
 const PACKED_ALIGNMENT = 8;
 
 export function alignmentOf({ blockBytes, isPacked }: BlockRule): number {
@@ -51,7 +51,7 @@ export function batchBytes(bodies: readonly RecordBody[]): number {
   return bytes;
 }
 
-/** `take` returns memory for the batch, whose old contents do not matter. */
+/** `take` allocates the batch's buffer, which need not be zeroed. */
 export function layBatch(
   bodies: readonly RecordBody[],
   committed: Zxid,

@@ -1,7 +1,7 @@
 /**
- * The meaning of a journal: a fold over its records. The writer runs it over what it appends, so
- * that nothing is written that recovery would refuse, and recovery runs it over what it reads. It
- * keeps only zxids, as one range for each epoch; callers that need the transactions keep those.
+ * Computes a journal's state as a fold over its records. Recovery folds what it reads, and the
+ * writer folds what it appends, so that it never writes anything that recovery would reject. The
+ * state has only zxids, as one range per epoch; callers keep the transactions if they need them.
  */
 
 import { assertNever } from '../../core/invariant.ts';
@@ -11,7 +11,7 @@ import { epochOf, formatZxid, type Zxid } from '../../core/zxid.ts';
 
 export interface EpochBase {
   readonly epoch: number;
-  /** The last zxid of the history that the leader of `epoch` began with. */
+  /** The last zxid of the leader's history at the start of `epoch`. */
   readonly base: Zxid;
 }
 
@@ -20,26 +20,26 @@ export interface ZxidRange {
   readonly last: Zxid;
 }
 
-/** All that later records need to know of earlier ones; each segment begins with it. */
+/** The state needed to validate later records. Each segment starts with a copy. */
 export interface FoldState {
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
-  /** The epochs joined, oldest first, as far back as the older of the two snapshots. */
+  /** The epochs joined, oldest first, back to the older of the two snapshots. */
   readonly epochs: readonly EpochBase[];
-  /** The highest zxid known to be committed. What lies below it is never truncated. */
+  /** The highest zxid known to be committed. Nothing up to it is ever truncated. */
   readonly committed: Zxid;
   /**
-   * Like `committed`, but a snapshot that a leader sent counts only once that leader has said it is
-   * established: before, it may hold what was never committed, and another may have to replace it.
+   * Like `committed`, but a snapshot from a leader counts only once that leader is established.
+   * Until then it may contain uncommitted transactions, and another snapshot may replace it.
    */
   readonly confirmed: Zxid;
   /** The transactions above `committed`, as ranges in order, each within one epoch. */
   readonly pending: readonly ZxidRange[];
-  /** Where the history began: 0, or the snapshot that came from a leader and replaced it. */
+  /** The start of the history: 0, or the leader snapshot that replaced the earlier history. */
   readonly start: Zxid;
   /** The newest snapshots of this history, oldest first; at most SNAPSHOTS_KEPT. */
   readonly snapshots: readonly Zxid[];
-  /** Whether the peer's vote counts. It does not in a new journal, which may follow a lost one. */
+  /** Whether the server may vote. False in a new journal, which may replace a lost one. */
   readonly hasVote: boolean;
 }
 
@@ -63,7 +63,7 @@ export function lastOf(state: FoldState): Zxid {
   return state.pending.at(-1)?.last ?? state.committed;
 }
 
-/** Changed in place, because each transaction makes a range longer. */
+/** Mutable, because each transaction extends a range. */
 type OpenRange = { -readonly [Key in keyof ZxidRange]: ZxidRange[Key] };
 
 function copyOf(ranges: readonly ZxidRange[]): OpenRange[] {
@@ -101,7 +101,7 @@ export class Fold {
     return this.committedZxid;
   }
 
-  /** Recovery needs only what lies above this zxid; 0 while it needs everything. */
+  /** Recovery needs only the transactions above this zxid; 0 if it needs all. */
   get neededAbove(): Zxid {
     const oldest = this.snapshots[0];
     return oldest !== undefined && this.snapshots.length === SNAPSHOTS_KEPT ? oldest : this.start;
@@ -121,7 +121,7 @@ export class Fold {
     };
   }
 
-  /** The reason why `record` cannot follow here, or null. */
+  /** Returns what was expected instead of `record`, or null if it may come next. */
   problem(record: JournalRecord): string | null {
     switch (record.type) {
       case 'txn':
@@ -135,12 +135,12 @@ export class Fold {
           return `an epoch after ${this.currentEpoch}, not ${record.epoch}`;
         }
         if (record.base <= this.last) return null;
-        return `an epoch that begins at or below ${formatZxid(this.last)}`;
+        return `an epoch that starts at or below ${formatZxid(this.last)}`;
       case 'truncate':
         return tooLow(record.zxid, this.committedZxid, 'a truncation');
       case 'snapshot':
         if (record.isReset) {
-          return tooLow(record.zxid, this.confirmedZxid, 'a snapshot of the leader');
+          return tooLow(record.zxid, this.confirmedZxid, 'a leader snapshot reset');
         }
         if (record.zxid <= this.last) return null;
         return `a snapshot at or below ${formatZxid(this.last)}`;
@@ -151,7 +151,7 @@ export class Fold {
     }
   }
 
-  /** The record must have no problem. */
+  /** Requires that `problem` returned null for the record. */
   apply(record: JournalRecord): void {
     switch (record.type) {
       case 'txn':
@@ -179,9 +179,9 @@ export class Fold {
   }
 
   /**
-   * Notes that `zxid` is committed. A commit may be known before its transaction is durable, and a
-   * torn batch may name a commit without holding the transaction. So nothing above the last zxid of
-   * the history counts as committed.
+   * Marks `zxid` as committed, capped at the last zxid of the history. A commit may be known before
+   * its transaction is durable, and a torn batch may record a commit without containing the
+   * transaction.
    */
   commit(zxid: Zxid): void {
     const committed = Math.min(zxid, this.last);
@@ -205,7 +205,7 @@ export class Fold {
   private joinEpoch(joined: EpochBase): void {
     this.promisedEpoch = Math.max(this.promisedEpoch, joined.epoch);
     this.currentEpoch = joined.epoch;
-    // Joining the same epoch again, further on, does not change where it began.
+    // Rejoining an epoch at a later zxid does not change its base.
     if (this.epochs.some((known) => known.epoch === joined.epoch)) return;
     const added = [...this.epochs, { epoch: joined.epoch, base: joined.base }];
     this.epochs = added.slice(-EPOCHS_MAX);
@@ -227,11 +227,11 @@ export class Fold {
 
   private addSnapshot(zxid: Zxid): void {
     this.commit(zxid);
-    // The leader may have sent a newer snapshot while this one was written.
+    // The leader may have sent a newer snapshot while this one was being written.
     if (zxid <= (this.snapshots.at(-1) ?? -1)) return;
     this.snapshots = [...this.snapshots, zxid].slice(-SNAPSHOTS_KEPT);
     const needed = this.neededAbove;
-    // Of the epochs that began at or below the older snapshot only the last one still matters.
+    // Of the epochs that started at or below the older snapshot, keep only the last.
     let first = 0;
     while ((this.epochs[first + 1]?.base ?? Number.POSITIVE_INFINITY) <= needed) first += 1;
     if (first > 0) this.epochs = this.epochs.slice(first);

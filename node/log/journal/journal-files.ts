@@ -1,7 +1,7 @@
 /**
- * Finds the segment files that make up the journal. The last segment that has been begun names the
- * one before it, and so on back to the oldest. All other files are void: never used, torn by a
- * power cut in their first batch, or replaced by a recovery that had no time to recycle them.
+ * Finds the segment files that make up the journal. The last segment with a begin record points to
+ * its predecessor, and so on back to the oldest. All other files are void: never used, torn in
+ * their first batch, or replaced by a recovery that was interrupted before it recycled them.
  */
 
 import path from 'node:path';
@@ -11,23 +11,21 @@ import { ForeignJournalError, JournalDamagedError } from '../errors.ts';
 import { type SegmentBegin, segmentName, segmentSeq } from './segment-header.ts';
 import { type OpenedSegment, openSegment, type Seal, scanSegment } from './segment-reader.ts';
 
-/** More than the header and the begin of a segment take: their lists are limited. */
+/** Upper bound for a segment's header and begin record, whose lists are limited. */
 const HEAD_BYTES = 128 * 1024;
-/** A read of this size sees a file as it was at one moment. */
+/** A read of this size is atomic with respect to writes. */
 const BLOCK_BYTES = 4096;
 
 type Head = Pick<OpenedSegment, 'path' | 'header' | 'begin'>;
 
 export interface JournalFiles {
-  /** Their numbers, oldest first; the last one is open. Empty when there is no journal. */
+  /** Sequence numbers, oldest first; the last segment is open. Empty if there is no journal. */
   readonly seqs: readonly number[];
-  /** Where each of them ends, but for the last. */
+  /** The end of each segment except the last. */
   readonly seals: ReadonlyMap<number, Seal>;
-  /** Segments that hold nothing of the journal. */
+  /** Segments that are not part of the journal. */
   readonly voidSeqs: readonly number[];
-  /**
-   * The segment after the last one holds a torn first batch, so the last one was flushed before.
-   */
+  /** The next segment has a torn first batch, which proves that the last one was fully flushed. */
   readonly isLastFlushed: boolean;
 }
 
@@ -40,12 +38,12 @@ export function findJournal(disk: Disk, directory: string, sid: number | null): 
   const last = all.findLast((seq) => heads.get(seq)?.begin !== null);
   let isLastFlushed = false;
   for (const seq of all.filter((it) => last === undefined || it > last)) {
-    // The first batch of this segment does not count, so a later batch in it is damage.
+    // This segment's first batch is missing or torn, so a later batch in it means damage.
     const { records, tornBytes } = scanSegment(readSegment(disk, directory, seq), null);
     if (records.length > 0 || tornBytes > 0) isLastFlushed = true;
   }
   if (last === undefined) {
-    throw new JournalDamagedError(directory, 0, 'a segment that has been begun');
+    throw new JournalDamagedError(directory, 0, 'a segment with a begin record');
   }
   const { seqs, seals } = chainTo(last, found, directory);
   return { seqs, seals, voidSeqs: all.filter((seq) => !seqs.includes(seq)), isLastFlushed };
@@ -53,14 +51,14 @@ export function findJournal(disk: Disk, directory: string, sid: number | null): 
 
 export interface SealedSegment {
   readonly seq: number;
-  /** Null when a running peer has taken it away since the journal was found. */
+  /** Null if a running server has purged it since the journal was listed. */
   readonly segment: OpenedSegment | null;
   /** Null for the last one. */
   readonly seal: Seal | null;
 }
 
 /**
- * The segments of any peer's journal in order, for tools: those that exist at the first step.
+ * For tools: yields the segments that exist when iteration starts, in order, regardless of sid.
  * Throws JournalDamagedError.
  */
 export function* readSegments(disk: Disk, directory: string): Generator<SealedSegment> {
@@ -71,7 +69,7 @@ export function* readSegments(disk: Disk, directory: string): Generator<SealedSe
   }
 }
 
-/** For tools, which may read while the peer runs; null when it has taken the segment away. */
+/** For tools that read while the server is running. Null if the segment has been purged. */
 export function readLiveSegment(
   disk: Disk,
   directory: string,
@@ -91,8 +89,8 @@ export function readSegment(disk: Disk, directory: string, seq: number): OpenedS
 }
 
 /**
- * Reads the end first. A batch is written only after all before it, so this reader finds no hole
- * before a batch that was written meanwhile.
+ * Reads the file from the end. Batches are written in order, so a concurrent write cannot appear as
+ * a hole before a later batch.
  */
 function readBackwards(disk: Disk, path: string): Uint8Array {
   const bytes = Buffer.alloc(disk.readFileSync(path).length);
@@ -117,13 +115,17 @@ function chainTo(
   for (let seq: number | undefined = last; seq !== undefined; ) {
     const head = heads.get(seq);
     if (head === undefined) {
-      // Purges take the oldest segment first, so there is none before a purged one.
+      // Segments are purged oldest first, so none precedes a purged one.
       if (oldest > seq || purged.has(seq)) break;
       const missing = path.join(directory, segmentName(seq));
-      throw new JournalDamagedError(missing, 0, 'a segment between two that exist');
+      throw new JournalDamagedError(
+        missing,
+        0,
+        'this segment, because earlier and later ones exist',
+      );
     }
     if (head.begin === null) {
-      throw new JournalDamagedError(head.path, head.header.start, 'the begin of a segment');
+      throw new JournalDamagedError(head.path, head.header.start, 'a begin record');
     }
     seqs.unshift(seq);
     const { previous }: SegmentBegin = head.begin;
@@ -136,11 +138,11 @@ function chainTo(
 interface Heads {
   /** By sequence number; each header has been checked against the file's name. */
   readonly heads: ReadonlyMap<number, Head>;
-  /** Segments that a running peer has taken away meanwhile. */
+  /** Segments that a running server purged during the scan. */
   readonly purged: ReadonlySet<number>;
 }
 
-/** A running peer begins and purges segments meanwhile, so this reads until nothing is new. */
+/** Repeats until it finds nothing new, because a running server creates and purges segments. */
 function readHeads(disk: Disk, directory: string, sid: number | null): Heads {
   const heads = new Map<number, Head>();
   const purged = new Set<number>();
@@ -183,8 +185,8 @@ function checked(head: Head, seq: number, sid: number | null): Head {
 }
 
 /**
- * Null for a segment that a running peer has taken away. Its file is used again, so what was read
- * counts only when the name is still there afterwards.
+ * Returns null if a running server has purged the segment. The file is then recycled, so the data
+ * is valid only if the name still exists after the read.
  */
 function unlessPurged<T>(disk: Disk, path: string, read: () => T): T | null {
   try {

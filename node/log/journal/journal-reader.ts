@@ -1,6 +1,6 @@
 /**
- * Reads a whole journal and changes nothing: checks every record, folds them, picks the snapshot to
- * begin with, and says with what a new segment would have to begin.
+ * Reads a journal without modifying it: validates and folds every record, selects the base
+ * snapshot, and computes the first batch of the next segment.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import type { Disk } from '../disk.ts';
@@ -30,31 +30,29 @@ export interface SegmentInfo {
 }
 
 export interface JournalHistory {
-  /** The peer that wrote the journal. */
+  /** The server that wrote the journal. */
   readonly sid: number;
   readonly promisedEpoch: number;
   readonly currentEpoch: number;
-  /** The ancestry, oldest first. */
+  /** The epochs joined, oldest first. */
   readonly epochs: readonly EpochBase[];
   /** The highest zxid known to be committed; at least `snapshotZxid`, at most the last txn's. */
   readonly committed: Zxid;
   /**
-   * Like `committed`, but a snapshot that a leader sent counts only once that leader had said that
-   * it was established: before, it may hold what was never committed.
+   * Like `committed`, but a snapshot from a leader counts only once that leader was established.
+   * Until then it may contain uncommitted transactions.
    */
   readonly confirmed: Zxid;
   /** Load this snapshot first; 0 for the empty tree. */
   readonly snapshotZxid: Zxid;
   readonly snapshotBytes: number;
-  /**
-   * The transactions of the history above the snapshot, in order, except those that a sink took.
-   */
+  /** The transactions above the snapshot, in order, except those passed to a sink. */
   readonly txns: readonly HistoryTxn[];
-  /** Bytes of a batch that a crash tore; it was never acknowledged. */
+  /** Size of a batch torn by a crash. It was never acknowledged. */
   readonly tornBytesDropped: number;
-  /** Snapshots that were passed over, and why. Worth a warning. */
+  /** Error messages for the snapshots that were skipped. Callers should log them. */
   readonly damagedSnapshots: readonly string[];
-  /** False in a new journal, until the peer has been synchronised: see amnesia.ts. */
+  /** False in a new journal until the server has synchronized: see amnesia.ts. */
   readonly hasVote: boolean;
 }
 
@@ -64,8 +62,7 @@ export interface JournalReading {
   /** Segments that are complete, oldest first. */
   readonly segments: readonly SegmentInfo[];
   /**
-   * What the next segment begins with. It carries over the records that are not proven to be on the
-   * medium.
+   * The first batch of the next segment. It carries over the records that are not proven durable.
    */
   readonly next: FirstBatch;
   /** The key of the segment that `next` seals. */
@@ -76,7 +73,7 @@ export interface JournalReading {
 }
 
 /**
- * Null when there is no journal. With `sid` null it may be any peer's journal. Throws
+ * Returns null if there is no journal. A null `sid` accepts any server's journal. Throws
  * JournalDamagedError or ForeignJournalError.
  */
 export function readJournal(
@@ -84,7 +81,7 @@ export function readJournal(
   sink: CommittedSink | null = null,
 ): JournalReading | null {
   const { disk, directory, snapshotDirectory, sid } = place;
-  // Read before the segments: a running peer may write a further snapshot meanwhile.
+  // Read these before the segments, because a running server may write another snapshot.
   const reached = journalEnds(disk, snapshotDirectory);
   const { seqs, voidSeqs, isLastFlushed } = findJournal(disk, directory, sid);
   const lastSeq = seqs.at(-1);
@@ -92,11 +89,11 @@ export function readJournal(
   const last = readSegment(disk, directory, lastSeq);
   const scan = scanSegment(last, null);
   if (scan.isSealed) {
-    const expected = 'the segment after this one, in which the journal goes on';
+    const expected = 'the next segment, because this one is sealed';
     throw new JournalDamagedError(last.path, scan.end, expected);
   }
   if (isLastFlushed && scan.tornBytes > 0) {
-    const expected = 'a record of a batch that was flushed before the next segment was begun';
+    const expected = 'a record of a batch that was flushed before the next segment was started';
     throw new JournalDamagedError(last.path, scan.end, expected);
   }
   const newest = Math.max(lastSeq, ...voidSeqs);
@@ -127,7 +124,7 @@ export function readJournal(
   replay.take(last, { records: proven, end: scan.provenEnd });
   const next = nextBatch(last, scan, replay.fold.state);
   replay.take(last, { records: scan.records.slice(proven.length), end: scan.end });
-  // A segment of one batch is carried over as a whole, so its file is free.
+  // A segment with only one batch is carried over entirely, which frees its file.
   const isReplaced = next.previous?.seq !== lastSeq;
   return {
     history: historyOf(last.header.sid, replay, directory, scan.tornBytes),
@@ -166,8 +163,8 @@ function historyOf(
 }
 
 /**
- * The snapshots that count at the end of the journal. Transactions below the newest one are not
- * kept in memory, so the snapshots have to be known first.
+ * The snapshots that are current at the end of the journal. They must be known first, because
+ * transactions below the newest one are not kept in memory.
  */
 function snapshotsOf(last: OpenedSegment, { records }: ScannedSegment): readonly Zxid[] {
   const fold = new Fold(beginOf(last).state);
@@ -179,8 +176,8 @@ function snapshotsOf(last: OpenedSegment, { records }: ScannedSegment): readonly
 }
 
 /**
- * The last batch may be in the page cache only. If it is the first one of its segment, the same is
- * true of the block that seals the segment before. Then the next segment replaces this one.
+ * The last batch may exist only in the page cache. If it is the first in its segment, so may the
+ * block that seals the previous segment. In that case the next segment replaces this one.
  */
 function nextBatch(
   segment: OpenedSegment,
@@ -199,5 +196,5 @@ function nextBatch(
 
 function beginOf({ begin, path, header }: OpenedSegment): NonNullable<OpenedSegment['begin']> {
   if (begin !== null) return begin;
-  throw new JournalDamagedError(path, header.start, 'the begin of a segment');
+  throw new JournalDamagedError(path, header.start, 'a begin record');
 }

@@ -1,8 +1,8 @@
 /**
- * How far the journal had come, as the directory of the snapshots tells it: each snapshot says
- * where the journal stood when it was begun, and an empty file names the segment of the last start.
- * With an older journal, from a copy or because the medium of the present one is not mounted, a
- * peer would go on without what it has acknowledged since.
+ * The journal's high-water mark, recorded in the snapshot directory. Each snapshot stores the
+ * journal position at which it was started, and an empty marker file names the segment of the last
+ * startup. This detects an outdated journal (an old copy, or an unmounted disk), with which the
+ * server would run without writes that it has acknowledged.
  */
 import path from 'node:path';
 import type { Disk } from '../disk.ts';
@@ -12,12 +12,12 @@ import { segmentName } from './segment-header.ts';
 
 const START = /^[0-9a-f]{16}\.start$/;
 
-/** Whether a file among the snapshots proves that there has been a journal. */
+/** Whether a file in the snapshot directory proves that a journal existed. */
 export function isWitness(name: string): boolean {
   return START.test(name) || snapshotZxid(name) !== null;
 }
 
-/** The places that the journal had reached, by the path of the file that names each. */
+/** The recorded journal positions, by the path of the file that records each. */
 export function journalEnds(disk: Disk, directory: string): Map<string, JournalEnd> {
   const ends = new Map<string, JournalEnd>();
   for (const name of disk.listSync(directory)) {
@@ -31,7 +31,9 @@ export function journalEnds(disk: Disk, directory: string): Map<string, JournalE
   return ends;
 }
 
-/** Blocks. Notes durably that the journal goes on in the segment `seq`, which is on the medium. */
+/**
+ * Synchronously and durably records that the journal continues in segment `seq`, which is on disk.
+ */
 export function noteStart(disk: Disk, directory: string, seq: number): void {
   const name = segmentName(seq).replace('.seg', '.start');
   const [last, ...others] = disk.listSync(directory).filter((it) => START.test(it));

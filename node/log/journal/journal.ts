@@ -1,12 +1,12 @@
 /**
- * The journal keeps what this peer has acknowledged and promised: an append-only queue in front of
- * the medium. Records of the core come in with `append`; `onDurable` goes out after their flush, in
- * order. One write and one flush are in flight at a time; what is appended meanwhile is the next
- * batch. At a start, `recovery.ts` reads the journal and opens it.
+ * The journal stores this server's acknowledged transactions and promises. `append` queues records,
+ * and the `onDurable` callbacks run in order after the flush. One write is in flight at a time;
+ * records appended meanwhile form the next batch. `recovery.ts` reads and opens the journal at
+ * startup.
  *
- * Never may a promise to another peer rest on anything but `onDurable`, and never is a write or a
- * flush retried: the kernel may have dropped the pages it could not write and then report success.
- * The first one that fails ends the journal: `onFailed` once, then silence.
+ * A promise to a peer must wait for `onDurable`. A failed write or flush is never retried, because
+ * the kernel may have dropped the dirty pages and then report success. After the first failure,
+ * `onFailed` is called once and the journal does nothing more.
  */
 import { performance } from 'node:perf_hooks';
 import { assertNever, broken } from '../../core/invariant.ts';
@@ -25,7 +25,7 @@ import { SegmentWriter, type SegmentWriterStart } from './segment-writer.ts';
 
 /** 4 MiB: one allocation unit of an SD card. */
 export const SEGMENT_BYTES = 4 * 1024 * 1024;
-/** The medium's blocks have this size or a multiple of it. */
+/** Disk blocks are this size or a multiple of it. */
 const BLOCK_BYTES = 4096;
 /** Bounds the time that one flush takes, and the memory of a batch. */
 const BATCH_BYTES_MAX = 1024 * 1024;
@@ -34,26 +34,25 @@ export interface BatchReport {
   readonly records: number;
   /** Whole blocks. */
   readonly bytes: number;
-  /** Records that waited when the batch was taken, those of the batch included. */
+  /** Queue length when the batch was formed, including its own records. */
   readonly queuedRecords: number;
   /** The appends in the batch. */
   readonly appends: readonly { readonly appendedAtMs: number }[];
-  /** When the batch was taken and when it was on the medium, by `performance.now()`. */
+  /** When the batch was formed and when it became durable, by `performance.now()`. */
   readonly takenAtMs: number;
   readonly durableAtMs: number;
-  /** Milliseconds that the write took, until it was on the medium. */
+  /** Duration of the write, including the flush. */
   readonly flushMs: number;
 }
 
 export interface JournalOptions extends JournalPlace {
   /** A 32-bit random number for each new segment. */
   readonly newSeed: () => number;
-  /** A write or a flush has failed: the peer must stop. Called at most once. */
+  /** A write or flush failed, and the server must stop. Called at most once. */
   readonly onFailed: (error: Error) => void;
   /**
-   * There is no room for a further segment. The open one has room for what the peer writes to stop
-   * in good order. Called at most once; without this handler a full medium is a failure like any
-   * other.
+   * There is no free space for another segment, but the open one has enough for a clean shutdown.
+   * Called at most once. Without this handler, a full disk is an ordinary failure.
    */
   readonly onFull?: (error: Error) => void;
   readonly onBatch?: (report: BatchReport) => void;
@@ -61,17 +60,16 @@ export interface JournalOptions extends JournalPlace {
   readonly segmentBytes?: number;
   readonly blockBytes?: number;
   /**
-   * A batch may go into the block in which the one before ends. On cards it should not: a write
-   * that a power cut interrupts can destroy the block, and with it what was acknowledged.
+   * Lets a batch share a block with the previous one. Unsafe on SD cards, where power loss during a
+   * write can destroy the whole block, including acknowledged records.
    */
   readonly isPacked?: boolean;
   readonly batchBytesMax?: number;
-  /**
-   * The least time from the beginning of one flush to that of the next; a lone write never waits.
-   */
+  /** Minimum time between the starts of two flushes. An isolated write never waits. */
   readonly flushIntervalMs?: number;
   /**
-   * When the first append of an idle journal is written; by default after the turn's other input.
+   * Schedules the first write of an idle journal. Default: after the other I/O of this event-loop
+   * iteration.
    */
   readonly defer?: (run: () => void) => void;
   readonly after?: (delayMs: number, run: () => void) => void;
@@ -81,7 +79,7 @@ export function blockRuleOf({ blockBytes, isPacked }: JournalOptions): BlockRule
   return { blockBytes: blockBytes ?? BLOCK_BYTES, isPacked: isPacked ?? false };
 }
 
-/** What recovery hands over. */
+/** The state that recovery passes to the journal. */
 export interface JournalStart extends SegmentWriterStart {
   readonly state: FoldState;
   readonly sinceSnapshot: LogSize;
@@ -108,17 +106,17 @@ export class Journal {
   private queuedBytesNow = 0;
   private queuedRecords = 0;
   private lastTakenAtMs = Number.NEGATIVE_INFINITY;
-  /** Over everything appended: refuses what recovery would refuse. */
+  /** Folds everything appended, to reject what recovery would reject. */
   private readonly accepted: Fold;
-  /** Over everything handed to the disk: the state a new segment begins with. */
+  /** Folds everything submitted to the disk: the initial state of a new segment. */
   private readonly written: Fold;
-  /** Below this the durable snapshot records make the log unnecessary. */
+  /** Durable snapshot records make the journal unnecessary up to this zxid. */
   private durableNeededAbove: Zxid;
   private logSize: LogSize;
   private isPurging = false;
   private onClosed: (() => void) | null = null;
 
-  /** Only `recoverJournal` makes one. */
+  /** Only `recoverJournal` calls this. */
   constructor(options: JournalOptions, start: JournalStart) {
     this.options = options;
     this.segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
@@ -133,17 +131,17 @@ export class Journal {
     this.logSize = start.sinceSnapshot;
   }
 
-  /** What has been logged since the last snapshot record: what `snapshotIsDue` asks for. */
+  /** Journal size since the last snapshot record, as input for `snapshotIsDue`. */
   get sinceSnapshot(): LogSize {
     return this.logSize;
   }
 
-  /** Bytes appended and not yet handed to the disk. */
+  /** Bytes appended but not yet submitted to the disk. */
   get queuedBytes(): number {
     return this.queuedBytesNow;
   }
 
-  /** The journal is on the medium up to here. */
+  /** The journal is durable up to this position. */
   get end(): JournalEnd {
     return this.segments.end;
   }
@@ -159,18 +157,18 @@ export class Journal {
   }
 
   /**
-   * Queues `records` as one unit. `committed` is what is known to be committed now; it is kept with
-   * the batch and costs no flush of its own. A record that recovery would refuse breaks an
-   * invariant. After a failure or `close` it does nothing, and `onDurable` never runs.
+   * Queues `records` as one unit. `committed` is the current commit point; it is stored with the
+   * batch and needs no extra flush. A record that recovery would reject is an invariant violation.
+   * After a failure or `close`, this does nothing and `onDurable` never runs.
    */
   append(records: readonly JournalRecord[], committed: Zxid, onDurable: () => void): void {
-    // A snapshot may end during a shutdown, say. Its record is dropped: nothing was promised.
+    // A snapshot may finish during shutdown, for example. Dropping its record breaks no promise.
     if (this.phase === 'failed' || this.phase === 'closed' || this.onClosed !== null) return;
     const bodies: RecordBody[] = [];
     let bytes = 0;
     for (const record of records) {
       const problem = this.accepted.problem(record);
-      if (problem !== null) broken('the journal takes only what continues it', { problem });
+      if (problem !== null) broken('an appended record continues the journal', { problem });
       this.accepted.apply(record);
       const body = encodeRecord(record);
       bodies.push(body);
@@ -190,8 +188,8 @@ export class Journal {
   }
 
   /**
-   * Removes segments that the two newest durable snapshots make unnecessary, oldest first, and then
-   * the snapshots before those two. Returns at once; `done` runs when that is over.
+   * Asynchronously removes the segments that the two newest durable snapshots make unnecessary,
+   * oldest first, and then all older snapshots.
    */
   purge(done: () => void = () => {}): void {
     const { disk, snapshotDirectory } = this.options;
@@ -209,8 +207,8 @@ export class Journal {
   }
 
   /**
-   * Takes nothing more; `done` runs when all that was appended is durable and the file is closed,
-   * or when the journal has failed.
+   * Stops accepting records. `done` runs once all appends are durable and the file is closed, or
+   * the journal has failed.
    */
   close(done: () => void): void {
     if (this.phase === 'failed' || this.phase === 'closed') return done();
@@ -219,7 +217,7 @@ export class Journal {
     else if (this.phase === 'deferred') this.writeNext();
   }
 
-  /** The peer has halted: nothing more is written, and no completion is called. */
+  /** For a halted server: stops all writes and callbacks. */
   abandon(): void {
     if (this.phase === 'failed') return;
     this.phase = 'closed';
@@ -257,7 +255,7 @@ export class Journal {
     });
   }
 
-  /** As many whole appends as the cap and the open segment allow, at least one. */
+  /** As many whole appends as fit the batch limit and the open segment, but at least one. */
   private takeBatch(): Append[] {
     const bytesMax = Math.min(this.batchBytesMax, this.segments.roomBytes);
     let bytes = 0;
@@ -288,8 +286,7 @@ export class Journal {
       const durableAtMs = performance.now();
       const times = { takenAtMs, durableAtMs, flushMs: durableAtMs - takenAtMs };
       this.options.onBatch?.({ appends, queuedRecords, records: bodies.length, bytes, ...times });
-      // The medium, which is the slowest part, gets its next batch before anybody hears of this
-      // one.
+      // The disk is the bottleneck, so submit the next batch before running this one's callbacks.
       this.writeNext();
       for (const append of appends) append.onDurable();
     });

@@ -1,7 +1,6 @@
 /**
- * What the records of a journal hold. A transaction is the PROPOSAL's bytes and nothing else; the
- * records of the protocol's control state are CBOR; the MARK of a batch has a fixed form, because
- * every batch has one.
+ * Journal record payloads. A transaction is stored as the bytes of its PROPOSAL, and protocol state
+ * as CBOR. The MARK has a fixed binary layout, because every batch has one.
  */
 import { uint32At } from '../../core/int32.ts';
 import { assertNever, broken } from '../../core/invariant.ts';
@@ -20,7 +19,7 @@ import { type RecordBody, RecordType } from './record.ts';
 
 const ZXID_MAX = makeZxid(EPOCH_MAX, 2 ** 32 - 1);
 export const MARK_PAYLOAD_BYTES = 16;
-/** The zxid stands behind the session id and the cxid of the transaction header. */
+/** The zxid follows the session id and cxid in the transaction header. */
 const TXN_ZXID_OFFSET = 12;
 const TXN_BYTES_MIN = TXN_ZXID_OFFSET + 8;
 
@@ -28,7 +27,7 @@ const TXN_BYTES_MIN = TXN_ZXID_OFFSET + 8;
 export interface Mark {
   /** The highest zxid known to be committed when the batch was written. */
   readonly committed: Zxid;
-  /** Everything in this segment before this offset was on the medium when the batch was written. */
+  /** The segment was durable up to this offset when the batch was written. */
   readonly durableUpTo: number;
   /** Offset of the byte after the batch. */
   readonly batchEnd: number;
@@ -56,7 +55,7 @@ export function encodeRecord(record: JournalRecord): RecordBody {
   switch (record.type) {
     case 'txn':
       if (txnZxid(record.txn) !== record.zxid) {
-        broken('a txn record names its own zxid', { zxid: record.zxid });
+        broken("a txn record's zxid matches its header", { zxid: record.zxid });
       }
       return { type: RecordType.txn, payload: record.txn };
     case 'promise':
@@ -81,7 +80,7 @@ export function encodeRecord(record: JournalRecord): RecordBody {
   }
 }
 
-/** Throws CborError for a payload that no peer writes. */
+/** Throws CborError for an invalid payload. */
 export function decodeRecord(body: RecordBody): JournalRecord {
   if (body.type === RecordType.txn) {
     const zxid = txnZxid(body.payload);
@@ -105,7 +104,7 @@ export function decodeRecord(body: RecordBody): JournalRecord {
     case RecordType.vote:
       return { type: 'vote', hasVote: readBoolean(map.get('hasVote'), 'hasVote') };
     default:
-      throw new CborError('a record of the protocol');
+      throw new CborError('a known record type');
   }
 }
 

@@ -1,18 +1,17 @@
 /**
- * One record of a segment, as bytes:
+ * The binary layout of a segment record (big-endian):
  *
  *     u32 crc | u32 prevCrc | u32 length | u8 type | u24 batch | payload | zeros to 8 bytes
  *
- * `crc` covers everything behind it up to the end of the payload and starts from the segment's
- * seed, so that records from an earlier use of the file never validate; `prevCrc` is the crc of the
- * record before, so that a record in the wrong place is seen. `batch` counts the flushes of the
- * segment: all records of a batch were written together, and batch n was written only after batch
- * n-1 was on the medium. With it a reader can tell a write that a power cut tore from damage.
- * Big-endian throughout.
+ * `crc` covers the rest of the record through the payload. It starts from the segment's seed, so
+ * stale records in a recycled file never validate. `prevCrc` is the previous record's crc and
+ * detects misplaced records. `batch` counts the segment's flushes: all records of a batch are
+ * written together, and batch n only after batch n-1 is durable. This lets a reader distinguish a
+ * torn write from damage.
  *
- * `length` and `type | batch` are stored under a mask, the seed. A reader looks for records in
- * stale bytes, too, and those hold data of clients. Without the mask, data that look like a long
- * record at every place would cost the reader a checksum over megabytes at every place.
+ * `length` and `type | batch` are XORed with the seed. The reader also scans stale bytes, which
+ * contain client data. Without the mask, data that looks like a long record at every offset would
+ * cost a checksum over megabytes at every offset.
  */
 import { crc32 } from 'node:zlib';
 import { putInt32 } from '../../core/int32.ts';
@@ -29,9 +28,9 @@ export const RecordType = {
   truncate: 6,
   snapshot: 7,
   vote: 8,
-  /** Behind the mark of a segment's first batch: how it continues the segment before. */
+  /** Follows the mark of a segment's first batch and links it to the previous segment. */
   begin: 16,
-  /** In the last block of a segment, once the next one holds a batch: see `sealedBlock`. */
+  /** Written to a segment's last block once the next segment has a batch: see `sealedBlock`. */
   sealed: 17,
 } as const;
 export type RecordType = (typeof RecordType)[keyof typeof RecordType];
@@ -40,11 +39,11 @@ export const RECORD_HEADER_BYTES = 16;
 const ALIGNMENT = 8;
 const BATCH_MAX = 2 ** 24 - 1;
 
-/** What tells the records of one segment from all other bytes. */
+/** Distinguishes the records of one segment from all other bytes. */
 export interface RecordKey {
-  /** Every crc starts from it. */
+  /** The initial value of every crc. */
   readonly seed: number;
-  /** Over `length` and over `type | batch`; 0 in segments of version 1 and for headers. */
+  /** XORed with `length` and `type | batch`; 0 for headers and in version 1 segments. */
   readonly mask: number;
 }
 
@@ -55,7 +54,7 @@ export function recordKey(seed: number): RecordKey {
   return { seed, mask: seed };
 }
 
-/** A record's kind and content, before it has a place. */
+/** A record's type and payload, before it has a position. */
 export interface RecordBody {
   readonly type: RecordType;
   readonly payload: Uint8Array;
@@ -125,7 +124,7 @@ export function readRecord(bytes: Buffer, offset: number, key: RecordKey): Place
   };
 }
 
-/** The first record of this key at or after `offset`, looked for at every place one can start. */
+/** The first valid record for this key at any aligned position from `offset`. */
 export function findRecord(bytes: Buffer, offset: number, key: RecordKey): PlacedRecord | null {
   for (let at = offset; at + RECORD_HEADER_BYTES <= bytes.length; at += ALIGNMENT) {
     const record = readRecord(bytes, at, key);

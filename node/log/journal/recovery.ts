@@ -1,12 +1,12 @@
 /**
- * Finds out what a peer knew before it started: reads the whole journal, folds it, picks the
- * snapshot to begin with, and opens the journal for appending.
+ * Startup recovery: reads and folds the journal, selects the base snapshot, and opens the journal
+ * for appending.
  *
- * Nothing counts as durable because it was read: it may sit in a page cache that a failed flush or
- * a killed process left behind. So the part of the last segment that is not proven is copied into a
- * new segment, and file and directory are flushed, before this returns. Each start writes that
- * segment and reads it back from the medium, so the peer promises nothing on a card that keeps
- * nothing.
+ * Readable data is not necessarily durable: after a failed flush or a killed process it may exist
+ * only in the page cache. Recovery therefore copies the unproven part of the last segment into a
+ * new segment and flushes the file and directory before it returns. Every startup writes such a
+ * segment and reads it back from the device, so a server makes no promises on a card that drops
+ * writes.
  */
 import path from 'node:path';
 import { BlockingDisk } from '../blocking-disk.ts';
@@ -49,7 +49,7 @@ export function recoverJournal(
     removeTemporaryFiles(disk, snapshotDirectory);
     const reading = readJournal(options, sink);
     const recovered = reading === null ? beginJournal(options) : continueJournal(options, reading);
-    // Made last: the start mark shows that there has been a journal (see expectJournal).
+    // Written last, because the start marker proves that a journal existed (see expectJournal).
     makeDirectory(disk, snapshotDirectory);
     noteStart(disk, snapshotDirectory, recovered.journal.end.seq);
     return recovered;
@@ -82,8 +82,8 @@ function beginJournal(options: JournalOptions): Recovered {
 }
 
 /**
- * For a directory without a journal: a snapshot would show that there was one. Throws
- * JournalDamagedError.
+ * For a directory without a journal: throws JournalDamagedError if a snapshot shows that there was
+ * one.
  */
 export function expectNoSnapshot(disk: Disk, directory: string, snapshotDirectory: string): void {
   const orphan = disk.listSync(snapshotDirectory).find((name) => snapshotZxid(name) !== null);
@@ -103,8 +103,8 @@ function continueJournal(options: JournalOptions, reading: JournalReading): Reco
 }
 
 /**
- * Makes the segment in which the journal continues; it is on the medium when this returns. Only
- * then are void files recycled: empty ones, and those whose records are all in the new segment.
+ * Durably creates the segment in which the journal continues. Only then does it recycle the void
+ * files: empty ones, and those whose records are all in the new segment.
  */
 function startSegment(
   options: JournalOptions,
@@ -119,8 +119,7 @@ function startSegment(
   const { disk, directory, sid, newSeed } = options;
   const rule = blockRuleOf(options);
   const spares = sparesIn(disk.listSync(directory));
-  // A spare may still have the name of a segment on the medium. It must not be written to before
-  // the directory is flushed.
+  // On disk, a spare may still have its old segment name. Flush the directory before writing to it.
   if (spares.length > 0) disk.syncDirectorySync(directory);
   const { segmentBytes = SEGMENT_BYTES } = options;
   const pool = new SegmentPool({ disk: new BlockingDisk(disk), directory, segmentBytes }, spares);
@@ -155,7 +154,7 @@ function makeDirectory(disk: Disk, directory: string): void {
   }
 }
 
-/** A crash while a file is being made leaves a temporary one; nothing refers to it. */
+/** A crash while creating a file leaves a temporary file that nothing refers to. */
 function removeTemporaryFiles(disk: Disk, directory: string): void {
   const names = disk.listSync(directory).filter((name) => name.endsWith(TEMPORARY_SUFFIX));
   for (const name of names) disk.removeSync(path.join(directory, name));

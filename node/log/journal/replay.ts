@@ -1,7 +1,7 @@
 /**
- * The reading side of the fold: checks and applies the records of segment after segment. Committed
- * transactions above the first snapshot go to the sink, if there is one. Only the others are kept,
- * because a journal may hold a million transactions.
+ * Replays segments through the fold. Committed transactions above the base snapshot go to the sink,
+ * if there is one. Only the rest are kept in memory, because a journal may hold a million
+ * transactions.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -20,25 +20,25 @@ export interface HistoryTxn {
   readonly txn: Uint8Array;
 }
 
-/** Takes the history as far as it is known to be committed, while the journal is being read. */
+/** Receives the committed part of the history while the journal is being read. */
 export interface CommittedSink {
-  /** Comes first: the history begins with this snapshot, which reads back; 0 for the empty tree. */
+  /** Called first, with the zxid of the verified base snapshot; 0 for the empty tree. */
   begin(snapshotZxid: Zxid): void;
-  /** The next transaction. The caller uses the bytes again when this returns. */
+  /** The next transaction. Its bytes are valid only during the call. */
   apply(txn: HistoryTxn): void;
 }
 
-/** The snapshot to begin with. */
+/** The snapshot from which replay starts. */
 export interface Base {
   /** 0 for the empty tree. */
   readonly zxid: Zxid;
   /** Size of the snapshot file; 0 without one. */
   readonly bytes: number;
-  /** Newer snapshots that do not read back, and what is wrong with them. */
+  /** Error messages for newer snapshots that are damaged. */
   readonly damaged: readonly string[];
 }
 
-/** The newest of `snapshots`, oldest first, that reads back. */
+/** Selects the newest valid snapshot. `snapshots` is sorted oldest first. */
 export function chooseBase(disk: Disk, directory: string, snapshots: readonly Zxid[]): Base {
   const damaged: string[] = [];
   for (const zxid of snapshots.toReversed()) {
@@ -59,11 +59,11 @@ export class Replay {
   private readonly sink: CommittedSink | null;
   /** The journal holds all of the history above this. */
   private completeAbove: Zxid;
-  /** Transactions above the base that the sink has not been given. */
+  /** Transactions above the base that have not been passed to the sink. */
   private txns: HistoryTxn[] = [];
   private markCommitted: Zxid = 0;
   private size: LogSize = { writtenBytes: 0, roomBytes: 0 };
-  /** How far the present segment has been read. */
+  /** The read position in the current segment. */
   private at = { seq: 0, end: 0 };
 
   constructor(base: Base, state: FoldState, sink: CommittedSink | null) {
@@ -77,7 +77,7 @@ export class Replay {
     return this.size;
   }
 
-  /** Takes a segment, or its next part; `end` is where the records end. */
+  /** Replays a segment or its next part. `end` is the offset after the records. */
   take(
     segment: OpenedSegment,
     scan: { readonly records: readonly PlacedRecord[]; readonly end: number },
@@ -89,16 +89,16 @@ export class Replay {
     this.measure(segment, scan);
   }
 
-  /** The state that a segment begins with must be the one that the segments before it lead to. */
+  /** A segment's initial state must equal the state after the previous segments. */
   expectState(path: string, state: FoldState): void {
     if (JSON.stringify(state) === JSON.stringify(this.fold.state)) return;
-    throw new JournalDamagedError(path, 0, 'a header that agrees with the segments before it');
+    throw new JournalDamagedError(path, 0, 'a header that matches the previous segments');
   }
 
-  /** The transactions that the sink has not been given. Throws unless they follow on the base. */
+  /** Returns the transactions not passed to the sink. Throws if there is a gap after the base. */
   finish(directory: string): readonly HistoryTxn[] {
     if (this.leadsOn) return this.txns;
-    const expected = `a snapshot at or above ${formatZxid(this.completeAbove)} that reads back`;
+    const expected = `a valid snapshot at or above ${formatZxid(this.completeAbove)}`;
     const reasons = this.base.damaged.map((damage) => ` (${damage})`).join('');
     throw new JournalDamagedError(directory, 0, expected + reasons);
   }
@@ -107,7 +107,9 @@ export class Replay {
     return this.base.zxid >= this.completeAbove;
   }
 
-  /** The sink need not be able to undo: truncating or resetting what is committed is damage. */
+  /**
+   * The sink never has to undo, because truncating or resetting committed transactions is damage.
+   */
   private handOn(): void {
     if (this.sink === null || !this.leadsOn) return;
     const rest = this.txns.findIndex(({ zxid }) => zxid > this.fold.committed);
@@ -115,9 +117,7 @@ export class Replay {
     for (const txn of committed) this.sink.apply(txn);
   }
 
-  /**
-   * Copies the transactions that are kept, so that they do not hold the buffer of a whole segment.
-   */
+  /** Copies the retained transactions, so that they do not keep the segment's buffer alive. */
   private detach(segment: ArrayBufferLike): void {
     const first = this.txns.findLastIndex(({ txn }) => txn.buffer !== segment) + 1;
     const attached = this.txns.splice(first);
@@ -151,12 +151,12 @@ export class Replay {
 
   private takeRecord(path: string, placed: PlacedRecord): void {
     if (placed.type === RecordType.mark) {
-      // A mark may know of commits within its own batch, so it counts when the batch is over.
+      // A mark may record commits within its own batch, so apply it at the end of the batch.
       this.fold.commit(this.markCommitted);
       this.markCommitted = decoded(path, placed, decodeMark).committed;
       return;
     }
-    // The state in it has been checked: see expectState.
+    // expectState has already checked its state.
     if (placed.type === RecordType.begin) return;
     const record = decoded(path, placed, () => decodeRecord(placed));
     const problem = this.fold.problem(record);

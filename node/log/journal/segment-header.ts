@@ -1,16 +1,15 @@
 /**
- * The description that a segment holds of itself, in two records.
+ * A segment's metadata, stored in two records.
  *
- * The header is alone in the first block and is flushed before the file gets its name, so a flaw in
- * it is damage. The header names the sid that the segment belongs to, and how to read the segment.
+ * The header has the first block to itself and is flushed before the file is renamed, so an invalid
+ * header is always damage. It records the owner's sid and the segment's layout.
  *
- * The `begin` record stands behind the mark of the first batch and is written with it: how the
- * segment continues the one before, and the state of the journal at that point, so that earlier
- * segments can be purged. `previous.end` is where the segment before ends: anything behind it there
- * is void. So a segment that has a successor is sealed without a write to it, and a new one costs
- * the writes that wait for it no flush of its own.
+ * The `begin` record follows the mark of the first batch and is written with it. It links to the
+ * previous segment and stores the journal state at that point, so that earlier segments can be
+ * purged. Anything after `previous.end` in the previous segment is void. A successor thus seals a
+ * segment without writing to it, and starting a segment adds no flush to the waiting writes.
  *
- * Version 1 had both in the header and let its files grow; it is still read.
+ * Version 1 stored both in the header and let its files grow. It is still supported for reading.
  */
 import {
   CborError,
@@ -42,15 +41,15 @@ export interface SegmentHeader {
   readonly sid: number;
   /** 1 for the first segment ever. */
   readonly seq: number;
-  /** Random; every crc of the segment starts from it. */
+  /** Random initial value of every crc in the segment. */
   readonly seed: number;
   /** Offset of the first batch. */
   readonly start: number;
-  /** Each batch begins at a multiple of it, bytes. */
+  /** Each batch starts at a multiple of this many bytes. */
   readonly alignment: number;
-  /** Offset up to which everything was flushed before the file got its name. */
+  /** The file was flushed up to this offset before it was renamed. */
   readonly written: number;
-  /** Size of the file when it got its name, below which it never falls; 0 for one that grows. */
+  /** The file's initial and minimum size; 0 for a file that grows. */
   readonly fileBytes: number;
 }
 
@@ -85,8 +84,8 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'version'>): Uin
 }
 
 /**
- * `recordEnd` is where the header record ends. `begin` is null unless the header holds it. Throws
- * CborError for anything that no peer writes.
+ * `recordEnd` is the offset after the header record. `begin` is null except in version 1. Throws
+ * CborError for an invalid header.
  */
 export function decodeSegmentHeader(
   payload: Uint8Array,
@@ -95,9 +94,7 @@ export function decodeSegmentHeader(
   const map = readMap(decodeCbor(payload), 'segment header');
   const version = readInteger(map.get('version'), 'version');
   if (version !== 1 && version !== SEGMENT_VERSION) {
-    throw new CborError(
-      `segment version 1 to ${SEGMENT_VERSION}, which this release reads (${version})`,
-    );
+    throw new CborError(`a supported segment version, 1 to ${SEGMENT_VERSION} (found ${version})`);
   }
   const offset = (name: string): number => readInteger(map.get(name), name, 0, U32_MAX);
   const identity = {
@@ -137,7 +134,7 @@ export function encodeSegmentBegin({ previous, state }: SegmentBegin): Uint8Arra
 }
 
 export function decodeSegmentBegin(payload: Uint8Array): SegmentBegin {
-  return readBegin(readMap(decodeCbor(payload), 'begin of a segment'));
+  return readBegin(readMap(decodeCbor(payload), 'begin record'));
 }
 
 function readBegin(map: CborMap): SegmentBegin {
@@ -168,7 +165,7 @@ function readState(map: CborMap): FoldState {
     snapshots: readList(map.get('snapshots'), 'snapshots').map((zxid) =>
       readZxid(zxid, 'snapshot'),
     ),
-    // Peers whose journals were begun before there was this field have always been counted.
+    // Servers whose journals predate this field have always had a vote.
     hasVote: map.has('hasVote') ? readBoolean(map.get('hasVote'), 'hasVote') : true,
   };
 }

@@ -1,4 +1,4 @@
-/** The bytes that a segment file begins with. */
+/** Builds the initial contents of a segment file. */
 import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { alignmentOf, alignUp, type BlockRule, type ChainState, layBatch } from './batch.ts';
@@ -17,7 +17,7 @@ import {
   type SegmentHeader,
 } from './segment-header.ts';
 
-/** More than a header record takes. */
+/** Upper bound for the size of a header record. */
 const HEADER_BYTES_MAX = 192;
 
 const NOTHING = new Uint8Array();
@@ -27,18 +27,18 @@ export type SegmentIdentity = Pick<SegmentHeader, 'sid' | 'seq' | 'seed' | 'file
 /** What recovery puts into the first batch of a new segment. */
 export interface FirstBatch extends SegmentBegin {
   readonly committed: Zxid;
-  /** Records that are carried over from the segment before. */
+  /** Records carried over from the previous segment. */
   readonly bodies: readonly RecordBody[];
 }
 
-/** The bytes a new segment begins with, and where its chain stands after them. */
+/** The initial bytes of a new segment, and the chain state after them. */
 export interface SegmentImage {
   readonly seq: number;
   readonly bytes: Buffer;
   readonly chain: ChainState;
 }
 
-/** Without a first batch, the segment is begun by whatever is appended first. */
+/** If `first` is null, the begin record is written with the first append. */
 export function buildSegment(
   identity: SegmentIdentity,
   rule: BlockRule,
@@ -67,8 +67,8 @@ export function buildSegment(
 }
 
 /**
- * Written to a segment when the next one holds a batch. Without this block, a journal whose last
- * file is missing would look complete.
+ * Written to a segment once the next one has a batch. Without this block, a journal whose last file
+ * is missing would look complete.
  */
 export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefore = 0): Buffer {
   const bytes = Buffer.alloc(zerosBefore + alignUp(recordBytes(0), blockBytes));
@@ -78,8 +78,7 @@ export function sealedBlock(key: RecordKey, { blockBytes }: BlockRule, zerosBefo
 }
 
 /**
- * Offset of the sealed block: a segment that ends at `end` keeps its last block free for it, unless
- * the file grew.
+ * Offset of the sealed block: the segment's last block, or the block after `end` if the file grew.
  */
 export function sealedBlockAt(
   end: number,

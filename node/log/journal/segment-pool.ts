@@ -1,12 +1,11 @@
 /**
- * The files of the segments. They have one size, are written in full once, and are used again and
- * again: a flush of blocks that have been written before costs those blocks and nothing else, where
- * a file that grows costs the file system's journal, too.
+ * Creates and recycles segment files. They have a fixed size and are zero-filled once. Overwriting
+ * allocated blocks flushes only those blocks, whereas growing a file also writes to the file
+ * system's journal.
  *
- * A file that is not in use is a spare. The first bytes of a segment are written to a spare and
- * flushed, then read back from the medium, then the file is renamed and the directory flushed; only
- * then is it used. A crash at any step leaves a spare, whose contents do not matter, or a whole
- * segment.
+ * An unused file is a spare. To create a segment, we write its first bytes to a spare, flush them,
+ * read them back from the device, rename the file and flush the directory. A crash at any step
+ * leaves either a spare, whose contents do not matter, or a complete segment.
  */
 import path from 'node:path';
 import type { Disk, DiskFile, Done } from '../disk.ts';
@@ -16,16 +15,16 @@ import type { SegmentImage } from './segment-image.ts';
 
 export const TEMPORARY_SUFFIX = '.tmp';
 const SPARE = /^[0-9a-f]{16}\.spare$/;
-/** A new file is flushed piece by piece, so that no batch has to wait behind all of it. */
+/** A new file is flushed in pieces, so that no batch has to wait for the whole file. */
 const FILL_BYTES_MIN = 256 * 1024;
 const PIECES_MAX = 64;
-/** The smallest read past the page cache. */
+/** The smallest read that bypasses the page cache. */
 const MEDIUM_BLOCK_BYTES = 4096;
 
-/** The half of a disk that does not block, or one that answers at once: see BlockingDisk. */
+/** The callback methods of a disk. BlockingDisk implements them synchronously. */
 export interface SubmitDisk
   extends Pick<Disk, 'open' | 'rename' | 'remove' | 'syncDirectory' | 'readMedium'> {
-  /** Only a disk that answers at once has this. */
+  /** Only BlockingDisk has this. */
   freeBytes?(directory: string): number;
 }
 
@@ -41,7 +40,7 @@ type Step = (done: Done) => void;
 
 export class SegmentPool {
   private readonly options: SegmentPoolOptions;
-  /** File names. Each is on the medium, so no segment needs what is in the file. */
+  /** File names. Each rename is durable, so no segment depends on these files. */
   private readonly spares: string[];
   private isAbandoned = false;
   private running = 0;
@@ -52,14 +51,14 @@ export class SegmentPool {
     this.spares = [...spares];
   }
 
-  /** Files that wait to be used. */
+  /** The files available for reuse. */
   get spareNames(): readonly string[] {
     return this.spares;
   }
 
   /**
-   * The file, open for durable writes, once it begins with `image` and has its name. A file that
-   * `grows` is new and holds only `image`.
+   * Creates a segment that starts with `image` and returns it open for durable writes. With
+   * `grows`, the file is new and contains only `image`.
    */
   make(image: SegmentImage, grows: boolean, done: FileDone): void {
     const { disk, directory } = this.options;
@@ -86,8 +85,8 @@ export class SegmentPool {
   }
 
   /**
-   * Takes back the file of a segment that is not needed to recover, or removes it when there are
-   * `sparesMax`. `done` runs when its name is gone from the medium.
+   * Turns an obsolete segment into a spare, or deletes it if there are already `sparesMax`. `done`
+   * runs once its name is durably gone.
    */
   recycle(seq: number, sparesMax: number, done: Done): void {
     const { disk, directory } = this.options;
@@ -108,13 +107,13 @@ export class SegmentPool {
     });
   }
 
-  /** `done` runs when nothing is under way any more. */
+  /** Calls `done` once no operation is in progress. */
   whenIdle(done: () => void): void {
     if (this.running === 0) done();
     else this.onIdle = done;
   }
 
-  /** No further step begins, and the completions of steps under way are not called. */
+  /** Starts no further steps and drops the callbacks of those in progress. */
   abandon(): void {
     this.isAbandoned = true;
   }
@@ -147,7 +146,7 @@ export class SegmentPool {
     const spare = path.join(directory, name);
     disk.open(spare, 'durable', (openError, file) => {
       if (openError !== null || file === null) return done(openError, null);
-      // Exactly one byte can be read there when the file has the size that is wanted now.
+      // This reads exactly one byte only if the file has the configured segment size.
       file.read(Buffer.alloc(2), segmentBytes - 1, (readError, bytes) => {
         if (readError !== null) return done(readError, null);
         if (bytes === 1) return done(null, file);
@@ -159,11 +158,11 @@ export class SegmentPool {
     });
   }
 
-  /** Makes a file of so many bytes, all written. */
+  /** Creates a zero-filled file of `bytes` bytes. */
   private fill(seq: number, bytes: number, done: FileDone): void {
     const { disk, directory } = this.options;
     const temporary = path.join(directory, segmentName(seq) + TEMPORARY_SUFFIX);
-    // Checked first, or a peer that starts again and again would wear out a full medium.
+    // Check first, or a server in a restart loop would wear out a full disk.
     const isFull = (disk.freeBytes?.(directory) ?? bytes) < bytes;
     if (isFull) return done(new DiskFullError(temporary), null);
     const pieceBytes = Math.max(FILL_BYTES_MIN, Math.ceil(bytes / PIECES_MAX));
@@ -179,15 +178,15 @@ export class SegmentPool {
       steps.push((next) => file.close(next));
       this.inSeries(steps, (error) => {
         if (error === null) return disk.open(temporary, 'durable', done);
-        // On a full medium the unfinished file would take room that others need.
+        // Remove the partial file, which would waste space on a full disk.
         file.close(() => disk.remove(temporary, () => done(error, null)));
       });
     });
   }
 
   /**
-   * Compares what the medium holds with what was written. The header has a fresh random number, so
-   * old contents cannot pass for it.
+   * Verifies that the device stored the write. The header has a new random seed, so old contents
+   * cannot match.
    */
   private checkMedium(file: DiskFile, written: Buffer, done: Done): void {
     this.options.disk.readMedium(file.path, 0, MEDIUM_BLOCK_BYTES, (error, bytes) => {

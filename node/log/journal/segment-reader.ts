@@ -1,12 +1,11 @@
 /**
- * Reads one segment and tells a torn tail from damage, and both from what the file held before.
+ * Reads one segment, distinguishing a torn tail, damage and the stale contents of a recycled file.
  *
- * Batch n of a segment is written only after batch n-1 has been flushed. So only the last batch can
- * have been torn by a power cut, and its sectors may have reached the medium in any order: a hole
- * is a torn tail exactly when nothing that reads back belongs to a later batch than the hole does.
- * Everything else is damage: what was there had been acknowledged. Neither zeros nor stale bytes
- * mark the end of the journal. Files are used again and again, and the checksums of earlier uses
- * start from other seeds, so stale bytes count as if nothing stood there.
+ * Batch n is written only after batch n-1 has been flushed. So power loss can tear only the last
+ * batch, whose sectors may reach the disk in any order. A hole is therefore a torn tail if and only
+ * if no valid record belongs to a later batch than the hole. Any other hole is damage, because its
+ * contents were acknowledged. Neither zeros nor stale bytes mark the end of the journal. Stale
+ * records were checksummed with a different seed, so they are treated like empty space.
  */
 
 import { CborError } from '../cbor.ts';
@@ -35,46 +34,46 @@ export interface OpenedSegment {
   readonly header: SegmentHeader;
   readonly headerRecord: PlacedRecord;
   readonly key: RecordKey;
-  /** Null while the head of the first batch is missing or torn. */
+  /** Null if the start of the first batch is missing or torn. */
   readonly begin: SegmentBegin | null;
 }
 
 export interface ScannedSegment {
-  /** All records behind the header, in order, those of the batches' heads included. */
+  /** All records after the header, in order, including marks and the begin record. */
   readonly records: readonly PlacedRecord[];
-  /** Offset behind the last record. */
+  /** Offset after the last record. */
   readonly end: number;
   readonly lastCrc: number;
   readonly batch: number;
-  /** Offset up to which the segment itself proves that it was on the medium. */
+  /** The segment's own records prove that it was durable up to this offset. */
   readonly provenEnd: number;
   /** The crc of the last record before `provenEnd`. */
   readonly provenCrc: number;
-  /** Bytes of a torn batch behind `end`, as far as it can be told; 0 after a clean end. */
+  /** Detectable size of a torn batch after `end`; 0 after a clean end. */
   readonly tornBytes: number;
-  /** The journal goes on in the next one. */
+  /** Whether the journal continues in the next segment. */
   readonly isSealed: boolean;
 }
 
-/** Where a later segment says that this one ends. */
+/** The end of a segment, as recorded by its successor. */
 export interface Seal {
   readonly end: number;
   readonly crc: number;
 }
 
-/** The beginning of the file is enough for all but `scanSegment`. */
+/** `content` may be just the start of the file, unless the result is passed to `scanSegment`. */
 export function openSegment(path: string, content: Uint8Array): OpenedSegment {
   const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
   const record = readRecord(bytes, 0, HEADER_KEY);
-  // A segment gets its name after its header has been flushed: no crash explains a bad header.
+  // A segment is renamed only after its header is flushed, so a crash cannot explain a bad header.
   if (record === null || record.type !== RecordType.header || record.batch !== 0) {
-    throw new JournalDamagedError(path, 0, 'the header of a segment');
+    throw new JournalDamagedError(path, 0, 'a segment header');
   }
   const { header, begin } = decoded(path, record, (payload) =>
     decodeSegmentHeader(payload, record.end),
   );
   if (record.prevCrc !== (begin?.previous?.crc ?? 0)) {
-    throw new JournalDamagedError(path, 0, 'a header chained to the segment before');
+    throw new JournalDamagedError(path, 0, 'a header chained to the previous segment');
   }
   const key = header.version === 1 ? { seed: header.seed, mask: 0 } : recordKey(header.seed);
   const opened = { path, bytes, header, headerRecord: record, key };
@@ -98,7 +97,7 @@ export function scanSegment(segment: OpenedSegment, seal: Seal | null): ScannedS
   const walk = new Walk(segment);
   const limit = seal === null ? segment.bytes.length : seal.end;
   while (walk.at < limit && walk.step()) {
-    // Each step takes one record in.
+    // Each step consumes one record.
   }
   if (seal === null) return walk.judgeTail();
   if (walk.at !== seal.end || walk.lastCrc !== seal.crc) {
@@ -111,7 +110,7 @@ export function scanSegment(segment: OpenedSegment, seal: Seal | null): ScannedS
   return walk.result(0, true);
 }
 
-/** Turns a payload into its meaning; a flaw there is damage, because its checksum was right. */
+/** Decodes a payload. Its checksum was valid, so a decoding error is damage. */
 export function decoded<T>(
   path: string,
   record: PlacedRecord,
@@ -145,12 +144,12 @@ class Walk {
     this.provenCrc = this.lastCrc;
   }
 
-  /** Takes the record at `at` in; false when there is none. */
+  /** Consumes the record at `at`. Returns false if there is none. */
   step(): boolean {
     const { bytes, header, key } = this.segment;
     const record = readRecord(bytes, this.at, key);
     if (record === null || record.type === RecordType.sealed) return false;
-    if (record.prevCrc !== this.lastCrc) this.damaged('a record chained to the one before');
+    if (record.prevCrc !== this.lastCrc) this.damaged('a record chained to the previous one');
     if (this.isBetweenBatches) this.beginBatch(record);
     else if (record.type === RecordType.mark || record.batch !== this.batch) {
       this.damaged(`a record of batch ${this.batch}`);
@@ -165,22 +164,24 @@ class Walk {
     return true;
   }
 
-  /** The verdict on what lies behind the last record of the last segment. */
+  /** Classifies the bytes after the last record of the last segment. */
   judgeTail(): ScannedSegment {
     const { bytes, header, key } = this.segment;
     if (bytes.length < header.fileBytes) {
-      this.damaged(`a file of ${header.fileBytes} bytes or more, not of ${bytes.length}`);
+      this.damaged(`a file of at least ${header.fileBytes} bytes, not ${bytes.length}`);
     }
     if (this.at < header.written) {
-      this.damaged(`a record: the segment was made with ${header.written} bytes`);
+      this.damaged(`a record, because the segment was created with ${header.written} bytes`);
     }
-    // The hole lies in the batch begun, or, behind its end, in the one after it.
+    // The hole is in the current batch or, if that is complete, in the next one.
     const holeBatch = this.isBetweenBatches ? this.batch + 1 : this.batch;
     let tornEnd = this.isBetweenBatches ? this.at : this.batchEnd;
     let found = findRecord(bytes, this.at, key);
     while (found !== null && found.type !== RecordType.sealed) {
       if (found.batch !== holeBatch || found.type === RecordType.mark) {
-        this.damaged(`a record: one of batch ${found.batch} stands at byte ${found.offset}`);
+        this.damaged(
+          `a record, because a record of batch ${found.batch} follows at byte ${found.offset}`,
+        );
       }
       tornEnd = Math.max(tornEnd, found.end);
       found = findRecord(bytes, found.end, key);
@@ -207,7 +208,7 @@ class Walk {
     }
     const mark: Mark = decoded(this.segment.path, record, decodeMark);
     if (mark.durableUpTo !== this.at || mark.batchEnd < record.end) {
-      this.damaged('a mark that agrees with its place');
+      this.damaged('a mark that matches its position');
     }
     this.prove();
     this.batch = record.batch;

@@ -1,8 +1,7 @@
 /**
- * The open segment and the one after it. Batches go to the open one, each with one write that
- * completes when it is on the medium. The next file is made ready when half of this one is used, so
- * that going on to it costs a waiting write nothing: what seals the old segment and begins the new
- * one goes with the first batch.
+ * Writes batches to the open segment, each with one durable write. The next file is prepared when
+ * the open one is half full, and the record that seals the old segment and begins the new one is
+ * part of the first batch, so rolling over does not delay writes.
  */
 import { invariant } from '../../core/invariant.ts';
 import type { Zxid } from '../../core/zxid.ts';
@@ -16,14 +15,14 @@ import { type RecordBody, recordKey } from './record.ts';
 import { beginBody, buildSegment, sealedBlock, sealedBlockAt } from './segment-image.ts';
 import { SegmentPool } from './segment-pool.ts';
 
-/** Memory that is kept for the next batch; a larger one gets its own. */
+/** Size of the reusable batch buffer. Larger batches are allocated separately. */
 const SCRATCH_BYTES = 128 * 1024;
 /**
- * A new file is written twice when it is filled first. A flush to one that grows costs some five
- * blocks of the file system's journal instead, which is less when batches are larger than this.
+ * Preallocating writes a new file twice. Growing it instead costs about five blocks of file system
+ * journal per flush, which is cheaper for batches larger than this.
  */
 const LARGE_BATCH_BLOCKS = 8;
-/** A small batch that makes a file grow also makes room for so many blocks after it. */
+/** A small batch that grows a file also preallocates this many blocks. */
 const AHEAD_BLOCKS = 64;
 
 export interface SegmentWriterOptions extends BlockRule {
@@ -33,7 +32,7 @@ export interface SegmentWriterOptions extends BlockRule {
   /** A 32-bit random number for each new segment. */
   readonly newSeed: () => number;
   readonly segmentBytes: number;
-  /** Something beside the open file has failed; the rest of the open file can still be written. */
+  /** An operation on another file failed. The open file is still writable. */
   readonly onNextFailed: (error: Error) => void;
 }
 
@@ -43,7 +42,7 @@ export interface SegmentWriterStart {
   readonly chain: ChainState;
   /** Oldest first; the last one is open. */
   readonly segments: readonly SegmentInfo[];
-  /** Names of files that wait to be used. */
+  /** Names of the files available for reuse. */
   readonly spares: readonly string[];
 }
 
@@ -54,7 +53,7 @@ interface ReadySegment {
   readonly chain: ChainState;
 }
 
-/** A segment that is sealed as soon as the next one holds a batch. */
+/** A segment to seal as soon as the next one has a batch. */
 interface FullSegment {
   readonly file: DiskFile;
   readonly chain: ChainState;
@@ -69,15 +68,15 @@ export class SegmentWriter {
   private scratch = Buffer.alloc(0);
   private file: DiskFile;
   private chain: ChainState;
-  /** The open file has been written up to here; beyond, it grows. */
+  /** The open file is allocated up to here; writing further grows it. */
   private filledTo: number;
-  /** The first batch of the open segment has to begin with it. */
+  /** The begin record, if the open segment has no batch yet. */
   private begin: RecordBody | null = null;
-  /** Whether anything was written since the start; the start proved what was there before. */
+  /** Whether anything was written since startup, which proved all earlier data durable. */
   private hasWritten = false;
   private full: FullSegment | null = null;
   private isEnding = false;
-  /** Files that have not had their last write. */
+  /** Number of files whose sealing write is in progress. */
   private sealing = 0;
   private onSealed: (() => void) | null = null;
   private next: ReadySegment | Error | 'none' | 'being made' = 'none';
@@ -93,17 +92,17 @@ export class SegmentWriter {
     this.filledTo = Math.max(options.segmentBytes, alignUp(start.chain.offset, options.blockBytes));
   }
 
-  /** Segments that exist and hold a part of the journal. */
+  /** Number of segments in the journal. */
   get count(): number {
     return this.segments.length;
   }
 
-  /** The journal is on the medium up to here. */
+  /** The journal is durable up to this position. */
   get end(): JournalEnd {
     return { seq: this.open.seq, offset: this.isEmpty ? 0 : this.chain.offset };
   }
 
-  /** The most bytes that the records of the next batch may take in the open segment. */
+  /** Space left in the open segment for the records of the next batch. */
   get roomBytes(): number {
     const overhead = batchBytes(this.begin === null ? [] : [this.begin]);
     const { segmentBytes, blockBytes } = this.options;
@@ -115,7 +114,7 @@ export class SegmentWriter {
     return this.chain.batch === 0;
   }
 
-  /** `done` gets the bytes written, whole blocks, when they are on the medium. */
+  /** Calls `done` with the bytes written, in whole blocks, once they are durable. */
   write(
     bodies: readonly RecordBody[],
     committed: Zxid,
@@ -138,12 +137,12 @@ export class SegmentWriter {
       if (full !== null) this.next = full;
       else if (isNextDue) this.makeNext();
       done(null, laid.bytes.length);
-      // Called after `done`, because this batch is durable all the same.
+      // Called after `done`, because this batch is durable regardless.
       if (full !== null) this.options.onNextFailed(full);
     });
   }
 
-  /** Goes on to the next segment, as soon as it is ready. `state` is that of all written so far. */
+  /** Switches to the next segment once it is ready. `state` covers everything written so far. */
   roll(state: FoldState, done: Done): void {
     const { next } = this;
     if (next instanceof Error) return done(next);
@@ -165,21 +164,21 @@ export class SegmentWriter {
   }
 
   /**
-   * Takes back the files that hold nothing above `neededAbove`, oldest first. Each has lost its
-   * name on the medium before the next goes, so that no power cut leaves a gap between segments.
+   * Recycles the segments that have nothing above `neededAbove`, oldest first. Each removal is
+   * durable before the next starts, so that power loss cannot leave a gap.
    */
   purge(neededAbove: Zxid, done: Done): void {
     if (this.sealing > 0) {
-      // A late write to a sealed file must not reach it when it is in use again.
+      // A pending sealing write must not land in a recycled file.
       this.onSealed = () => this.purge(neededAbove, done);
       return;
     }
     const [oldest, next] = this.segments;
-    // Only when the successor starts at or below what is needed is nothing lost with the oldest.
+    // The oldest segment is obsolete only if its successor starts at or below `neededAbove`.
     if (oldest === undefined || next === undefined || next.startLast > neededAbove) {
       return done(null);
     }
-    // As many spares as there are segments are enough until the next purge.
+    // One spare per segment is enough until the next purge.
     this.pool.recycle(oldest.seq, this.segments.length, (error) => {
       if (error !== null) return done(error);
       this.segments.shift();
@@ -188,13 +187,13 @@ export class SegmentWriter {
   }
 
   /**
-   * For a clean stop: goes on to the next segment, which states where this one ends and so proves
-   * that all of it was on the medium. Without that proof, later damage to the last batch would pass
-   * for a write torn by a power cut, and the batch would be cut off silently.
+   * For a clean shutdown: starts the next segment, whose begin record proves that this one is fully
+   * durable. Otherwise, later damage to the last batch would look like a torn write, and the batch
+   * would be dropped silently.
    */
   prove(state: FoldState, done: Done): void {
     const doneUnlessFull: Done = (error) => {
-      // Without the proof nothing is lost yet, so a full medium does not prevent the stop.
+      // A missing proof loses no data, so a full disk does not make the shutdown fail.
       const explained = error === null ? null : explainDiskError(error, this.options.directory);
       done(explained instanceof DiskFullError ? null : error);
     };
@@ -206,7 +205,7 @@ export class SegmentWriter {
     });
   }
 
-  /** Nothing is being written. `done` runs when nothing is under way on the medium. */
+  /** Call only when no batch is being written. `done` runs once all I/O has finished. */
   close(done: Done): void {
     this.pool.whenIdle(() => {
       const { next } = this;
@@ -222,8 +221,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Writes the sealed block, and zeros before it, because the file will be used again. At the end
-   * of a peer there is no time for the zeros.
+   * Writes the sealed block and zero-fills the gap before it, so that the file can be recycled. At
+   * shutdown the zeros are skipped to save time.
    */
   private sealFull(): void {
     if (this.full === null) return;
@@ -268,7 +267,7 @@ export class SegmentWriter {
     });
   }
 
-  /** Whether the next file is made without filling it first: see LARGE_BATCH_BLOCKS. */
+  /** Whether the next file is created without preallocation: see LARGE_BATCH_BLOCKS. */
   private get nextGrows(): boolean {
     const { offset, batch } = this.chain;
     const batchBlocks = offset / Math.max(1, batch) / this.options.blockBytes;
@@ -277,15 +276,15 @@ export class SegmentWriter {
   }
 
   /**
-   * A file that grows has no room reserved. This stops the peer in good order while there is still
-   * room for both that file and the open one; a write that fails would end it at once.
+   * A growing file has no reserved space. This check lets the server shut down cleanly while there
+   * is still space for both that file and the open one; a failed write would stop it abruptly.
    */
   private isNearlyFull(): boolean {
     const { disk, directory, segmentBytes } = this.options;
     return disk.freeBytesSync(directory) < 2 * segmentBytes;
   }
 
-  /** Zeros to be written behind a batch that ends at `end`. */
+  /** The zeros to preallocate after a batch that ends at `end`. */
   private grow(end: number, batchBytes: number): Buffer[] {
     if (end <= this.filledTo) return [];
     this.filledTo = end;

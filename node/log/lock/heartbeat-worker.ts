@@ -1,6 +1,6 @@
 /**
- * The thread behind heartbeat.ts. It ends with its process. The package has this file unbundled,
- * beside the bundled peer, so it may use nothing but Node's own modules.
+ * The worker thread of heartbeat.ts, which exits with its process. This file ships unbundled, so it
+ * may import only Node's built-in modules.
  */
 import fs from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -13,13 +13,13 @@ const timer = setInterval(() => {
     const text = fs.readFileSync(file, 'utf8');
     if (text.startsWith(`${owner} `)) {
       const count = text.slice(owner.length + 1).trimEnd();
-      // The text keeps its length, or a reader could find half of it.
+      // Keep the length constant, or a reader could see partial contents.
       const next = String(Number(count) + 1).padStart(count.length, '0');
       fs.writeFileSync(file, `${owner} ${next}\n`, { flag: 'r+' });
       return;
     }
   } catch {
-    // The file server may be away for a moment. If it stays away, the journal fails, too.
+    // The file server may be briefly unreachable. If it stays down, the journal fails too.
     return;
   }
   clearInterval(timer);

@@ -1,18 +1,19 @@
 /**
- * The kernel's lock on a file. Node has no call for it, the `flock` command has (util-linux,
- * BusyBox): what it locks is the open file that it inherits, which is this process's. So the lock
- * outlives the command, and the kernel gives it back when this process ends, however it ends.
+ * Takes a kernel file lock through the `flock` command (util-linux, BusyBox), because Node has no
+ * API for it. The command locks the open file that it inherits from this process. The lock
+ * therefore outlives the command, and the kernel releases it when this process exits for any
+ * reason.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 
-/** `problem` says why the kernel could not tell. */
+/** `problem` explains why locking was not possible. */
 export type LockAnswer = { readonly isLocked: boolean } | { readonly problem: string };
 
 /** Exit code of the command when another process has the lock; it then prints nothing. */
 const REFUSED = 1;
 
-/** Never waits. A `shared` lock is only refused where somebody has an exclusive one. */
+/** Never waits. A `shared` lock fails only if another process holds an exclusive one. */
 export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): LockAnswer {
   const options = [kind === 'shared' ? '-s' : '-x', '-n', '3'];
   const stdio = ['ignore', 'ignore', 'pipe', fd] as const;
@@ -21,10 +22,12 @@ export function lockOpenFile(fd: number, kind: 'exclusive' | 'shared'): LockAnsw
   if (status === 0) return { isLocked: true };
   const said = stderr.toString().trim();
   if (status === REFUSED && said === '') return { isLocked: false };
-  return { problem: `files cannot be locked there (${said || `flock ended with ${status}`})` };
+  return {
+    problem: `files cannot be locked there (${said || `flock exited with code ${status}`})`,
+  };
 }
 
-/** File systems on which two boards, or two mounts, may both be given the lock: see statfs(2). */
+/** File systems on which two boards or two mounts may both get the lock: see statfs(2). */
 const SHARED_FILE_SYSTEMS: ReadonlyMap<bigint, string> = new Map([
   [0x6969n, 'NFS'],
   [0x517bn, 'SMB'],
@@ -32,15 +35,15 @@ const SHARED_FILE_SYSTEMS: ReadonlyMap<bigint, string> = new Map([
   [0xfe534d42n, 'SMB'],
   [0x65735546n, 'FUSE'],
   [0x01021997n, '9P'],
-  [0x786f4256n, 'a shared folder of VirtualBox'],
+  [0x786f4256n, 'a VirtualBox shared folder'],
   [0x00c36400n, 'Ceph'],
 ]);
-/** On 32-bit boards the kernel's number comes with a sign. */
+/** On 32-bit boards the type is sign-extended. */
 const TYPE_BITS = 32;
 
 /**
- * The kind of shared file system that `directory` is on; null for all others, where the kernel's
- * lock is reliable.
+ * The type of shared file system that `directory` is on, or null if the kernel lock is reliable
+ * there.
  */
 export function sharedFileSystem(directory: string): string | null {
   const { type } = fs.statfsSync(directory, { bigint: true });

@@ -1,13 +1,12 @@
 /**
- * Keeps all but one process out of a directory. The kernel locks `picket.flock` for it, and takes
- * the lock back when the process ends, however it ends. That works through mounts and containers,
- * even where the processes cannot see each other. The file is never renamed or deleted: two
- * processes that have opened the same name must have opened the same file. Its text names the
- * owner.
+ * Gives one process exclusive use of a directory through a kernel lock on `picket.flock`. The
+ * kernel releases it when the process exits for any reason. This works across mounts and
+ * containers, even if the processes cannot see each other. The file is never renamed or deleted, so
+ * its name always refers to the same inode. Its contents identify the owner.
  *
- * Some file systems give the lock to two boards at once, and not every system has the command that
- * takes it: there the owner keeps a heartbeat in the file, too. Peers of version 0.1.0 look at
- * another file, which is written and honoured as well.
+ * Some file systems grant the lock to two boards at the same time, and some systems lack the
+ * `flock` command. There the owner also keeps a heartbeat in the file. The lock file of version
+ * 0.1.0 is written and honored too.
  */
 
 import fs from 'node:fs';
@@ -30,8 +29,8 @@ export { LOCK_NAME };
 export const KERNEL_LOCK_NAME = 'picket.flock';
 
 /**
- * A tool that asks who has the lock takes it for a moment, and a peer that stops needs a moment to
- * release it.
+ * Retry this long, because tools briefly take the lock to test it, and a stopping server needs a
+ * moment to release it.
  */
 const PATIENCE_MS = 2000;
 const RETRY_MS = 100;
@@ -40,24 +39,24 @@ export interface DirectoryLock {
   /** Safe to call more than once. */
   release(): void;
   /**
-   * For the last moment of a process: leaves the file open. The kernel unlocks it when the process
-   * has ended, and with it the writes that were still under way in other threads.
+   * For process exit: leaves the file open. The kernel unlocks it only after the process, including
+   * any writes in progress on other threads, has terminated.
    */
   releaseAtExit(): void;
 }
 
 export interface LockOptions {
-  /** How long to try while another process has the lock; two seconds unless given. */
+  /** How long to retry while another process holds the lock. Default: two seconds. */
   readonly patienceMs?: number;
-  /** Called once where the kernel's lock alone is not enough. */
+  /** Called once if the kernel lock alone is not enough. */
   readonly warn?: (message: string) => void;
   /** Interval of the owner's heartbeat. All processes that use a directory must agree on it. */
   readonly beatMs?: number;
 }
 
 /**
- * Locks all of the directories or none; two names may lead to the same one. Blocks. Throws
- * DataDirLockedError while another process, or this one, holds one of the locks.
+ * Locks all of the directories or none; several paths may refer to the same one. Blocks. Throws
+ * DataDirLockedError if any process, including this one, holds one of the locks.
  */
 export function lockDirectories(
   directories: readonly string[],
@@ -89,9 +88,8 @@ export function lockDirectory(directory: string, options?: LockOptions): Directo
 }
 
 /**
- * The process that has a directory: its pid, or null where it cannot be seen from here. Undefined
- * when there is none, or none can be found out. May block for some seconds where only a heartbeat
- * shows the owner.
+ * The pid of the process that has locked a directory, or null if it is not visible from here.
+ * Undefined if there is none or the check fails. May block for some seconds to watch a heartbeat.
  */
 export function lockOwner(directory: string): number | null | undefined {
   try {
@@ -157,7 +155,7 @@ function take(directory: string, fd: number, { beatMs, doubts }: Attempt): Direc
     isHeld = false;
     endHeartbeat();
     removeOldLock(directory, old);
-    // The text stays when another process has taken over.
+    // Leave the contents alone if another process has taken over.
     if (fs.readFileSync(file, 'utf8').startsWith(`${owner} `)) fs.ftruncateSync(fd);
   };
   const release = (): void => {
@@ -172,10 +170,10 @@ function take(directory: string, fd: number, { beatMs, doubts }: Attempt): Direc
 }
 
 const TAKEN_FOR_DEAD =
-  'This process stood still for so long that it was taken for dead, and only one may go on. Give ' +
-  'each peer its own dataDir';
+  'This process stalled for so long that another one took over its lock. Give each server its ' +
+  'own dataDir';
 
-/** Asks by taking the lock for a moment, for which read access to the file is enough. */
+/** Tests the lock by taking it briefly, which needs only read access. */
 function isLocked(directory: string): boolean {
   let fd: number;
   try {
@@ -194,26 +192,23 @@ function isLocked(directory: string): boolean {
   }
 }
 
-/**
- * For file systems where the kernel's lock is no proof: whether the owner that the file names still
- * writes to it.
- */
+/** Whether the owner named in the file is still alive. Used where the kernel lock is unreliable. */
 function isAlive(directory: string, beatMs: number): boolean {
   const file = path.join(directory, KERNEL_LOCK_NAME);
   const owner = ownerIn(fs.readFileSync(file, 'utf8'));
   if (owner === null) return false;
   const found = findProcess(owner);
-  // A process that does not have this file open has that of another mount, or of the directory that
-  // this one is a copy of.
+  // A process without this file open may have locked it through another mount, or locked the
+  // directory that this one was copied from.
   if (typeof found === 'number' && hasOpen(found, file)) return true;
-  // Only this board writes to a medium of its own, so after a reboot the owner is gone.
+  // Only this board writes to a local disk, so an owner from an earlier boot is gone.
   const isGone = found === 'gone' || (found === 'of another boot' && !sharedFileSystem(directory));
   if (isGone && seesWholeBoard()) return false;
-  // The owner may have released the file while it was watched.
+  // The owner may have released the lock while we were watching.
   return changes(file, beatMs) && fs.readFileSync(file, 'utf8') !== '';
 }
 
-/** The pid of the lock's owner as seen from here; null where it cannot be seen. */
+/** The lock owner's pid in this namespace; null if it is not visible. */
 function holder(directory: string): number | null {
   const owner = ownerIn(fs.readFileSync(path.join(directory, KERNEL_LOCK_NAME), 'utf8'));
   const found = owner === null ? 'hidden' : findProcess(owner);
@@ -232,8 +227,8 @@ function openOrMake(file: string): number {
 function warningOf(doubts: readonly string[], beatMs: number): string {
   const why = doubts.join(', ');
   return (
-    `a lock alone does not keep other peers out of the data directories: ${why}. So this one ` +
-    `writes to ${KERNEL_LOCK_NAME} every ${beatMs / 1000} s, and after a crash a start may ` +
-    `watch it for ${watchMs(beatMs) / 1000} s`
+    `a file lock alone cannot protect the data directories: ${why}. This server therefore ` +
+    `writes a heartbeat to ${KERNEL_LOCK_NAME} every ${beatMs / 1000} s, and after a crash the ` +
+    `next start may wait for ${watchMs(beatMs) / 1000} s`
   );
 }

@@ -1,7 +1,6 @@
 /**
- * Who has a directory: how a process is written down in a lock file, and whether it can be seen
- * from here. A pid alone does not identify a process: after a reboot, or in another container,
- * another process has the same pid. Pid, start time and boot together do.
+ * Identifies the process that owns a lock file. A pid alone is ambiguous after a reboot or across
+ * containers, so the identity consists of pid, start time and boot id.
  */
 
 import fs from 'node:fs';
@@ -18,14 +17,14 @@ export interface Owner {
 }
 
 /**
- * The pid by which a process is known here, or why there is none. `hidden` processes may run: in
- * another container, which this one cannot look into.
+ * The process's pid in this namespace, or the reason why there is none. A `hidden` process may be
+ * running outside this container.
  */
 export type Sighting = number | 'gone' | 'hidden' | 'of another boot';
 
-/** The kernel's name for the pid namespace that holds all processes of a board. */
+/** The kernel's name for the root pid namespace. */
 const WHOLE_BOARD = 'pid:[4026531836]';
-/** Fields of /proc/PID/stat, counted behind the name of the program. */
+/** Field indexes in /proc/PID/stat, counted after the program name. */
 const STATE_FIELD = 0;
 const START_TIME_FIELD = 19;
 
@@ -38,7 +37,7 @@ export function textOf({ pid, startTime, bootId }: Owner): string {
   return `${pid} ${startTime || '-'} ${bootId || '-'}`;
 }
 
-/** Null where the text names nobody. */
+/** Null if the text does not identify a process. */
 export function ownerIn(text: string): Owner | null {
   const match = /^(\d+) (\S+) (\S+)\s/.exec(text);
   if (match === null) return null;
@@ -59,19 +58,19 @@ export function findProcess(owner: Owner): Sighting {
     );
   });
   if (known !== undefined) return Number(known);
-  // A process that is older than the first one of this container runs outside it.
+  // A process older than this container's pid 1 runs outside the container.
   const isOlder = Number(owner.startTime) < Number(startTimeOf(1));
   return isOlder && !seesWholeBoard() ? 'hidden' : 'gone';
 }
 
-/** False in a container: processes that it cannot see may run beside it. */
+/** False in a container, which cannot see all processes of the board. */
 export function seesWholeBoard(): boolean {
   return !hasProc() || fs.readlinkSync('/proc/self/ns/pid') === WHOLE_BOARD;
 }
 
 /**
- * Also true of a process whose files may not be looked at. False without /proc, as on Windows,
- * where the pid may be another program's by now.
+ * Also true if the process's descriptors are not readable. False without /proc, as on Windows,
+ * where another program may have reused the pid.
  */
 export function hasOpen(pid: number, file: string): boolean {
   const directory = `/proc/${pid}/fd`;
@@ -103,16 +102,16 @@ function bootId(): string {
   return readProc('sys/kernel/random/boot_id').trim();
 }
 
-/** Empty for a process that does not run. */
+/** Empty if the process is not running. */
 function startTimeOf(pid: number | string): string {
   const stat = readProc(`${pid}/stat`);
-  // The name of the program, in brackets, may hold anything; the fields behind it do not.
+  // The program name, in parentheses, may contain any character; the later fields cannot.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const state = fields[STATE_FIELD] ?? '';
   return ['', 'Z', 'X'].includes(state) ? '' : (fields[START_TIME_FIELD] ?? '');
 }
 
-/** The number that a process has in the innermost of its namespaces. */
+/** The process's pid in its innermost namespace. */
 function innerPid(pid: string): number {
   const [, numbers = ''] = /^NSpid:\s*(.*)$/m.exec(readProc(`${pid}/status`)) ?? [];
   return Number(numbers.split(/\s+/).at(-1));

@@ -1,10 +1,10 @@
 /**
- * `picket.lock`, the only lock that peers of version 0.1.0 know: a file that names its owner. They
- * and later peers keep each other out with it. Later peers decide by the kernel's lock and ignore
- * what another later peer has left in this file.
+ * `picket.lock`, the only lock that version 0.1.0 uses: a file that names its owner. It provides
+ * mutual exclusion between 0.1.0 and later versions. Among themselves, later versions rely on the
+ * kernel lock and ignore this file.
  *
- * The file appears whole (written aside, then linked). The file of an owner that is gone is renamed
- * away first, which only one of several processes can do.
+ * The file is created atomically (written under a temporary name, then linked). A stale file is
+ * first renamed away, which only one process can do.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -16,7 +16,7 @@ import { findProcess, type Owner, ownerIn, seesWholeBoard, textOf } from './lock
 
 export const LOCK_NAME = 'picket.lock';
 
-/** The file's text; null where there is no file. */
+/** The file's contents, or null if it does not exist. */
 export function readOldLock(directory: string): string | null {
   const file = path.join(directory, LOCK_NAME);
   if (fs.statSync(file, { throwIfNoEntry: false })?.isFile() === false) {
@@ -26,9 +26,9 @@ export function readOldLock(directory: string): string | null {
 }
 
 /**
- * `before` is the file's text from when no other process had the directory. Returns the new text.
- * Throws DataDirLockedError when the text has changed since, or when a peer of version 0.1.0 wrote
- * it that may still run.
+ * `before` is the file's contents from when the directory was unlocked. Returns the new contents.
+ * Throws DataDirLockedError if the file has changed since, or if it belongs to a 0.1.0 server that
+ * may still be running.
  */
 export function writeOldLock(directory: string, before: string | null, owner: Owner): string {
   const file = path.join(directory, LOCK_NAME);
@@ -52,17 +52,16 @@ export function removeOldLock(directory: string, own: string): void {
 }
 
 /**
- * The peer of version 0.1.0 that has the directory; null where it may run but cannot be seen;
- * undefined where there is none.
+ * The pid of the 0.1.0 server that has locked the directory. Null if it may be running but is not
+ * visible; undefined if there is none.
  */
 export function oldOwner(directory: string): number | null | undefined {
   return pidOf(readText(path.join(directory, LOCK_NAME)));
 }
 
 /**
- * The text of a later peer begins with a 0. Version 0.1.0 looks for the owner in its own /proc,
- * where it would not find a process of another container, but it takes pid 0 for a process that
- * always lives.
+ * Later versions start the text with a 0. Version 0.1.0 looks the owner up in its own /proc, which
+ * lacks the processes of other containers, but it treats pid 0 as always alive.
  */
 function describe(owner: Owner): string {
   return seesWholeBoard() ? `0${textOf(owner)}\n` : `0 - ${owner.bootId}\n`;
@@ -88,7 +87,7 @@ function removeStale(file: string, found: string, aside: string): void {
   // The file may be another user's, which can be removed but not overwritten.
   fs.rmSync(aside, { force: true });
   if (moved === found) return;
-  // Another process has taken over since then: give the file back.
+  // Another process has taken over in the meantime, so restore its file.
   publish(aside, file, moved);
   throw new DataDirLockedError(file, null);
 }
@@ -97,8 +96,8 @@ function refuseOwner(file: string, found: string): void {
   const pid = pidOf(found);
   if (pid === undefined) return;
   const remedy =
-    'It is of version 0.1.0 and, if it still runs, in another container: stop it there. If none ' +
-    'runs, remove the file';
+    'The lock is from version 0.1.0. If that server is still running in another container, ' +
+    'stop it there. Otherwise remove the file';
   throw pid === null
     ? new DataDirLockedError(file, pid, remedy)
     : new DataDirLockedError(file, pid);
@@ -111,8 +110,8 @@ function publish(aside: string, file: string, text: string): void {
     fs.linkSync(aside, file);
   } catch (error) {
     if (errorCode(error) === 'EEXIST') throw new DataDirLockedError(file, null);
-    // FAT and some shared folders have no links. No peer of version 0.1.0 starts on them, which
-    // could read the file before it is whole.
+    // FAT and some shared folders have no hard links. Version 0.1.0 cannot start on them, so it
+    // cannot see a partially written file.
     writeNew(file, text);
   }
 }

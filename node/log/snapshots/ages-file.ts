@@ -1,7 +1,7 @@
 /**
- * The file that keeps the ages of transactions over a restart: one frame as in a snapshot, beside
- * the snapshots, because it belongs to their history and goes where they go. It is replaced whole.
- * Without a readable file, a peer takes all transactions for new.
+ * Persists transaction ages across restarts, as a single snapshot-style frame that is replaced
+ * atomically. The file is in the snapshot directory because it belongs to the same history. If it
+ * is unreadable, the server treats all transactions as new.
  */
 import path from 'node:path';
 import type { Zxid } from '../../core/zxid.ts';
@@ -22,7 +22,7 @@ export const AGES_NAME = 'ages';
 const AGES_VERSION = 1;
 
 export interface SavedAges {
-  /** The time on the clock of the ages. */
+  /** The current time on the clock that measures ages. */
   readonly nowMs: number;
   /** Ascending, in whole milliseconds. */
   readonly points: readonly { readonly zxid: Zxid; readonly atMs: number }[];
@@ -34,7 +34,7 @@ export function loadAges(disk: Disk, directory: string): SavedAges | null {
   return decodeAges(disk.readFileSync(path.join(directory, AGES_NAME)));
 }
 
-/** As `replaceFile` does it. */
+/** Same contract as `replaceFile`. */
 export function saveAges(
   disk: Disk,
   directory: string,
@@ -47,7 +47,7 @@ export function saveAges(
   replaceFile(disk, file, [frameHeader(payload, 0), payload], isGivenUp, done);
 }
 
-/** Each point is stored as its distance from the one before, which takes few bytes. */
+/** Points are delta-encoded to save space. */
 function encodeAges({ nowMs, points }: SavedAges): Uint8Array {
   const steps: (number | bigint)[] = [];
   let before = { zxid: 0, atMs: 0 };
@@ -61,7 +61,7 @@ function encodeAges({ nowMs, points }: SavedAges): Uint8Array {
 function decodeAges(bytes: Uint8Array): SavedAges {
   const payload = bytes.subarray(FRAME_HEADER_BYTES);
   const header = bytes.subarray(0, FRAME_HEADER_BYTES);
-  if (!frameHeader(payload, 0).equals(header)) throw new CborError('a frame with its checksum');
+  if (!frameHeader(payload, 0).equals(header)) throw new CborError('a frame with a valid checksum');
   const map = readMap(decodeCbor(payload), 'ages');
   if (map.get('kind') !== 'ages') throw new CborError('ages');
   readInteger(map.get('version'), `version ${AGES_VERSION}`, AGES_VERSION, AGES_VERSION);

@@ -1,6 +1,6 @@
 /**
- * Removing the snapshots that are not needed to recover, after the segments that belonged to them,
- * so that there is always a base for the segments that exist.
+ * Removes obsolete snapshots. This runs after their segments are purged, so that the remaining
+ * segments always have a base snapshot.
  */
 import path from 'node:path';
 import type { Zxid } from '../../core/zxid.ts';

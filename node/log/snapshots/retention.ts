@@ -1,25 +1,25 @@
 /**
- * When a snapshot is worth its wear. A snapshot rewrites the whole tree, so it is taken by the log
- * bytes since the last one against the size of a snapshot, never by a transaction count: total
- * writes then stay within 1 + 1 / SNAPSHOT_RATIO of the log, however large the tree. While a tree
- * grows, each new byte in it adds one further write.
+ * Decides when to take a snapshot. A snapshot rewrites the whole tree, so the trigger is the
+ * journal size relative to the last snapshot's size, not a transaction count. Total writes then
+ * stay within 1 + 1 / SNAPSHOT_RATIO times the journal, however large the tree. While the tree
+ * grows, each new byte is written once more.
  */
 
-/** Below this much log, replaying it at start is cheaper than another snapshot. */
+/** Below this journal size, replay at startup is cheaper than another snapshot. */
 export const LOG_BYTES_MIN = 16 * 1024 * 1024;
-/** Log bytes for each byte of snapshot. */
+/** Journal bytes per snapshot byte. */
 export const SNAPSHOT_RATIO = 2;
 /**
- * Room that the log may take for each byte written to it. Every start begins a segment, so a peer
- * that is started again and again takes room without writing much.
+ * Disk space that the journal may occupy per byte written. Every startup creates a segment, so a
+ * server in a restart loop uses space without writing much.
  */
 export const ROOM_RATIO = 4;
 
-/** What has been logged since the last snapshot. */
+/** Journal size since the last snapshot. */
 export interface LogSize {
-  /** Written to the medium, whole blocks. */
+  /** Bytes written to disk, in whole blocks. */
   readonly writtenBytes: number;
-  /** Size of the segments begun since. */
+  /** Total size of the segments started since. */
   readonly roomBytes: number;
 }
 

@@ -1,10 +1,10 @@
 /**
- * The bytes of a snapshot file: frames of `u32 length | u32 crc | CBOR`, in the order header,
- * sessions, nodes, footer. `crc` runs over all CBOR so far, so a frame that is missing, doubled or
- * out of place is seen at the next one, and a file without its footer is no snapshot.
+ * The snapshot file format: frames of `u32 length | u32 crc | CBOR`, in the order header, sessions,
+ * nodes, footer. `crc` is cumulative over all payloads, so the next frame detects a missing,
+ * duplicated or misplaced one. A file without a footer is invalid.
  *
- * ACL lists are shared by most znodes: each nodes frame carries the lists that are new with it, and
- * a znode names its list by number, in order of first use.
+ * Most znodes share their ACLs. Each nodes frame carries the ACLs that it introduces, and a znode
+ * refers to its ACL by index, in order of first use.
  */
 import { crc32 } from 'node:zlib';
 import { SessionId } from '../../core/session-id.ts';
@@ -23,13 +23,13 @@ import {
 import type { Done } from '../disk.ts';
 import { readZxid } from '../journal/record-body.ts';
 
-/** The version that is written. Version 1, with its znodes as lists of CBOR, is read as well. */
+/** The version that is written. Version 1, which stores znodes as CBOR lists, is still read. */
 export const SNAPSHOT_VERSION = 2;
 export const FRAME_HEADER_BYTES = 8;
-/** More than the largest slice; a longer frame is damage. */
+/** Larger than any slice; a longer frame is damage. */
 export const FRAME_BYTES_MAX = 256 * 1024 * 1024;
 
-/** A znode as a walk over the tree gives it out. */
+/** A znode as returned by a tree walk. */
 export interface SnapshotNode {
   readonly path: string;
   readonly data: Uint8Array | null;
@@ -45,11 +45,11 @@ export interface SnapshotNode {
   readonly pzxid: Zxid;
 }
 
-/** A place in a journal, which only ever gets longer. */
+/** A position in the journal. It only ever advances. */
 export interface JournalEnd {
   /** The last segment. */
   readonly seq: number;
-  /** Bytes of that segment; 0 when there is no batch in it. */
+  /** Offset in that segment; 0 if it has no batch. */
   readonly offset: number;
 }
 
@@ -57,21 +57,21 @@ export interface JournalEnd {
 export interface SnapshotSource {
   readonly zxid: Zxid;
   /**
-   * How far the peer's journal had come when the snapshot was begun: beside this snapshot, an older
-   * journal is refused.
+   * The journal position when the snapshot was started. Recovery rejects a journal that ends
+   * earlier.
    */
   readonly journal?: JournalEnd;
   sessions(): Iterable<readonly [SessionId, number]>;
   /** Up to `limit` further znodes, parents before children; none at the end. */
   next(limit: number): readonly SnapshotNode[];
   /**
-   * Called with the number of bytes written; calls `done` when more may be written, or with an
-   * error that ends the snapshot. Without `pace` one slice follows the other.
+   * Rate limit: called with the number of bytes written. It calls `done` when writing may continue,
+   * or with an error to abort the snapshot.
    */
   pace?(bytes: number, done: Done): void;
-  /** An error that this returns ends the snapshot at its next step and removes the file. */
+  /** Returning an error aborts the snapshot at its next step and removes the file. */
   problem?(): Error | null;
-  /** True once the peer has halted: nothing more is written, and no completion is called. */
+  /** Returns true once the server has halted, which stops all writes and callbacks. */
   isGivenUp?(): boolean;
 }
 
@@ -91,7 +91,7 @@ export function snapshotZxid(name: string): Zxid | null {
   return NAME.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
 
-/** The frame around `payload`; `crcBefore` is the crc of the frame before, 0 at the start. */
+/** The frame header for `payload`. `crcBefore` is the previous frame's crc, or 0. */
 export function frameHeader(payload: Uint8Array, crcBefore: number): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUInt32BE(payload.length, 0);
@@ -135,7 +135,7 @@ export function nodeFromCbor(value: unknown, acls: readonly AclList[]): Snapshot
   const fields = readList(value, 'znode');
   if (fields.length !== 13) throw new CborError('a znode of 13 fields');
   const acl = acls[readInteger(fields[2], 'acl', 0)];
-  if (acl === undefined) throw new CborError('an ACL list that came before');
+  if (acl === undefined) throw new CborError('a previously defined ACL list');
   return {
     path: readText(fields[0], 'path'),
     data: readBytesOrNull(fields[1], 'data'),
@@ -171,7 +171,7 @@ export function sessionFromCbor(value: unknown): [SessionId, number] {
   return [id, readInt32(timeoutMs, 'session timeout')];
 }
 
-/** The zxid that a header frame states. */
+/** Validates a header frame and returns its zxid. */
 export function readSnapshotHeader(map: CborMap): Zxid {
   const version = readInteger(map.get('version'), 'version');
   if (map.get('kind') !== 'header' || version < 1 || version > SNAPSHOT_VERSION) {

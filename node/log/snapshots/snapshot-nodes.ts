@@ -1,13 +1,13 @@
 /**
- * Znodes as a snapshot holds them: one behind the other without a structure around each, because a
- * million are read at every start. Integers are big-endian.
+ * Packed znode encoding for snapshots. Records have no framing, because a server may read a million
+ * of them at startup. Integers are big-endian.
  *
  *   u8 flags · [u32 length · parent's path] · u32 length · name · [u32 length · data]
  *   i64 czxid · [i64 mzxid] · [i64 pzxid] · i64 ctime · [i64 mtime]
  *   [i32 version · i32 cversion · i32 aversion] · [u64 ephemeralOwner] · [u32 number of the ACL]
  *
- * A field in brackets is left out, and a flag says so, when it has the usual value: the parent of
- * the znode before, czxid, ctime, zeros, the first ACL list.
+ * The flags indicate which bracketed fields are present. A field is omitted if it has its default:
+ * the previous znode's parent, czxid, ctime, zeros, or the first ACL.
  */
 import { NO_SESSION, SessionId } from '../../core/session-id.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
@@ -25,7 +25,7 @@ const Flag = {
   acl: 128,
 } as const;
 
-/** All of a record but its texts and data. */
+/** Maximum size of a record without its strings and data. */
 const FIXED_BYTES = 1 + 12 + 40 + 12 + 8 + 4;
 const HALF = 2 ** 32;
 const SLASH = 0x2f;
@@ -118,7 +118,7 @@ export class NodePacker {
   }
 }
 
-/** Throws CborError where `bytes` do not hold `count` znodes and nothing else. */
+/** Throws CborError unless `bytes` contains exactly `count` znodes. */
 export function unpackNodes(
   bytes: Buffer,
   count: number,
@@ -143,7 +143,7 @@ export function unpackNodes(
     const hasOwner = (flags & Flag.owner) !== 0;
     const ephemeralOwner = hasOwner ? new SessionId(reader.int(), reader.int()) : NO_SESSION;
     const acl = acls[(flags & Flag.acl) === 0 ? 0 : reader.int()];
-    if (acl === undefined) throw new CborError('an ACL list that came before');
+    if (acl === undefined) throw new CborError('a previously defined ACL list');
     sink.addNode({
       path,
       data,
@@ -164,16 +164,15 @@ export function unpackNodes(
 
 class PackedReader {
   private readonly bytes: Buffer;
-  /** The buffer of `bytes`, kept because asking for it costs as much as reading a znode. */
+  /** Cached, because accessing `bytes.buffer` costs as much as reading a znode. */
   private readonly buffer: ArrayBufferLike;
   private at = 0;
   /**
-   * The path of the parent with a slash, and behind it the last name: one text for the whole path
-   * is cheaper than two that are joined.
+   * The parent path, a slash and the current name. Decoding one string is cheaper than joining two.
    */
   private path = Buffer.from('/');
   private parentEnd = 1;
-  /** All bits that are set in the path of the parent, and in what was copied last. */
+  /** Bitwise OR of the parent path's bytes, and of the bytes copied last, to detect ASCII. */
   private parentBits = 0;
   private bits = 0;
 
@@ -209,7 +208,7 @@ class PackedReader {
     return value;
   }
 
-  /** The path of the parent of this znode and of those behind it. */
+  /** Reads the parent path for this znode and the following ones. */
   parent(): void {
     this.bits = 0;
     const end = this.copyText(0);
@@ -218,7 +217,7 @@ class PackedReader {
     this.parentBits = this.bits;
   }
 
-  /** The name, as a whole path. */
+  /** Reads a name and returns the full path. */
   name(): string {
     this.bits = this.parentBits;
     const end = this.copyText(this.parentEnd);
@@ -235,7 +234,7 @@ class PackedReader {
     if (this.at !== this.bytes.length) throw new CborError('the end of the znodes');
   }
 
-  /** Copies a text into `path`, says where it ends there, and leaves room for a slash. */
+  /** Copies a string into `path`, leaving space for a slash. Returns its end offset. */
   private copyText(to: number): number {
     const length = this.int() >>> 0;
     const from = this.advance(length);
@@ -254,7 +253,7 @@ class PackedReader {
 
   private advance(length: number): number {
     const { at } = this;
-    if (length > this.bytes.length - at) throw new CborError('a whole znode');
+    if (length > this.bytes.length - at) throw new CborError('a complete znode');
     this.at = at + length;
     return at;
   }

@@ -1,7 +1,6 @@
 /**
- * Reads a snapshot back, frame by frame, so that only one slice is in memory beside the tree that
- * is being built. Used twice at start: once without a sink, to know that the file is whole before
- * it is chosen, and once to build the tree.
+ * Reads a snapshot frame by frame, so that only one slice is in memory besides the tree. Startup
+ * reads it twice: first without a sink to verify it, then to build the tree.
  */
 
 import path from 'node:path';
@@ -36,12 +35,12 @@ import {
 import { unpackNodes } from './snapshot-nodes.ts';
 
 /**
- * Nearly all slices inflate to less. A larger result would come in pieces and be copied together,
- * which makes as much garbage again.
+ * Nearly all slices inflate to less than this. Larger output is produced in pieces and
+ * concatenated, which doubles the garbage.
  */
 const INFLATED_BYTES = 128 * 1024;
 
-/** Blocks. Throws SnapshotDamagedError; the sink may have been given a part by then. */
+/** Blocks. Throws SnapshotDamagedError, possibly after the sink has received some of the data. */
 export function loadSnapshot(
   disk: Disk,
   directory: string,
@@ -60,7 +59,7 @@ export function verifySnapshot(
   return readSnapshot(disk, directory, zxid, null);
 }
 
-/** What the journal reached when the snapshot was begun; null where the snapshot does not say. */
+/** The journal position when the snapshot was started; null if it is not recorded. */
 export function journalEndOf(disk: Disk, file: string): JournalEnd | null {
   const open = disk.openSync(file, 'read');
   try {
@@ -128,7 +127,7 @@ class SnapshotReader {
       this.damaged(`a frame of ${length} bytes`);
     }
     this.crc = crc32(payload, this.crc);
-    if (this.crc !== header.readUInt32BE(4)) this.damaged('a frame with its checksum');
+    if (this.crc !== header.readUInt32BE(4)) this.damaged('a frame with a valid checksum');
     try {
       this.take(payload);
     } catch (error) {
@@ -183,9 +182,9 @@ class SnapshotReader {
     }
     const count = readInteger(map.get('count'), 'count', 1);
     this.nodes += count;
-    // The checksum of the frame shows that these are the bytes that were written.
+    // For verification, the frame's checksum is sufficient.
     if (this.sink === null) return;
-    if (!(packed instanceof Uint8Array)) throw new CborError('bytes as packed');
+    if (!(packed instanceof Uint8Array)) throw new CborError('bytes for packed');
     const isDeflated = readBoolean(map.get('isDeflated'), 'isDeflated');
     const bytes = isDeflated ? inflate(packed) : Buffer.from(packed);
     unpackNodes(bytes, count, this.acls, this.sink);
@@ -200,6 +199,6 @@ function inflate(packed: Uint8Array): Buffer {
   try {
     return inflateRawSync(packed, { chunkSize: INFLATED_BYTES, maxOutputLength: FRAME_BYTES_MAX });
   } catch (error) {
-    throw new CborError(`znodes that inflate (${error instanceof Error ? error.message : error})`);
+    throw new CborError(`valid deflate data (${error instanceof Error ? error.message : error})`);
   }
 }

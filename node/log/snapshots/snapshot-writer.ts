@@ -1,13 +1,12 @@
 /**
- * Snapshots let a peer start without its whole journal. In comes the tree as a walk gives it out,
- * at one zxid; out goes a file that was read back and compared, and `snapshot-reader.ts` builds the
- * tree from it.
+ * Writes a snapshot of the tree at one zxid, so that a server can start without its whole journal.
+ * `snapshot-reader.ts` reads it.
  *
- * The steps: temporary file, flush, read back and compare, rename, flush of the directory. Never
- * may the caller append the snapshot record to the journal before `done`, and only with that record
- * does the snapshot count. Else a purge could remove good snapshots for the sake of a bad one.
+ * The steps are: write a temporary file, flush, read back and compare, rename, flush the directory.
+ * A snapshot counts only once its record is in the journal, and the caller must not append that
+ * record before `done`. Otherwise a purge could replace good snapshots with a bad one.
  *
- * The tree is written in slices; between two of them the event loop is free.
+ * The tree is written in slices, so that it does not block the event loop.
  */
 import path from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -25,14 +24,16 @@ import {
 } from './snapshot-format.ts';
 import { NodePacker } from './snapshot-nodes.ts';
 
-/** A slice ends at whichever comes first: a third of a millisecond, some two on a Raspberry Pi. */
+/**
+ * A slice ends at whichever limit is reached first, after about a third of a millisecond on x86.
+ */
 const SLICE_NODES = 500;
 const SLICE_BYTES = 64 * 1024;
-/** A larger slice holds one large value, which would take long to deflate and is often dense. */
+/** A larger slice contains one large value, which is slow to deflate and often incompressible. */
 const DEFLATED_BYTES_MAX = 2 * SLICE_BYTES;
-/** Znodes taken from the walk at once: few, because each may hold a megabyte. */
+/** Znodes fetched from the walk per step. Small, because each may hold a megabyte. */
 const WALK_STEP = 20;
-/** Flushed as it goes: one flush at the end would hold up those of the journal. */
+/** Flush interval. One large flush at the end would delay the journal's flushes. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
 const SLICE_SESSIONS = 5000;
 const VERIFY_BYTES = 1024 * 1024;
@@ -51,8 +52,8 @@ type Frame =
   | { readonly kind: 'header' | 'sessions' | 'footer'; readonly [field: string]: unknown };
 
 /**
- * How many files each disk was given: two snapshots of one zxid may be under way, because a leader
- * may send its tree again after a cut link.
+ * Per-disk counter for unique temporary names. Two snapshots of one zxid may be in progress,
+ * because a leader may resend its tree after a lost connection.
  */
 const temporaryFiles = new WeakMap<Disk, number>();
 
@@ -120,7 +121,7 @@ class SnapshotWriter {
     this.frames = this.makeFrames(sid);
   }
 
-  /** Writes frame after frame, then flushes. */
+  /** Writes all frames, then flushes. */
   run(done: Done): void {
     if (this.source.isGivenUp?.() === true) return;
     const problem = this.source.problem?.() ?? null;
@@ -129,7 +130,7 @@ class SnapshotWriter {
     if (frame.done === true) return this.file.datasync(done);
     const { value } = frame;
     if (value.kind !== 'nodes' || !value.isDeflated) return this.write(value, done);
-    // Deflating takes as long as the rest of the slice, and another thread can do it.
+    // Deflating takes as long as the rest of the slice, so it runs on another thread.
     this.disk.deflate(value.packed, (error, packed) => {
       if (error !== null || packed === null) return done(error);
       this.write({ ...value, packed }, done);
@@ -198,7 +199,7 @@ class SnapshotWriter {
 }
 
 /**
- * Reads the file back and compares: a snapshot that cannot be read must not replace one that can.
+ * Reads the file back and compares it, so that an unreadable snapshot never replaces a good one.
  */
 function verify(
   file: DiskFile,

@@ -1,4 +1,4 @@
-/** Files as an Apache ZooKeeper server leaves them, written by a small server of our own. */
+/** Writes data files in the same way as an Apache ZooKeeper server. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -36,7 +36,7 @@ export class ApacheFixture {
     this.snapshot();
   }
 
-  /** Applies and logs each; a snapshot before it ends a log, as in ZooKeeper. */
+  /** Applies and logs each transaction. As in ZooKeeper, a snapshot starts a new log. */
   write(...txns: readonly Txn[]): this {
     for (const txn of txns) this.writeAt(this.tree.lastZxid + 1, txn);
     return this;
@@ -65,7 +65,7 @@ export class ApacheFixture {
     return file;
   }
 
-  /** Gives the present log its size beforehand. */
+  /** Pads the current log with zeros, like ZooKeeper's preallocation. */
   pad(bytes: number): void {
     fs.appendFileSync(this.logFile, Buffer.alloc(bytes));
   }

@@ -1,4 +1,4 @@
-/** One of each: requests, transactions and results with every field set to something telling. */
+/** Sample requests, transactions and results of every type, with distinctive field values. */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { CreateRequest, MultiRequest, Request } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
@@ -140,7 +140,7 @@ const SINGLE_TXNS: readonly SingleTxn[] = [
   { type: OpCode.error, err: -110 },
 ];
 
-/** As an Apache leader writes it: the operation before the failed one keeps its record. */
+/** As a ZooKeeper leader writes it: the operation before the failed one keeps its record. */
 export const FAILED_MULTI: MultiTxn = {
   type: OpCode.multi,
   txns: [
@@ -160,7 +160,7 @@ export const TXNS: readonly Txn[] = [
 
 const NOTHING: TxnResult = { type: 0, err: 0, path: null, stat: null, results: null };
 
-/** As a client sees them: the other two creates come back as create2. */
+/** As a client sees them: createContainer and createTtl are reported as create2. */
 export const MULTI_RESULTS: readonly TxnResult[] = [
   { ...NOTHING, type: OpCode.create, path: '/a' },
   { ...NOTHING, type: OpCode.create2, path: '/b', stat: STAT },

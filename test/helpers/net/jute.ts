@@ -1,4 +1,4 @@
-/** What every jute decoder must do with bytes that are not a whole record. */
+/** Assertions on how jute decoders handle malformed input. */
 import assert from 'node:assert/strict';
 import type { Prng } from '../../../node/core/prng.ts';
 import type { ChildNames } from '../../../node/core/tree/table/znode.ts';
@@ -6,7 +6,7 @@ import { JuteError } from '../../../node/jute/errors.ts';
 
 type Decode = (bytes: Buffer) => unknown;
 
-/** Bytes from hexadecimal text; blanks may group the fields. */
+/** Parses hexadecimal text, ignoring whitespace. */
 export function hex(text: string): Buffer {
   const digits = text.replaceAll(/\s/g, '');
   const bytes = Buffer.from(digits, 'hex');
@@ -14,7 +14,7 @@ export function hex(text: string): Buffer {
   return bytes;
 }
 
-/** What a server has as the children of a znode. */
+/** A stub for the children of a znode. */
 export function childNames(...names: readonly string[]): ChildNames {
   return {
     numChildren: names.length,
@@ -25,8 +25,8 @@ export function childNames(...names: readonly string[]): ChildNames {
 }
 
 /**
- * Each proper prefix of `bytes` must be refused with a JuteError, and so must a byte too many.
- * `valid` names the shorter lengths at which a record may end by its layout.
+ * Asserts that every proper prefix of `bytes`, and one extra byte, cause a JuteError. `valid` lists
+ * the shorter lengths that the layout allows.
  */
 export function assertCutsRefused(bytes: Buffer, decode: Decode, valid: readonly number[] = []) {
   assertShorterRefused(bytes, decode, valid);
@@ -34,11 +34,11 @@ export function assertCutsRefused(bytes: Buffer, decode: Decode, valid: readonly
   assert.throws(() => decode(longer), JuteError, 'one byte too many');
 }
 
-/** The same of what a client sends: the prefixes are refused, and bytes behind are skipped. */
+/** The same for client input: prefixes are rejected, but trailing bytes are ignored. */
 export function assertLongerRead(bytes: Buffer, decode: Decode, valid: readonly number[] = []) {
   assertShorterRefused(bytes, decode, valid);
   const longer = Buffer.concat([bytes, Buffer.from([0, 1, 2])]);
-  assert.deepEqual(decode(longer), decode(bytes), 'with bytes behind it');
+  assert.deepEqual(decode(longer), decode(bytes), 'with trailing bytes');
 }
 
 function assertShorterRefused(bytes: Buffer, decode: Decode, valid: readonly number[]): void {
@@ -50,9 +50,7 @@ function assertShorterRefused(bytes: Buffer, decode: Decode, valid: readonly num
   }
 }
 
-/**
- * Random bytes, and `bytes` with a few of them changed: decoded or refused, never anything else.
- */
+/** Asserts that random and mutated input is either decoded or rejected with a JuteError. */
 export function assertFuzzContained(
   prng: Prng,
   runs: number,

@@ -110,7 +110,7 @@ export const SESSIONS = [
   { id: new SessionId(-1, -1), timeoutMs: 4000 },
 ];
 
-/** A source over fixed znodes; `closed` counts the calls of `close`. */
+/** A snapshot source with fixed znodes. `closed` counts the calls to `close`. */
 export function sourceOf(
   nodes: readonly ZnodeRecord[],
   zxid: Zxid,
@@ -134,7 +134,7 @@ export function sourceOf(
   };
 }
 
-/** Keeps what it is given. */
+/** Records the sessions and znodes that it receives. */
 export class RecordingImage implements SnapshotSink {
   readonly sessions: { id: SessionId; timeoutMs: number }[] = [];
   readonly nodes: ZnodeRecord[] = [];

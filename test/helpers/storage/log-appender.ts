@@ -1,6 +1,6 @@
 /**
- * A program for the kill test: recovers the journal in the directory given, appends transactions
- * for as long as it lives, and prints each zxid once it is durable.
+ * Child process for the kill test: recovers the journal in the given directory, appends
+ * transactions until it is killed, and prints each zxid once it is durable.
  */
 import process from 'node:process';
 import { openDataDirs } from '../../../node/log/data-dir.ts';
@@ -28,7 +28,7 @@ function append(): void {
   const txn = Buffer.alloc(100 + (zxid % 400), zxid % 256);
   txn.writeBigUInt64BE(BigInt(zxid), 12);
   journal.append([{ type: 'txn', zxid, txn }], zxid - 1, () => {
-    // The pipe is full when the test is slow to read; the next append waits for room.
+    // Wait for the write, because the pipe fills up if the test reads slowly.
     process.stdout.write(`${zxid}\n`, append);
   });
 }

@@ -1,4 +1,4 @@
-/** A journal on a simulated disk, transactions of a known shape, and trees to take snapshots of. */
+/** Journal test helpers: a simulated disk, predictable transactions and small trees. */
 import assert from 'node:assert/strict';
 import { Prng } from '../../../node/core/prng.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
@@ -18,7 +18,7 @@ export const JOURNAL = '/j';
 export const SNAPSHOTS = '/s';
 export const SID = 3;
 
-/** Never the same again: the records of a file's former lives must not validate. */
+/** Seeds never repeat, so that stale records in recycled segments do not validate. */
 const seeds = new Prng(17);
 
 export function options(disk: SimDisk, changes: Partial<JournalOptions> = {}): JournalOptions {
@@ -30,7 +30,7 @@ export function options(disk: SimDisk, changes: Partial<JournalOptions> = {}): J
     newSeed: () => seeds.next(),
     onFailed: (error) => assert.fail(error),
     defer: (run) => run(),
-    // Small, because tests copy the disk and look at every byte of it.
+    // Small, because tests copy the disk and inspect every byte.
     segmentBytes: 16_384,
     blockBytes: 64,
     ...changes,
@@ -41,7 +41,7 @@ export function recover(disk: SimDisk, changes: Partial<JournalOptions> = {}): R
   return recoverJournal(options(disk, changes));
 }
 
-/** A transaction whose bytes name its zxid and repeat a pattern made from it. */
+/** A transaction that contains its zxid and a pattern derived from it. */
 export function txnBytes(zxid: Zxid, bodyBytes = 21): Uint8Array {
   const bytes = Buffer.alloc(32 + bodyBytes, (zxid % 251) + 1);
   bytes.writeBigUInt64BE(BigInt(zxid), 12);
@@ -57,7 +57,7 @@ export function txns(epoch: number, first: number, last: number): TxnRecord[] {
   return Array.from({ length: last - first + 1 }, (_, i) => txn(epoch, first + i));
 }
 
-/** Appends and runs the disk until that is durable. */
+/** Appends the records and runs the disk until they are durable. */
 export function appendNow(
   on: { readonly disk: SimDisk; readonly recovered: Recovered },
   records: readonly JournalRecord[],
@@ -141,12 +141,12 @@ export function snapshotPath(zxid: Zxid): string {
   return `${SNAPSHOTS}/${snapshotName(zxid)}`;
 }
 
-/** The names of the snapshots; the last start is noted beside them. */
+/** The snapshot file names, excluding the start marker. */
 export function snapshotFiles(disk: SimDisk): string[] {
   return disk.listSync(SNAPSHOTS).filter((name) => name.endsWith('.snap'));
 }
 
-/** Of the segments that hold the journal, oldest first; not of those made ready or put by. */
+/** The journal's segments, oldest first, excluding prepared and spare files. */
 export function segmentPaths(disk: SimDisk): string[] {
   return findJournal(disk, JOURNAL, SID).seqs.map((seq) => `${JOURNAL}/${segmentName(seq)}`);
 }

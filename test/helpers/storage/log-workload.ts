@@ -1,8 +1,8 @@
 /**
- * A seeded life of a journal (appends, commits, epochs, truncations, snapshots, resets, purges,
- * with completions at any time) and a model of it: a plain list of records, folded the slow way.
- * After a crash, what recovery says must be the model after some prefix of the records that holds
- * every acknowledged one.
+ * A seeded journal workload (appends, commits, epochs, truncations, snapshots, resets and purges,
+ * with completions at any time) and a reference model that folds a plain list of records. After a
+ * crash, the recovered state must match the model for some prefix that includes every acknowledged
+ * record.
  */
 import assert from 'node:assert/strict';
 import { Prng } from '../../../node/core/prng.ts';
@@ -23,7 +23,7 @@ const SHAPES = [
   { blockBytes: 512, segmentBytes: 2048, isPacked: true },
 ];
 
-/** A journal may change its shape from one start to the next. */
+/** The layout may change between restarts. */
 export function recoverSmall(
   disk: SimDisk,
   onFailed: (error: Error) => void = (error) => assert.fail(error),
@@ -45,7 +45,7 @@ export class Workload {
   private epoch = 0;
   private isSnapshotting = false;
   private readonly seed: number;
-  /** An operation has failed: the peer has stopped, and nothing more may be acknowledged. */
+  /** An operation failed and the server halted, so nothing more may be acknowledged. */
   private hasHalted = false;
 
   constructor(disk: SimDisk, seed: number) {
@@ -54,7 +54,7 @@ export class Workload {
     this.prng = new Prng(seed);
   }
 
-  /** Runs until the end, until the disk stops the machine, or until an operation has failed. */
+  /** Runs until it finishes, the disk crashes or an operation fails. */
   run(steps: number): void {
     const halt = (): void => {
       assert.equal(this.hasHalted, false, 'a failure is reported once');
@@ -74,7 +74,7 @@ export class Workload {
     }
   }
 
-  /** Everything acknowledged is there, and nothing that was not written. */
+  /** Asserts that recovery found every acknowledged record, and nothing that was not written. */
   check(recovered: Recovered, context: string): void {
     const found = JSON.stringify(this.comparable(recovered));
     const candidates: string[] = [];
@@ -155,7 +155,7 @@ export class Workload {
       this.append(journal, [{ type: 'snapshot', zxid, isReset }]);
       if (!isReset && this.prng.oneIn(2)) journal.purge();
     };
-    // A peer that takes its leader's snapshot appends nothing meanwhile.
+    // A server appends nothing while it installs a leader's snapshot.
     let isDone = false;
     writeSnapshot(this.disk, SNAPSHOTS, SID, source, (error) => {
       isDone = true;
@@ -164,7 +164,7 @@ export class Workload {
       journal.abandon();
     });
     while (isReset && !isDone && this.disk.runNext()) {
-      // Until the reset snapshot is on the medium.
+      // Run until the reset snapshot is durable.
     }
   }
 
@@ -180,7 +180,7 @@ export class Workload {
     });
   }
 
-  /** The state after the first `count` records, seen from a snapshot. */
+  /** The state after the first `count` records, relative to a snapshot. */
   private model(count: number, snapshotZxid: Zxid): unknown {
     let zxids: Zxid[] = [];
     let promised = 0;
@@ -210,7 +210,7 @@ export class Workload {
   }
 }
 
-/** Recovery after recovery says the same, after a power cut and after a kill. */
+/** Asserts that repeated recovery gives the same result, after power loss and after a kill. */
 export function checkStable(disk: SimDisk, recovered: Recovered, seed: number): void {
   const expected = summary(recovered);
   disk.powerCut(new Prng(seed));

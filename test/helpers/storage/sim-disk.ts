@@ -1,9 +1,9 @@
 /**
- * A disk in memory that forgets. It keeps what a program has written (the page cache) apart from
- * what is on the medium; a power cut takes any subset of the unsynced sectors and directory entries
- * with it, a killed process takes nothing. An operation can be made to fail, by its number.
+ * An in-memory disk that models the page cache separately from durable storage. Power loss drops
+ * any subset of the unsynced sectors and directory entries; killing the process drops nothing.
+ * Faults can be injected by operation number.
  *
- * Asynchronous operations wait in a queue until the test runs them, so a test owns every
+ * Asynchronous operations are queued until the test runs them, so the test controls every
  * interleaving.
  */
 import { deflateRawSync } from 'node:zlib';
@@ -16,7 +16,7 @@ import { SimRot } from './sim-rot.ts';
 export { SimCrash };
 
 export type Fault =
-  /** The operation takes place in the page cache, and nothing runs after it. */
+  /** The operation reaches the page cache, and nothing runs after it. */
   | { readonly type: 'crash' }
   /**
    * The operation fails with this code. A failed flush leaves pages that look clean, as ext4 does.
@@ -25,7 +25,7 @@ export type Fault =
 
 export interface SimDiskOptions {
   readonly capacityBytes?: number;
-  /** An asynchronous operation waits to be run. */
+  /** Called when an asynchronous operation is queued. */
   readonly onSubmit?: () => void;
 }
 
@@ -35,17 +35,17 @@ interface Submitted {
 }
 
 export class SimDisk implements Disk {
-  /** Operations that have changed something, so far. */
+  /** Number of mutating operations so far. */
   operations = 0;
-  /** Flushes of files that have succeeded. */
+  /** Number of successful file flushes. */
   flushes = 0;
-  /** Nothing may grow beyond its last sector. */
+  /** No file may grow beyond its last sector. */
   isFull = false;
-  /** The next flush of a file fails, and what becomes of its pages; null: it does not. */
+  /** If set, the next file flush fails and leaves the pages in this state. */
   flushFault: 'pages kept' | 'pages dropped' | null = null;
-  /** The medium takes every write and keeps none, as cards do at the end of their life. */
+  /** The device accepts writes but does not store them, like a worn-out SD card. */
   isForgetful = false;
-  /** Hears of each file that has got another name. */
+  /** Called after each rename. */
   onRenamed: ((from: string, to: string) => void) | null = null;
   private readonly rotten = new SimRot();
   private readonly directories = new Map<string, SimDirectory>([['/', new SimDirectory()]]);
@@ -54,7 +54,7 @@ export class SimDisk implements Disk {
   private readonly faults = new Map<number, Fault>();
   private queue: Submitted[] = [];
   private isDead = false;
-  /** Counts restarts: a file opened before one is gone. */
+  /** Counts restarts, which invalidate open files. */
   private incarnation = 0;
 
   constructor(options: SimDiskOptions = {}) {
@@ -72,7 +72,7 @@ export class SimDisk implements Disk {
     this.failAt(this.operations + 1, fault);
   }
 
-  /** No operation will fail any more, and everything reads back as it was written. */
+  /** Removes all injected faults and corruption. */
   clearFaults(): void {
     this.faults.clear();
     this.isFull = false;
@@ -80,12 +80,12 @@ export class SimDisk implements Disk {
     this.healRot();
   }
 
-  /** The medium holds `bad` there: see SimRot. */
+  /** Corrupts the stored bytes at `offset`: see SimRot. */
   rot(path: string, offset: number, bad: Uint8Array, isCached: boolean): void {
     this.rotten.add(this.inode(path), offset, bad, isCached);
   }
 
-  /** What has rotted reads back as it was written. */
+  /** Undoes all corruption. */
   healRot(): void {
     this.rotten.heal();
   }
@@ -98,7 +98,7 @@ export class SimDisk implements Disk {
     return this.queue.length;
   }
 
-  /** Carries out the oldest asynchronous operation; false when there is none. */
+  /** Runs the oldest queued operation. Returns false if there is none. */
   runNext(): boolean {
     const next = this.queue.shift();
     if (next === undefined) return false;
@@ -116,7 +116,7 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** The process is gone, the page cache is not. */
+  /** Simulates a killed process. The page cache survives. */
   kill(): void {
     this.queue = [];
     this.faults.clear();
@@ -124,9 +124,9 @@ export class SimDisk implements Disk {
     this.incarnation += 1;
   }
 
-  /** The power is gone: of what was not flushed, `prng` says what has reached the medium. */
+  /** Simulates power loss. `prng` selects the unflushed data that survives. */
   powerCut(prng: Prng): void {
-    // What the medium was busy with is there in part.
+    // The operation in progress is partly applied.
     this.queue[0]?.begin();
     this.kill();
     const settled = new Set<Inode>();
@@ -139,17 +139,17 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** What a reader sees now. */
+  /** The file's current contents. */
   peek(path: string): Uint8Array {
     return this.inode(path).content();
   }
 
-  /** Changes a file behind everyone's back, on the medium too. */
+  /** Overwrites a file's cached and stored contents without counting an operation. */
   poke(path: string, content: Uint8Array): void {
     this.inode(path).replace(content);
   }
 
-  /** Holds what `image` holds: another card has been put in. */
+  /** Replaces the contents with those of `image`, like swapping the card. */
   restore(image: SimDisk): void {
     this.directories.clear();
     for (const [name, directory] of image.clone().directories) {
@@ -157,7 +157,7 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** An independent copy of all that is visible and of what is durable, before it rotted. */
+  /** An independent copy of the cached and durable state, without injected corruption. */
   clone(): SimDisk {
     const copy = new SimDisk({ capacityBytes: this.capacityBytes });
     const inodes = new Map<Inode, Inode>();
@@ -169,8 +169,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * What is left when the power goes and takes all with it that no flush has covered, before it
-   * rotted. It borrows the bytes: it is out of date as soon as something is written here.
+   * The state after a power loss that drops all unflushed data, without injected corruption. It
+   * shares memory with this disk, so the next write invalidates it.
    */
   durable(): SimDisk {
     const lean = new SimDisk();
@@ -273,14 +273,14 @@ export class SimDisk implements Disk {
     return this.inode(path).onMedium(offset, length);
   }
 
-  /** Touches no medium, so it is no operation, and nothing can come between. */
+  /** Does no I/O, so it completes synchronously and is not counted as an operation. */
   deflate(bytes: Uint8Array, done: ReadDone): void {
     done(null, deflateRawSync(bytes, { level: 1 }));
   }
 
   /**
-   * Queues `action`; its completion runs right after it. `begin` is what it has done to the page
-   * cache when the power goes meanwhile. For SimFile.
+   * For SimFile: queues `action` and its completion. `begin` applies its partial effect on the page
+   * cache if power is lost meanwhile.
    */
   submit<T>(
     action: () => T,
@@ -305,7 +305,7 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Counts and carries out an operation, or its fault. `onError` is what a failure leaves behind.
+   * Counts and runs an operation or its injected fault. `onError` applies a failure's side effects.
    */
   operate<T>(what: string, action: () => T, onError: () => void = () => {}): T {
     if (this.isDead) throw new SimCrash(`the machine has stopped: ${what}`);
@@ -323,13 +323,13 @@ export class SimDisk implements Disk {
     return value;
   }
 
-  /** By how much the file may grow. */
+  /** The number of bytes by which the file may grow. */
   roomFor({ size }: Inode): number {
     if (this.isFull) return Math.ceil(size / SECTOR_BYTES) * SECTOR_BYTES - size;
     return this.freeBytesSync();
   }
 
-  /** Carries a flush out, or its failure. For SimFile. */
+  /** For SimFile: performs a flush or its injected failure. */
   flush(inode: Inode, path: string): void {
     const fault = this.flushFault;
     if (fault !== null) {

@@ -3,7 +3,7 @@ import type { DiskFile, Done } from '../../../node/log/disk.ts';
 import type { SimDisk } from './sim-disk.ts';
 import type { Inode } from './sim-inode.ts';
 
-/** Thrown by the operation at which the machine stopped, and by all after it. */
+/** Thrown by the operation at which the machine crashed, and by all later ones. */
 export class SimCrash extends Error {}
 
 export class SimFile implements DiskFile {
@@ -25,7 +25,7 @@ export class SimFile implements DiskFile {
   write(buffers: readonly Uint8Array[], offset: number, done: Done): void {
     const begin = (): void => {
       const bytes = Buffer.concat(buffers);
-      // A file that would have to grow may not have done so yet.
+      // A write that extends the file may not have taken effect yet.
       if (offset + bytes.length <= this.inode.size) this.inode.write(bytes, offset);
     };
     this.disk.submit(() => this.writeSync(buffers, offset), done, begin);
@@ -52,12 +52,12 @@ export class SimFile implements DiskFile {
       const bytes = Buffer.concat(buffers);
       const growth = Math.max(0, offset + bytes.length - this.inode.size);
       const lacking = Math.max(0, growth - this.disk.roomFor(this.inode));
-      // As much of it as there is room for is written, as with `writev`.
+      // Like `writev`, write as much as fits.
       if (lacking < bytes.length)
         this.inode.write(bytes.subarray(0, -lacking || undefined), offset);
       if (lacking > 0) throw simError('ENOSPC', this.path);
     });
-    // An operation of its own: the power may go between the two.
+    // A separate operation, because power may be lost between the two.
     if (this.isDurable) this.syncSync();
   }
 
@@ -83,7 +83,7 @@ export class SimFile implements DiskFile {
   }
 }
 
-/** An error as the operating system gives it. */
+/** Creates an error like those from system calls. */
 export function simError(code: string, what: string): Error {
   return Object.assign(new Error(`${code}: ${what}`), { code });
 }

@@ -1,4 +1,4 @@
-/** The files and directories of the simulated disk: what is seen, and what is on the medium. */
+/** Files and directories of the simulated disk, each with a cached and a durable state. */
 import type { Prng } from '../../../node/core/prng.ts';
 
 export const SECTOR_BYTES = 512;
@@ -9,7 +9,7 @@ export type Change =
   | { readonly type: 'rename'; readonly from: string; readonly to: string; readonly inode: Inode };
 
 export class SimDirectory {
-  /** What a reader sees. */
+  /** The entries visible to readers. */
   files = new Map<string, Inode>();
   private medium = new Map<string, Inode>();
   private unsynced: Change[] = [];
@@ -24,14 +24,14 @@ export class SimDirectory {
     this.unsynced = [];
   }
 
-  /** Any subset of the changes since the last sync has reached the medium. */
+  /** Keeps a random subset of the changes since the last sync. */
   powerCut(prng: Prng): void {
     for (const change of this.unsynced) if (prng.oneIn(2)) carryOut(this.medium, change);
     this.files = new Map(this.medium);
     this.unsynced = [];
   }
 
-  /** What a power cut leaves when it takes all with it that was not flushed: see Inode. */
+  /** The state after a power loss that drops all unflushed changes: see Inode. */
   durable(inodes: Map<Inode, Inode>): SimDirectory {
     const lean = new SimDirectory();
     for (const [name, inode] of this.medium) {
@@ -80,9 +80,9 @@ export class Inode {
   private cache: Uint8Array = new Uint8Array();
   private medium: Uint8Array = new Uint8Array();
   private dirty = new Set<number>();
-  /** Of sectors written twice since the last flush: what stood there in between. */
+  /** The intermediate contents of sectors written twice since the last flush. */
   private between = new Map<number, Uint8Array>();
-  /** The bytes are another's, and are copied before they are changed. */
+  /** The bytes are shared and must be copied before a change. */
   private isBorrowed = false;
 
   get size(): number {
@@ -120,36 +120,36 @@ export class Inode {
     this.settle();
   }
 
-  /** The kernel has given the pages up: they read back, but nothing will write them. */
+  /** Marks the dirty pages clean: they stay readable but are never written. */
   forgetDirty(): void {
     this.settle();
   }
 
-  /** The kernel has thrown the pages away: what is on the medium reads back. */
+  /** Discards the dirty pages, so that reads return the stored data. */
   dropDirty(): void {
     this.cache = this.medium.slice();
     this.settle();
   }
 
-  /** Puts other bytes onto the medium behind everyone's back; what is cached may stay as it is. */
+  /** Corrupts the stored bytes. With `isCached`, the page cache keeps the old ones. */
   rot(offset: number, bytes: Uint8Array, isCached: boolean): void {
     this.own();
     this.medium.set(bytes, offset);
     if (!isCached) this.cache.set(bytes, offset);
   }
 
-  /** What is on the medium there. */
+  /** Reads the stored bytes. */
   onMedium(offset: number, length: number): Uint8Array {
     return this.medium.slice(offset, offset + length);
   }
 
-  /** What a reader of the cache gets there. */
+  /** Reads the cached bytes. */
   inCache(offset: number, length: number): Uint8Array {
     return this.cache.slice(offset, offset + length);
   }
 
   powerCut(prng: Prng): void {
-    // Some cuts keep all, some nothing, most a mixture; size and sectors go separate ways.
+    // Keep everything, nothing or a mixture. The size and the sectors survive independently.
     const mode = prng.below(4);
     const survives = (): boolean => mode === 0 || (mode !== 1 && prng.oneIn(2));
     const growth = this.cache.length - this.medium.length;
@@ -188,8 +188,8 @@ export class Inode {
   }
 
   /**
-   * The file as it is when the power takes all that was not flushed, without a copy of its bytes:
-   * to be looked at before the file itself is changed again.
+   * The file after a power loss that drops all unflushed data. It shares memory with this file, so
+   * the next write invalidates it.
    */
   durable(): Inode {
     const lean = new Inode();
@@ -222,11 +222,11 @@ function copySector(from: Uint8Array, to: Uint8Array, sector: number): void {
   if (start < end) to.set(from.subarray(start, end), start);
 }
 
-/** At least `length` long, with room to grow behind: a journal is written a little at a time. */
+/** Grows the array to `length`, with spare capacity because a journal is written in small steps. */
 function grown(bytes: Uint8Array, length: number): Uint8Array {
   if (length <= bytes.length) return bytes;
   const room = bytes.buffer.byteLength - bytes.byteOffset;
-  // What lies behind was never written: a larger view of the same memory reads as zeros.
+  // The spare capacity was never written, so it reads as zeros.
   if (length <= room) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
   const copy = new Uint8Array(2 * length).subarray(0, length);
   copy.set(bytes);

@@ -1,4 +1,4 @@
-/** Places on the medium of the simulated disk that do not hold what was written there. */
+/** Tracks the corruption (bit rot) injected into the simulated disk. */
 import type { Inode } from './sim-inode.ts';
 
 interface Place {
@@ -12,19 +12,19 @@ export class SimRot {
   private places: Place[] = [];
 
   /**
-   * From now on the medium holds `bad` there. A file that is in the page cache still reads as it
-   * did, until the power is cut.
+   * Overwrites the stored bytes with `bad`. A cached file still reads correctly until power is
+   * lost.
    */
   add(inode: Inode, offset: number, bad: Uint8Array, isCached: boolean): void {
     this.places.push({ inode, offset, good: inode.onMedium(offset, bad.length), bad });
     inode.rot(offset, bad, isCached);
   }
 
-  /** Everything reads back as it was written. */
+  /** Undoes all corruption. */
   heal(): void {
-    // A place that has rotted twice goes back through both.
+    // In reverse order, because a range may have been corrupted twice.
     for (const { inode, offset, good, bad } of this.places.reverse()) {
-      // What was written there since is not rotten.
+      // Skip ranges that have been overwritten since.
       if (Buffer.compare(inode.onMedium(offset, bad.length), bad) !== 0) continue;
       const isCached = Buffer.compare(inode.inCache(offset, bad.length), bad) !== 0;
       inode.rot(offset, good, isCached);
@@ -32,7 +32,7 @@ export class SimRot {
     this.places = [];
   }
 
-  /** The same places in the copies of the files. */
+  /** The same corrupted ranges in copies of the files. */
   copy(inodes: ReadonlyMap<Inode, Inode>): SimRot {
     const copy = new SimRot();
     for (const place of this.places) {

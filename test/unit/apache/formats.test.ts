@@ -13,7 +13,7 @@ import { TreeImage } from '../../../node/core/tree/tree-image.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 import { ApacheFixture, create } from '../../helpers/apache/apache-files.ts';
 
-test("Adler-32 is zlib's, in one piece and in several", () => {
+test('Adler-32 matches zlib, in one piece and incrementally', () => {
   const prng = new Prng(1);
   for (const length of [0, 1, 3799, 3800, 3801, 100_000]) {
     const bytes = Buffer.from(Array.from({ length }, () => prng.next() & 0xff));
@@ -44,7 +44,7 @@ function decode(stream: Buffer, chunkBytes: number): Promise<string> {
   return text(decoder);
 }
 
-test('the stream of snappy-java is unpacked however it is cut, and nothing else', async () => {
+test('a snappy-java stream decodes with any chunking, and invalid streams are rejected', async () => {
   const blocks = ['a'.repeat(30_000), 'b', 'snow '.repeat(100)];
   const stream = snappyStream(...blocks);
   for (const chunkBytes of [1, 7, stream.length]) {
@@ -58,7 +58,7 @@ test('the stream of snappy-java is unpacked however it is cut, and nothing else'
   await assert.rejects(decode(lying, 100), /no plausible length/);
 });
 
-test('a snapshot may have a digest, the last zxid, both or neither behind it', async () => {
+test('a snapshot may end with a digest, the last zxid, both or neither', async () => {
   const fixture = new ApacheFixture();
   try {
     const file = fixture.write(create('/a')).snapshot();
@@ -79,7 +79,7 @@ test('a snapshot may have a digest, the last zxid, both or neither behind it', a
     for (const bad of [Buffer.concat([whole, zxid]), Buffer.concat([whole, Buffer.alloc(99)])]) {
       await assert.rejects(read(bad), ApacheSnapshotDamagedError);
     }
-    // Every byte is covered by some checksum, or by the text behind it.
+    // Every byte is covered by a checksum or by the fixed string after it.
     for (let at = 0; at < whole.length; at += 7) {
       const flipped = Buffer.from(whole);
       flipped[at] = (flipped[at] ?? 0) ^ 1;

@@ -1,6 +1,6 @@
 /**
- * An Apache data directory that lacks something is never taken for a whole one, and one that lacks
- * nothing is taken, also without a snapshot.
+ * An incomplete ZooKeeper data directory is always rejected. A complete one is accepted, even
+ * without a snapshot.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -45,7 +45,7 @@ function setTime(name: string, timeMs: number): void {
   fs.utimesSync(name === '.' ? fixture.files : file(name), timeMs / 1000, timeMs / 1000);
 }
 
-/** As after an election that no write followed: the epoch is the last that was noted. */
+/** Sets up the files as they are after an election that no write followed. */
 function passQuietly(epoch: number): void {
   fs.writeFileSync(file('currentEpoch'), String(epoch));
   for (const name of fs.readdirSync(fixture.files)) setTime(name, TIME_MS);
@@ -53,13 +53,13 @@ function passQuietly(epoch: number): void {
   setTime('.', TIME_MS + 60_100);
 }
 
-describe('a log that is not there', () => {
+describe('a missing log', () => {
   beforeEach(() => {
     fixture = new ApacheFixture();
   });
   afterEach(() => fixture.remove());
 
-  it('is missed where there are snapshots alone, unless there never was one', async () => {
+  it('is detected when there are only snapshots, unless declared complete', async () => {
     fixture.write(create('/a')).snapshot();
     fs.rmSync(file('log.1'));
     const message = /version-2 holds no log: .* since 0x1 would be missing.*--log-is-complete/;
@@ -68,14 +68,14 @@ describe('a log that is not there', () => {
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 1);
   });
 
-  it('is not missed of a server that never wrote, where its place is known', async () => {
+  it('is accepted for a server that never wrote, if the log directory is known', async () => {
     await refused('log', /holds no log: .* since 0x0/);
     assert.equal((await restore({ dataLogDir: fixture.dataDir })).tree.lastZxid, 0);
     fs.writeFileSync(file('currentEpoch'), '1');
     await refused('log', /holds no log/, { dataLogDir: fixture.dataDir });
   });
 
-  it('is missed where a snapshot is later than the last log', async () => {
+  it('is detected when a snapshot is newer than the last log', async () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b')).snapshot();
     fs.rmSync(file('log.2'));
@@ -83,7 +83,7 @@ describe('a log that is not there', () => {
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 2);
   });
 
-  it('is missed where a damaged snapshot alone had what it held', async () => {
+  it('is detected when only a damaged snapshot had its transactions', async () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b'));
     flipByte(fixture.snapshot(), 100);
@@ -91,7 +91,7 @@ describe('a log that is not there', () => {
     await refused('log', /log ends at 0x1, and .*snapshot\.2, which is damaged, had come to 0x2/);
   });
 
-  it('is missed where the server works in a later epoch, unless nobody wrote in it', async () => {
+  it('is detected when the server reached a later epoch, unless that epoch had no writes', async () => {
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     fs.writeFileSync(file('currentEpoch'), '2');
     const log = path.basename(fixture.logFile);
@@ -99,16 +99,16 @@ describe('a log that is not there', () => {
     await refused('log', later);
     passQuietly(2);
     assert.equal((await restore()).currentEpoch, 2);
-    // A later log has been made there, and is gone.
+    // A later log was created in the directory and is now missing.
     setTime('.', TIME_MS + 120_000);
     await refused('log', later);
     passQuietly(2);
-    // It is a copy, and nobody knows of what.
+    // The timestamp shows that this is a copy, which may be incomplete.
     setTime(log, TIME_MS + 50_000);
     await refused('log', later);
   });
 
-  it('may lie elsewhere where the transactions have no digests', async () => {
+  it('may be in another directory if the transactions have no digests', async () => {
     fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));
@@ -125,14 +125,14 @@ describe('a log without a snapshot', () => {
   });
   afterEach(() => fixture.remove());
 
-  it('is replayed where it begins with the first transaction', async () => {
+  it('is replayed if it starts with the first transaction', async () => {
     fixture.write(create('/a'), create('/a/b'), { type: OpCode.delete, path: '/a/b' });
     const { tree, snapshot, transactions, digestsMatched } = await restore();
     assert.deepEqual([snapshot, transactions, digestsMatched], [null, 3, 3]);
     assert.equal(tree.digest.text, fixture.tree.digest.text);
   });
 
-  it('is refused where it begins later, and the snapshot is missed', async () => {
+  it('is refused with a missing snapshot error if it starts later', async () => {
     fixture.write(create('/a'));
     fs.rmSync(fixture.snapshot());
     fixture.write(create('/b'));
@@ -141,7 +141,7 @@ describe('a log without a snapshot', () => {
     await refused('snapshot', /begins with 0x2/, { isLogComplete: true });
   });
 
-  it('of a later epoch is judged by its digests', async () => {
+  it('is validated by its digests if it starts in a later epoch', async () => {
     fixture.writeAt(makeZxid(3, 1), create('/a'));
     assert.equal((await restore()).tree.lastZxid, makeZxid(3, 1));
     fixture.remove();
@@ -152,7 +152,7 @@ describe('a log without a snapshot', () => {
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, makeZxid(3, 1));
   });
 
-  it('has to fit exactly, also without digests', async () => {
+  it('must apply cleanly, even without digests', async () => {
     fixture.remove();
     fixture = new ApacheFixture(false);
     fixture.writeAt(makeZxid(1, 1), create('/a'));

@@ -1,4 +1,4 @@
-/** What becomes of an Apache data directory, and of one that is not as a server left it. */
+/** Restoring intact and damaged ZooKeeper data directories. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ function restore(mustMatchDigests = true, dataDir = fixture.dataDir): Promise<Re
   return restoreApacheTree({ dataDir, mustMatchDigests, onProgress: () => {} });
 }
 
-/** The tree is the fixture's, to the last transaction. */
+/** Asserts that the restored tree equals the fixture's, up to the last transaction. */
 async function assertRestored(): Promise<RestoredTree> {
   const restored = await restore();
   assert.equal(restored.tree.lastZxid, fixture.tree.lastZxid);
@@ -34,13 +34,13 @@ function damaged(message: RegExp): (error: unknown) => boolean {
   return (error) => error instanceof ApacheDataDamagedError && message.test(error.message);
 }
 
-describe('an Apache data directory', () => {
+describe('restoring a ZooKeeper data directory', () => {
   beforeEach(() => {
     fixture = new ApacheFixture();
   });
   afterEach(() => fixture.remove());
 
-  it('gives its tree: the newest snapshot and the log behind it', async () => {
+  it('loads the newest snapshot and replays the log after it', async () => {
     fixture.write(OPEN_SESSION, create('/a'), create('/a/e', 'mine', true));
     fixture.snapshot();
     fixture.write(create('/b'), { type: OpCode.delete, path: '/a/e' });
@@ -58,7 +58,7 @@ describe('an Apache data directory', () => {
     assert.deepEqual(warnings, []);
   });
 
-  it('gives its epochs, which are never below that of the last transaction', async () => {
+  it('returns epochs that are never below that of the last transaction', async () => {
     fixture.writeAt(makeZxid(4, 1), create('/a'));
     fs.writeFileSync(path.join(fixture.files, 'currentEpoch'), '3');
     fs.writeFileSync(path.join(fixture.files, 'acceptedEpoch'), '6\n');
@@ -68,7 +68,7 @@ describe('an Apache data directory', () => {
     await assert.rejects(restore(), damaged(/acceptedEpoch holds no epoch/));
   });
 
-  it('may be named by its version-2, and have its logs elsewhere', async () => {
+  it('accepts the version-2 path and a separate log directory', async () => {
     fixture.write(create('/a'));
     const dataLogDir = path.join(fixture.dataDir, 'logs');
     fs.mkdirSync(path.join(dataLogDir, 'version-2'), { recursive: true });
@@ -78,7 +78,7 @@ describe('an Apache data directory', () => {
     assert.ok(tree.get('/a') !== undefined);
   });
 
-  it('may be a folder that holds the files alone', async () => {
+  it('accepts a directory with the files but no version-2', async () => {
     fixture.write(create('/a'));
     const backup = path.join(fixture.dataDir, 'backup');
     fs.renameSync(fixture.files, backup);
@@ -86,7 +86,7 @@ describe('an Apache data directory', () => {
     assert.equal(tree.digest.text, fixture.tree.digest.text);
   });
 
-  it('whose last record is torn gives what stands before it, wherever the tear is', async () => {
+  it('keeps everything before a torn last record, wherever it is torn', async () => {
     fixture.write(create('/a'), create('/b'));
     const { logFile } = fixture;
     const before = fs.statSync(logFile).size;
@@ -96,20 +96,20 @@ describe('an Apache data directory', () => {
       fs.writeFileSync(logFile, Buffer.concat([whole.subarray(0, length), Buffer.alloc(100)]));
       const { tree, warnings } = await restore();
       assert.equal(tree.lastZxid, 2, `cut at byte ${length} of ${whole.length}`);
-      // A record that begins with zeros only is not there at all.
+      // A torn record that contains only zeros is indistinguishable from padding.
       const isSeen = whole.subarray(before, length).some((byte) => byte !== 0);
       assert.equal(warnings.length, isSeen ? 1 : 0);
     }
   });
 
-  it('that is damaged before the end is refused, and the place is named', async () => {
+  it('refuses a log that is damaged before its end, and reports the offset', async () => {
     fixture.write(create('/a'), create('/b'), create('/c'));
     const bytes = fs.readFileSync(fixture.logFile);
     flipByte(fixture.logFile, bytes.indexOf('/b'));
     await assert.rejects(restore(), damaged(/log\.1 is damaged at byte \d+.*zkTxnLogToolkit/));
   });
 
-  it('goes on in a new log after a torn one, with the zxid that was lost', async () => {
+  it('continues in a new log that reuses the zxid of a torn record', async () => {
     fixture.write(create('/a'), create('/b'));
     const file = fixture.logFile;
     const size = fs.statSync(file).size;
@@ -121,7 +121,7 @@ describe('an Apache data directory', () => {
     assert.equal((await assertRestored()).warnings.length, 1);
   });
 
-  it('whose last log holds nothing is taken, and the user told what that may mean', async () => {
+  it('accepts an empty last log with a warning', async () => {
     fixture.write(create('/a'), create('/b'));
     const empty = path.join(fixture.files, 'log.3');
     for (const bytes of [0, 5000]) {
@@ -132,7 +132,7 @@ describe('an Apache data directory', () => {
     }
   });
 
-  it('with a damaged snapshot falls back to the one before', async () => {
+  it('falls back to the previous snapshot if the newest is damaged', async () => {
     fixture.write(create('/a'));
     const older = fixture.snapshot();
     fixture.write(create('/b'));
@@ -145,13 +145,13 @@ describe('an Apache data directory', () => {
     flipByte(older, 100);
     fs.truncateSync(path.join(fixture.files, 'snapshot.0'), 50);
     const replayed = await assertRestored();
-    assert.equal(replayed.snapshot, null, 'all that there was stands in the log');
+    assert.equal(replayed.snapshot, null, 'the log is complete');
     assert.match(replayed.warnings.join(), /snapshot\.0 is damaged.*the whole log is taken/);
     fs.rmSync(path.join(fixture.files, 'log.1'));
     await assert.rejects(restore(), damaged(/no snapshot that reads back(\n.*snapshot\.\d.*){3}/));
   });
 
-  it('that lacks a log between two others is refused', async () => {
+  it('refuses a gap between two logs', async () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b'));
     const middle = fixture.logFile;
@@ -162,7 +162,7 @@ describe('an Apache data directory', () => {
     await assert.rejects(restore(), damaged(/transactions between 0x1 and 0x3 are missing/));
   });
 
-  it('that differs from its digests is refused unless they are to be ignored', async () => {
+  it('refuses a digest mismatch unless digests are ignored', async () => {
     fixture.write(create('/a'));
     const stranger = new ApacheFixture();
     try {
@@ -182,11 +182,11 @@ describe('an Apache data directory', () => {
     assert.match(warnings.join(), /differs from the digests/);
   });
 
-  it('whose logs end before the snapshot was complete is refused', async () => {
+  it('refuses logs that end before the snapshot was complete', async () => {
     fixture.write(create('/a'), create('/b'));
     const file = fixture.snapshot();
     fs.rmSync(path.join(fixture.files, 'log.1'));
-    // As if it had been begun at 0x1 and written until 0x2.
+    // Simulate a snapshot that was started at 0x1 and completed at 0x2.
     fs.renameSync(file, path.join(fixture.files, 'snapshot.1'));
     await assert.rejects(
       restore(),
@@ -194,14 +194,14 @@ describe('an Apache data directory', () => {
     );
   });
 
-  it('loses the ephemerals of sessions that have ended, as when ZooKeeper starts', async () => {
+  it('deletes the ephemerals of closed sessions, as ZooKeeper does at startup', async () => {
     fixture.write(create('/a'), create('/a/e', '', true));
     const { tree, warnings } = await restore();
     assert.equal(tree.get('/a/e'), undefined);
     assert.match(warnings.join(), /session 0x100000000000007 had ended: its ephemerals \(1\)/);
   });
 
-  it('may have ACLs that let nobody in here, or not without a key of zoo.cfg', async () => {
+  it('warns about ACLs with unsupported schemes or other digest algorithms', async () => {
     const acl = (scheme: string, id: string) => [{ perms: 31, id: { scheme, id } }];
     const plain = [...acl('digest', 'ann:4CwTK01Cpcq3wARRnmeuNO3K/U8='), ...acl('ip', '10.0.0.1')];
     fixture.write(create('/a'), { ...SET_ACL, path: '/a', acl: plain });
@@ -216,7 +216,7 @@ describe('an Apache data directory', () => {
     ]);
   });
 
-  it('that a server still writes to is refused, and the process is named', async () => {
+  it('refuses a directory that a server is writing to, and reports the pid', async () => {
     fixture.write(create('/a'));
     for (const mode of ['r', 'a']) {
       const descriptor = fs.openSync(fixture.logFile, mode);
@@ -235,7 +235,7 @@ describe('an Apache data directory', () => {
     await assertRestored();
   });
 
-  it('may hold snapshots compressed by gzip', async () => {
+  it('reads gzip-compressed snapshots', async () => {
     fixture.write(create('/a'));
     const file = fixture.snapshot();
     const packed = gzipSync(fs.readFileSync(file));
@@ -247,8 +247,8 @@ describe('an Apache data directory', () => {
   });
 });
 
-describe('a directory that is not of ZooKeeper', () => {
-  it('is refused, and the message says what is expected', async () => {
+describe('a directory without ZooKeeper data', () => {
+  it('is refused with a message that explains what is expected', async () => {
     fixture = new ApacheFixture();
     try {
       for (const name of fs.readdirSync(fixture.files)) fs.rmSync(path.join(fixture.files, name));

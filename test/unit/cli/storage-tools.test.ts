@@ -1,4 +1,4 @@
-/** From a tree to the data of a Picket peer and back, and what stands in the way. */
+/** Writing a tree as Picket data and reading it back, including failures and interruptions. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -37,13 +37,13 @@ function read(): ReturnType<typeof readPicketData> {
   return readPicketData({ dataDir, dataLogDir: dataDir });
 }
 
-/** Of `dataDir`, but for the file that everybody locks and nobody removes. */
+/** The entries of `dataDir`, except for the permanent lock file. */
 function contents(): string[] {
   const names = fs.readdirSync(dataDir).sort();
   return names.filter((name) => name !== KERNEL_LOCK_NAME);
 }
 
-test('what is written is the history of a peer that has never run', async () => {
+test('the written data is a valid initial history', async () => {
   await write(3);
   assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);
   const { tree, history } = read();
@@ -52,10 +52,10 @@ test('what is written is the history of a peer that has never run', async () => 
   const { promisedEpoch, currentEpoch, committed, confirmed, snapshotZxid } = history;
   assert.deepEqual({ promisedEpoch, currentEpoch }, { promisedEpoch: 5, currentEpoch: 4 });
   assert.deepEqual([committed, confirmed, snapshotZxid, history.sid], [3, 3, 3, 3]);
-  assert.equal(history.hasVote, true, 'or an ensemble that is imported never begins');
+  assert.equal(history.hasVote, true, 'an imported ensemble needs votes to start');
 });
 
-test('nothing that exists is overwritten, and nothing is left of a failure', async () => {
+test('existing data is never overwritten, and a failure leaves no files', async () => {
   await write();
   const before = fs.readdirSync(dataDir, { recursive: true });
   await assert.rejects(write(), TargetExistsError);
@@ -64,7 +64,7 @@ test('nothing that exists is overwritten, and nothing is left of a failure', asy
 
 const FOR_EVER = 'await new Promise((resolve) => setInterval(resolve, 2 ** 31 - 1))';
 
-/** Begins to write into `dataDir` in a process of its own, and then does what `next` says. */
+/** Starts staging into `dataDir` in a child process, which then runs the code `next`. */
 async function interrupted(next: string): Promise<Program> {
   const staging = new URL('../../../node/cli/storage/staging.js', import.meta.url);
   const code = `
@@ -81,7 +81,7 @@ async function interrupted(next: string): Promise<Program> {
   return program;
 }
 
-test('an interruption leaves nothing, and what a kill leaves goes with the next try', async () => {
+test('an interruption leaves no files, and the next import cleans up after a kill', async () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     const program = await interrupted(FOR_EVER);
     assert.equal((await program.stop(signal)).signal, signal);
@@ -95,7 +95,7 @@ test('an interruption leaves nothing, and what a kill leaves goes with the next 
   assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);
 });
 
-test('no peer starts from what a killed import has published, and the next import works', async () => {
+test('no server starts from a partly published import, and the next import works', async () => {
   const directories = { dataDir, dataLogDir: dataDir };
   for (const [renames, published] of [[], ['snapshots']].entries()) {
     const killed = await interrupted(`
@@ -121,29 +121,29 @@ test('no peer starts from what a killed import has published, and the next impor
   }
 });
 
-test('data that a peer has used are never taken for what an import has left', async () => {
+test('data that a server has used is never mistaken for import leftovers', async () => {
   const dataLogDir = path.join(fixture.dataDir, 'log');
   const directories = { dataDir, dataLogDir };
   await writePicketData(directories, 1, fixture.tree, EPOCHS);
-  // As when the import is killed before it tidies up.
+  // Simulate an import that was killed before its cleanup.
   const unfinished = path.join(dataDir, 'picket.unfinished');
   fs.mkdirSync(unfinished);
   fs.writeFileSync(path.join(unfinished, 'publishing'), path.join(dataLogDir, 'journal'));
-  await assert.rejects(write(), TargetExistsError, 'the journal is there, and not looked for');
+  await assert.rejects(write(), TargetExistsError, 'the journal exists in another directory');
   openDataDirs(directories).lock.release();
   assert.deepEqual(contents(), ['myid', 'snapshots']);
-  // The medium of the journal is not mounted.
+  // Simulate an unmounted journal disk.
   fs.renameSync(dataLogDir, path.join(fixture.dataDir, 'away'));
   await assert.rejects(writePicketData(directories, 1, fixture.tree, EPOCHS), TargetExistsError);
 });
 
-test('a signal that comes while a command is too busy to hear it is not lost', async () => {
+test('a signal that arrives during blocking work is not lost', async () => {
   const program = await interrupted("process.kill(process.pid, 'SIGTERM')");
   assert.equal((await program.ended).signal, 'SIGTERM');
   assert.deepEqual(contents(), []);
 });
 
-test('a peer that runs, or whose tree is not to be trusted, is not read', async () => {
+test('the data of a running or diverged server is not read', async () => {
   assert.throws(read, /holds no journal of Picket/);
   await write();
   const lock = lockDirectory(dataDir);
@@ -158,7 +158,7 @@ test('a peer that runs, or whose tree is not to be trusted, is not read', async 
   read();
 });
 
-test('the comparison sees every field, a znode that is missing, and sessions', () => {
+test('the comparison detects changed fields, missing znodes and missing sessions', () => {
   const { tree } = fixture;
   const nodes = [...tree.all()].map(recordOf);
   const check = (change: (record: (typeof nodes)[number]) => object): void => {
@@ -190,7 +190,7 @@ test('the comparison sees every field, a znode that is missing, and sessions', (
   assert.throws(() => empty.addSession(SESSION, 1), /session 0x/);
 });
 
-test('data without their journal, or without a snapshot, are not said to be whole', async () => {
+test('data without its journal or its snapshot is reported as damaged', async () => {
   await write();
   const directories = { dataDir, dataLogDir: dataDir };
   assert.deepEqual(

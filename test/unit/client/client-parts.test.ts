@@ -12,7 +12,7 @@ import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { validatePath } from '../../../node/core/tree/path.ts';
 
-test('a path is refused in the words of ZooKeeper', () => {
+test('invalid paths get the same messages as in ZooKeeper', () => {
   const invalid = (path: string, cause: string) =>
     assert.equal(pathProblem(path), `Invalid path string "${path}" caused by ${cause}`);
   assert.equal(pathProblem(''), 'Path length must be > 0');
@@ -44,7 +44,7 @@ test('client and server agree on every kind of path', () => {
   }
 });
 
-test('a chroot is put on and taken off again', () => {
+test('prepending and stripping a chroot round-trips', () => {
   for (const path of ['/', '/a', '/a/b']) {
     assert.equal(stripChroot('/app', prependChroot('/app', path)), path);
     assert.equal(stripChroot('', prependChroot('', path)), path);
@@ -71,7 +71,7 @@ test('errors carry code, name, path and the message of the Java client', () => {
   assert.equal(new ZooKeeperError(ErrorCode.notEmpty).name, 'NotEmpty');
 });
 
-test('a failed multi names the operation that failed, not those that were not tried', () => {
+test('a failed multi identifies the failed operation, not the skipped ones', () => {
   const result = (err: number) => ({ type: -1, err, path: null, stat: null, results: null });
   const ops = ['/a', '/b', '/c'].map(
     (path) => ({ type: OpCode.delete, path, version: -1 }) as const,
@@ -82,7 +82,7 @@ test('a failed multi names the operation that failed, not those that were not tr
   assert.equal(MultiError.of(ops, [-2, -2, -2].map(result))?.code, -2);
 });
 
-test('each server is tried without a pause, then pauses double up to a second', () => {
+test('each server is tried without delay, then the backoff doubles up to a second', () => {
   const hosts = ['a', 'b'].map((host) => ({ host, port: 1 }));
   const rotation = new HostRotation(hosts, () => 1);
   const tried = Array.from({ length: 14 }, () => rotation.next());
@@ -106,7 +106,7 @@ test('each server is tried without a pause, then pauses double up to a second', 
   );
 });
 
-test('an event takes the watchers of its kinds, each once', () => {
+test('an event fires each matching one-shot watcher once', () => {
   const registry = new WatchRegistry();
   const calls: string[] = [];
   const [a, b] = [() => calls.push('a'), () => calls.push('b')];
@@ -127,7 +127,7 @@ test('an event takes the watchers of its kinds, each once', () => {
   assert.deepEqual(registry.batches(100), []);
 });
 
-test('watches that stay are fired again and again, the recursive ones from below', () => {
+test('persistent watches fire repeatedly, and recursive ones also for descendants', () => {
   const registry = new WatchRegistry();
   const [here, below] = [() => undefined, () => undefined];
   registry.add('persistent', '/x', here);
@@ -143,7 +143,7 @@ test('watches that stay are fired again and again, the recursive ones from below
   assert.deepEqual(take('NodeCreated', '/xa'), [below]);
 });
 
-test('a removal takes the watches of its group and says what each was', () => {
+test('removing a group of watches returns the event for each watcher', () => {
   const registry = new WatchRegistry();
   const [a, b] = [() => undefined, () => undefined];
   for (const kind of ['data', 'exist', 'child', 'persistent', 'recursive'] as const) {
@@ -182,7 +182,7 @@ test('watches are sent again in batches of bounded size', () => {
   ]);
 });
 
-test('a create goes out under the op code that its mode needs', () => {
+test('a create uses the op code for its mode', () => {
   const types = [0, 1, 2, 3, 4, 5, 6].map(
     (flags) => createRequest(OpCode.create2, '/a', 'x', { flags }).type,
   );

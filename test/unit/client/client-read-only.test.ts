@@ -1,4 +1,4 @@
-/** A client that a read-only server serves, and its way to one that takes writes. */
+/** A client on a read-only server, and its switch to a read-write one. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test as nodeTest } from 'node:test';
 import { ZooKeeperError } from '../../../node/client/client-error.ts';
@@ -14,7 +14,7 @@ import { FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 import { ManualTimers } from '../../helpers/net/ports.ts';
 import { until } from '../../helpers/system/processes.ts';
 
-/** A promise that never settles fails its test, and does not hang the run. */
+/** Adds a timeout, so that a promise that never settles cannot hang the run. */
 function test(name: string, body: () => Promise<void>): void {
   nodeTest(name, { timeout: 30_000 }, body);
 }
@@ -46,7 +46,7 @@ function reaches(state: ClientState): Promise<unknown> {
   return until(`the client to be ${state}`, 10_000, () => client.state === state);
 }
 
-test('the id of a read-only server is left behind for a real one', async () => {
+test('a read-only session id is replaced by a real one on a read-write server', async () => {
   near.isro = 'ro';
   far.isro = 'ro';
   const connecting = client.connect();
@@ -68,7 +68,7 @@ test('the id of a read-only server is left behind for a real one', async () => {
   const second = await far.connection();
   await first.closed();
   const hello = await second.greeting();
-  assert.ok(hello.session.equals(NO_SESSION), 'a session that only the other server knew');
+  assert.ok(hello.session.equals(NO_SESSION), 'the read-only id is not reused');
   assert.deepEqual(hello.password, Buffer.alloc(16));
   assert.equal(hello.lastZxidSeen, 5);
   second.accept(10_000, REAL);
@@ -77,7 +77,7 @@ test('the id of a read-only server is left behind for a real one', async () => {
   assert.equal(client.sessionId, REAL.toBigInt());
 });
 
-test('a real session stays itself on its way through a read-only server', async () => {
+test('a real session keeps its id across a read-only server', async () => {
   const connecting = client.connect();
   const first = await near.connection();
   await first.greeting();
@@ -95,7 +95,7 @@ test('a real session stays itself on its way through a read-only server', async 
   await reaches('CONNECTED');
 });
 
-test('a session that is closed while read-only looks no further', async () => {
+test('closing a read-only session stops the search', async () => {
   near.isro = 'ro';
   far.isro = 'ro';
   const connecting = client.connect();
@@ -125,7 +125,7 @@ function searching(answers: readonly boolean[]) {
       return left.shift() ?? false;
     },
   });
-  /** One pause passes, and the answer is heard. */
+  /** Advances the clock and lets the response be handled. */
   const pass = async (ms: number): Promise<void> => {
     timers.advance(ms);
     await new Promise((next) => setImmediate(next));
@@ -133,13 +133,13 @@ function searching(answers: readonly boolean[]) {
   return { search, timers, asked, found, pass };
 }
 
-test('the search asks one server after the other, ever more rarely', async () => {
+test('the search probes the servers in turn, with exponential backoff', async () => {
   const { search, timers, asked, found, pass } = searching([]);
   search.start();
   let pauseMs = 100;
   for (let i = 1; i <= 12; i += 1) {
     await pass(pauseMs - 1);
-    assert.equal(asked.length, i - 1, `nobody is asked before ${pauseMs} ms`);
+    assert.equal(asked.length, i - 1, `no probe before ${pauseMs} ms`);
     await pass(1);
     assert.equal(asked.length, i);
     pauseMs = Math.min(pauseMs * 2, 60_000);
@@ -150,7 +150,7 @@ test('the search asks one server after the other, ever more rarely', async () =>
   assert.equal(timers.pendingCount, 0);
 });
 
-test('the search ends with the first server that takes writes, and begins afresh', async () => {
+test('the search stops at the first read-write server and can be restarted', async () => {
   const { search, timers, asked, found, pass } = searching([false, true, true]);
   search.start();
   await pass(100);
@@ -163,7 +163,7 @@ test('the search ends with the first server that takes writes, and begins afresh
   assert.deepEqual(found, [HOSTS[1], HOSTS[0]]);
 });
 
-test('an answer that comes after the search was stopped counts no more', async () => {
+test('a response that arrives after the search was stopped is ignored', async () => {
   const { search, timers, found } = searching([true]);
   search.start();
   timers.advance(100);
@@ -172,7 +172,7 @@ test('an answer that comes after the search was stopped counts no more', async (
   assert.deepEqual(found, []);
 });
 
-test('only rw is the answer of a server that takes writes', async () => {
+test('only the response rw indicates a read-write server', async () => {
   const [host] = parseConnectString(near.address).hosts;
   assert.ok(host !== undefined);
   for (const [answer, expected] of [

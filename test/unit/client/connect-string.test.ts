@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatHostPort, parseConnectString } from '../../../node/client/connect-string.ts';
 
-test('hosts keep their order, ports default to 2181, blanks are ignored', () => {
+test('hosts keep their order, ports default to 2181, spaces are ignored', () => {
   assert.deepEqual(parseConnectString('a:1, b ,c:65535,'), {
     hosts: [
       { host: 'a', port: 1 },
@@ -13,7 +13,7 @@ test('hosts keep their order, ports default to 2181, blanks are ignored', () => 
   });
 });
 
-test('an IPv6 address stands in brackets', () => {
+test('an IPv6 address is written in brackets', () => {
   const { hosts } = parseConnectString('[::1]:2182,[fe80::1]');
   assert.deepEqual(hosts, [
     { host: '::1', port: 2182 },
@@ -23,7 +23,7 @@ test('an IPv6 address stands in brackets', () => {
   assert.equal(formatHostPort({ host: 'pi', port: 1 }), 'pi:1');
 });
 
-test('what follows the first slash is the chroot, and / is none', () => {
+test('the chroot starts at the first slash, and / means no chroot', () => {
   assert.equal(parseConnectString('a:1,b:2/app/x').chroot, '/app/x');
   assert.equal(parseConnectString('a:1/').chroot, '');
   assert.equal(parseConnectString('[::1]:1/app').chroot, '/app');

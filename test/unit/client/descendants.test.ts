@@ -12,7 +12,7 @@ function below(tree: DataTree, path: string): { readonly count: number; readonly
   return { count: nodes.length, bytes: nodes.reduce((sum, node) => sum + node.dataLength, 0) };
 }
 
-test('what stands below a znode is what a search of the whole tree finds', () => {
+test('descendant counts and sizes match a full scan of the tree', () => {
   const driver = new TreeDriver();
   const { tree } = driver;
   const prng = new Prng(11);

@@ -40,7 +40,7 @@ describe('connect', () => {
     assert.deepEqual(encodeConnectRequest(request), NEW_SESSION);
   });
 
-  it('carries every field of a request there and back', () => {
+  it('round-trips every field of a request', () => {
     const old = { ...REQUEST, readOnly: false, hasReadOnly: false };
     const bare = { ...old, password: null };
     for (const request of [REQUEST, old, bare]) {
@@ -52,7 +52,7 @@ describe('connect', () => {
     assert.equal(encodeConnectRequest(old).length, 4 + 44);
   });
 
-  it('refuses a request cut anywhere but before readOnly', () => {
+  it('rejects a request truncated anywhere except before readOnly', () => {
     const frame = encodeConnectRequest(REQUEST).subarray(4);
     assertLongerRead(frame, decodeConnectRequest, [44]);
     const cut = decodeConnectRequest(frame.subarray(0, 44));
@@ -80,7 +80,7 @@ describe('connect', () => {
     assert.deepEqual(decodeConnectResponse(encodeConnectResponse(old).subarray(4)), old);
   });
 
-  it('refuses a session with timeout 0, session 0 and a password of zeros', () => {
+  it('encodes a refusal as timeout 0, session 0 and a password of zeros', () => {
     const zeros = '00000000 00000000 0000000000000000 00000010 00000000000000000000000000000000';
     assert.deepEqual(encodeConnectRefusal(true), hex(`00000025 ${zeros} 00`));
     assert.deepEqual(encodeConnectRefusal(false), hex(`00000024 ${zeros}`));

@@ -35,7 +35,7 @@ describe('frame parser', () => {
     assert.equal(parser.buffered, 0);
   });
 
-  it('finds the same frames whichever two places the stream is cut at', () => {
+  it('finds the same frames wherever the stream is split', () => {
     for (let i = 0; i <= STREAM.length; i += 1) {
       const j = (i * 7) % (STREAM.length + 1);
       const [first, second] = i < j ? [i, j] : [j, i];
@@ -55,7 +55,7 @@ describe('frame parser', () => {
     }
   });
 
-  it('finds them in chunks of one byte, and counts what it holds', () => {
+  it('finds frames in one-byte chunks and counts the buffered bytes', () => {
     const parser = new FrameParser(FRAME_BYTES_MAX);
     const frames: string[] = [];
     let returned = 0;
@@ -70,7 +70,7 @@ describe('frame parser', () => {
     assert.deepEqual(frames, EXPECTED);
   });
 
-  it('finds them when chunks pile up before anyone asks', () => {
+  it('finds frames when several chunks are pushed before the first read', () => {
     const parser = new FrameParser(FRAME_BYTES_MAX);
     for (let i = 0; i < STREAM.length; i += 3) {
       parser.push(Buffer.alloc(0));
@@ -100,7 +100,7 @@ describe('frame parser', () => {
     }
   });
 
-  it('refuses a length that is negative or above the limit, and stays refused', () => {
+  it('rejects a negative or oversized length, and keeps failing afterwards', () => {
     for (const [length, max] of [
       [-1, 100],
       [-(2 ** 31), 100],
@@ -118,13 +118,13 @@ describe('frame parser', () => {
     }
   });
 
-  it('takes a frame of exactly the limit', () => {
+  it('accepts a frame of exactly the limit', () => {
     const parser = new FrameParser(100);
     parser.push(framed(Buffer.alloc(100)));
     assert.equal(parser.next()?.length, 100);
   });
 
-  it('sets nothing aside for a length that is only claimed', () => {
+  it('does not allocate memory for a length prefix alone', () => {
     const parsers: FrameParser[] = [];
     const before = process.memoryUsage().arrayBuffers;
     for (let i = 0; i < 50; i += 1) {

@@ -1,4 +1,4 @@
-/** Bytes that nobody meant, into every decoder: a value or a JuteError, never anything else. */
+/** Fuzzes every decoder, which must either return a value or throw a JuteError. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -30,7 +30,7 @@ describe('fuzzed', () => {
       const counts = assertFuzzContained(new Prng(seed), RUNS, [bytes], (fuzzed) =>
         decodeRequest(sample.type, new JuteReader(fuzzed)),
       );
-      assert.equal(counts.refused > 0, bytes.length > 0, 'only what has no fields takes anything');
+      assert.equal(counts.refused > 0, bytes.length > 0, 'only empty records accept any input');
     }
   });
 

@@ -1,4 +1,4 @@
-/** The election wire against byte strings that Apache ZooKeeper sends, and against nonsense. */
+/** Election messages, tested against Apache ZooKeeper's bytes and against invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NO_VOTE, type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
@@ -20,14 +20,14 @@ const VOTE: Notification = {
 
 const HEAD = '00000002 0000000000000003 0000000500000007 0000000000000009';
 
-test('a notification has the bytes that Apache writes', () => {
+test('a notification has the same bytes as in ZooKeeper', () => {
   const config = Buffer.from(VOTE.config).toString('hex');
   const expected = hex(`${HEAD} 0000000000000005 00000002 00000024 ${config}`);
   assert.deepEqual(encodeNotification(VOTE), expected);
   assert.deepEqual(decodeNotification(expected), VOTE);
 });
 
-test('the notifications of older peers are understood', () => {
+test('notifications from older peers are decoded', () => {
   const of28 = { ...VOTE, version: 0, config: '' };
   assert.deepEqual(decodeNotification(hex(HEAD)), of28);
   const of40 = hex(`${HEAD} 0000000000000004 00000001`);
@@ -36,7 +36,7 @@ test('the notifications of older peers are understood', () => {
   assert.deepEqual(decodeNotification(of44), { ...of28, version: 1 });
 });
 
-test('a later version may say more behind the config', () => {
+test('a later version may append bytes after the config', () => {
   const later = hex(`${HEAD} 0000000000000005 00000003 00000001 78 ffff`);
   assert.deepEqual(decodeNotification(later), { ...VOTE, version: 3, config: 'x' });
 });
@@ -48,7 +48,7 @@ test('an observer votes Long.MIN_VALUE in every field', () => {
   assert.deepEqual(decodeNotification(bytes), none);
 });
 
-test('a notification that is none is refused', () => {
+test('an invalid notification is rejected', () => {
   const good = encodeNotification(VOTE);
   for (let size = 0; size < good.length; size += 1) {
     if (size === 28 || size === 40) continue;
@@ -68,7 +68,7 @@ test('a notification that is none is refused', () => {
 
 const INITIAL = 'ffffffffffff0000 0000000000000002 0000000e 3132372e302e302e313a33383838';
 
-test('the initial message has the bytes that Apache writes', () => {
+test('the initial message has the same bytes as in ZooKeeper', () => {
   assert.deepEqual(encodeInitialMessage(2, '127.0.0.1:3888'), hex(INITIAL));
 });
 
@@ -82,7 +82,7 @@ test('an initial message is complete only with its last byte', () => {
   assert.deepEqual(readInitialMessage(bytes), { sid: 2, addresses, bytesUsed: length });
 });
 
-test('several addresses, IPv6, no address, and an observer without a sid are understood', () => {
+test('several addresses, IPv6, no address, and an observer without a sid are decoded', () => {
   const text = Buffer.from('[fe80::1]:3888|board-2:3889');
   const many = Buffer.concat([hex('ffffffffffff0001 0000000000000002 0000001b'), text]);
   assert.deepEqual(readInitialMessage(many)?.addresses, [
@@ -98,7 +98,7 @@ test('several addresses, IPv6, no address, and an observer without a sid are und
   assert.notEqual(readInitialMessage(hex('7ffffffffffffffe'))?.sid, null);
 });
 
-test('an initial message that is none is refused as soon as that shows', () => {
+test('an invalid initial message is rejected as early as possible', () => {
   for (const bytes of [
     'fffffffffffe0000',
     'ffffffffffff0000 0000000000000002 00000000',

@@ -34,7 +34,7 @@ describe('jute primitives', () => {
     );
   });
 
-  it('keeps every long that a double holds', () => {
+  it('round-trips every long that a double can represent', () => {
     const values = [0, 1, -1, -2, 2 ** 31, 2 ** 32, -(2 ** 32) - 1, 2 ** 53 - 1, -(2 ** 63)];
     for (const value of values) {
       const bytes = written((w) => w.long(value));
@@ -63,7 +63,7 @@ describe('jute primitives', () => {
     assert.ok(new JuteReader(bytes).session().equals(session));
   });
 
-  it('tells null from empty in strings, buffers and vectors', () => {
+  it('distinguishes null from empty in strings, buffers and vectors', () => {
     const bytes = written((w) => w.string(null).string('').buffer(null).buffer(Buffer.alloc(0)));
     assert.deepEqual(bytes, hex('ffffffff 00000000 ffffffff 00000000'));
     const reader = new JuteReader(bytes);
@@ -91,14 +91,14 @@ describe('jute primitives', () => {
     }
   });
 
-  it('hands buffers out as views', () => {
+  it('returns buffers as views', () => {
     const bytes = hex('00000002 0a0b');
     const view = new JuteReader(bytes).bufferOrNull();
     bytes[4] = 0xff;
     assert.deepEqual(view, hex('ff0b'));
   });
 
-  it('refuses what is short, negative or no boolean', () => {
+  it('rejects truncated input, negative lengths and invalid booleans', () => {
     const refused = (text: string, read: (reader: JuteReader) => unknown) =>
       assert.throws(() => read(new JuteReader(hex(text))), JuteError);
     refused('000000', (r) => r.int());
@@ -167,7 +167,7 @@ const STAT: Stat = {
 };
 
 describe('jute records', () => {
-  it('lays a Stat out in 68 bytes', () => {
+  it('encodes a Stat in 68 bytes', () => {
     const bytes = written((w) => writeStat(w, STAT));
     assert.equal(bytes.length, STAT_BYTES);
     assert.deepEqual(
@@ -178,7 +178,7 @@ describe('jute records', () => {
     assert.deepEqual(readStat(new JuteReader(bytes)), STAT);
   });
 
-  it('reads the open list as the shared one, and other lists as they are', () => {
+  it('decodes the open ACL to the shared instance, and round-trips other ACLs', () => {
     const open = hex('00000001 0000001f 00000005 776f726c64 00000006 616e796f6e65');
     assert.deepEqual(
       written((w) => writeAclList(w, OPEN_ACL_UNSAFE)),
@@ -204,7 +204,7 @@ describe('jute records', () => {
     );
   });
 
-  it('refuses every cut of a list', () => {
+  it('rejects every truncation of an ACL list', () => {
     const decodeAcl = (bytes: Buffer) => {
       const reader = new JuteReader(bytes);
       readAclList(reader);

@@ -1,4 +1,4 @@
-/** Every message of the quorum port there and back, in Apache's bytes, and what is refused. */
+/** Quorum port messages: round trips, compatibility with ZooKeeper's bytes, and invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -22,25 +22,25 @@ const DIRECTIONS = [
 ] as const;
 
 for (const { name, messages, decode } of DIRECTIONS) {
-  test(`what ${name} sends comes out as it went in`, () => {
+  test(`messages from ${name} round-trip`, () => {
     for (const message of messages) assert.deepEqual(decode(encode(message)), message);
   });
 
-  test(`packets of ${name} that are cut, padded or overwritten are refused`, () => {
+  test(`truncated, padded or corrupted packets from ${name} are rejected`, () => {
     for (const message of messages) assertCutsRefused(encode(message), decode);
     const counts = assertFuzzContained(new Prng(11), 5000, messages.map(encode), decode);
     assert.ok(counts.decoded > 100 && counts.refused > 100, JSON.stringify(counts));
   });
 }
 
-test('the packets have the bytes that Apache writes', () => {
+test('packets have the same bytes as in ZooKeeper', () => {
   const expected: [ZabMessage | undefined, string][] = [
     [
       FROM_LEARNER[0],
       `0000000b 0000000600000000 00000014 0000000000000002 00010000 0000000100000001 ffffffff`,
     ],
     [FROM_LEARNER[4], '00000003 000000070000002a ffffffff ffffffff'],
-    // Not a null buffer: an Apache leader reads the data without asking.
+    // Not a null buffer: a ZooKeeper leader reads the data without a null check.
     [FROM_LEARNER[5], '00000005 000000070000002a 00000000 ffffffff'],
     [FROM_LEARNER[7], `00000006 ffffffffffffffff 0000000c 01000123fffffffb 00007530 ffffffff`],
     [FROM_LEADER[0], '00000011 0000000700000000 00000004 00010000 ffffffff'],
@@ -54,7 +54,7 @@ test('the packets have the bytes that Apache writes', () => {
   }
 });
 
-test('what peers add behind the fields of the handshake is skipped', () => {
+test('unknown bytes after the handshake fields are ignored', () => {
   const info = hex(
     '0000000b 0000000600000000 00000016 0000000000000002 00010000 0000000100000001 a0a0 ffffffff',
   );
@@ -65,7 +65,7 @@ test('what peers add behind the fields of the handshake is skipped', () => {
   assert.deepEqual(decodeFromLearner(ack), FROM_LEARNER[2]);
 });
 
-test('each side refuses what the other side sends', () => {
+test('each decoder rejects packets of the other direction', () => {
   for (const message of FROM_LEADER) {
     if (message.type === 'ping' || message.type === 'revalidated') continue;
     assert.throws(() => decodeFromLearner(encode(message)), /a learner does not send/);
@@ -76,7 +76,7 @@ test('each side refuses what the other side sends', () => {
   }
 });
 
-test('an epoch that a number cannot hold is refused by name', () => {
+test('an epoch too large for a number is rejected with the field name', () => {
   const bytes = encode({ type: 'ack', zxid: 0 });
   bytes.writeInt32BE(2 ** 21, 4);
   assert.throws(() => decodeFromLearner(bytes), /packet zxid has epoch 2097152/);

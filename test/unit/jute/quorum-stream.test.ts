@@ -1,4 +1,4 @@
-/** The unframed stream: cut at every byte, in single bytes, with a tree in it, and as nonsense. */
+/** The unframed quorum stream, with arbitrary chunking, embedded snapshots and invalid input. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -41,7 +41,7 @@ function snapshotBytes(nodes = TREE, chunkBytes = 100): Buffer {
   return Buffer.concat([snap, ...snapshotChunks(sourceOf(nodes, ZXID), chunkBytes)]);
 }
 
-/** All messages that come of `chunks`, pulled after each. */
+/** Pushes each chunk and collects the resulting messages. */
 function messagesOf(chunks: Iterable<Buffer>, parser = stream()): ZabMessage[] {
   const messages: ZabMessage[] = [];
   for (const chunk of chunks) {
@@ -55,7 +55,7 @@ function* bytesOf(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += 1) yield bytes.subarray(at, at + 1);
 }
 
-/** The messages around a tree, and what must come of them. */
+/** A snapshot with messages before and after it. */
 const WITH_TREE = Buffer.concat([
   encode(FROM_LEADER.slice(0, 3)),
   snapshotBytes(),
@@ -73,7 +73,7 @@ function assertWithTree(messages: readonly ZabMessage[]): void {
   assert.deepEqual([...messages.slice(0, 3), ...messages.slice(4)], FROM_LEADER);
 }
 
-test('a stream in one piece, in single bytes, and cut in two at every byte', () => {
+test('a stream parses in one piece, byte by byte, and split in two at any offset', () => {
   assertWithTree(messagesOf([WITH_TREE]));
   assertWithTree(messagesOf(bytesOf(WITH_TREE)));
   for (let at = 0; at <= WITH_TREE.length; at += 1) {
@@ -81,7 +81,7 @@ test('a stream in one piece, in single bytes, and cut in two at every byte', () 
   }
 });
 
-test('a stream cut anywhere at random', () => {
+test('a stream parses with random chunk boundaries', () => {
   const prng = new Prng(3);
   for (let round = 0; round < 300; round += 1) {
     const chunks: Buffer[] = [];
@@ -94,13 +94,13 @@ test('a stream cut anywhere at random', () => {
   }
 });
 
-test('what a learner sends, byte by byte', () => {
+test("a learner's stream parses byte by byte", () => {
   const parser = stream('learner');
   assert.deepEqual(messagesOf(bytesOf(encode(FROM_LEARNER)), parser), FROM_LEARNER);
   assert.equal(parser.buffered, 0);
 });
 
-test('messages keep their bytes when the stream goes on', () => {
+test('later input does not overwrite earlier messages', () => {
   const proposals = Array.from({ length: 50 }, (_, i): ZabMessage => {
     return { type: 'proposal', zxid: makeZxid(1, i + 1), txn: Buffer.alloc(40, i) };
   });
@@ -111,7 +111,7 @@ test('messages keep their bytes when the stream goes on', () => {
   assert.deepEqual(messagesOf(chunks), proposals);
 });
 
-test('null data and empty data stay apart, and equal ACLs are one', () => {
+test('null and empty data stay distinct, and equal ACLs are shared', () => {
   const [snap] = messagesOf([snapshotBytes()]);
   assert.ok(snap?.type === 'snap' && snap.image instanceof RecordingImage);
   const [root, zookeeper, a, , b] = snap.image.nodes;
@@ -127,7 +127,7 @@ test('a znode holds no more memory than its data', () => {
   for (const { data } of snap.image.nodes) assert.equal(data?.buffer.byteLength, data?.byteLength);
 });
 
-test('an ACL that the map does not have lets nobody in', () => {
+test('an ACL that is missing from the map denies all access', () => {
   const stranger: AclList = [];
   const nodes = [znode('/'), znode('/a', { acl: READ_ACL })];
   const bytes = snapshotBytes(nodes);
@@ -140,7 +140,7 @@ test('an ACL that the map does not have lets nobody in', () => {
   assert.deepEqual(snap.image.nodes[1]?.acl, stranger);
 });
 
-test('the tree is handed on while it comes in', () => {
+test('the tree is passed to the sink while it arrives', () => {
   const image = new RecordingImage();
   const parser = new QuorumStream({
     from: 'leader',
@@ -156,7 +156,7 @@ test('the tree is handed on while it comes in', () => {
   assert.ok(parser.buffered < 200);
 });
 
-test('a packet that is or claims to be too large is refused at once', () => {
+test('an oversized packet is rejected as soon as its length is known', () => {
   const large: ZabMessage = { type: 'proposal', zxid: 1, txn: Buffer.alloc(PACKET_BYTES_MAX) };
   assert.throws(() => messagesOf([encode([large]).subarray(0, 16)]), /QuorumPacket of 4112 bytes/);
   const ids = Buffer.alloc(20 + PACKET_BYTES_MAX);
@@ -175,14 +175,14 @@ test('negative lengths are refused', () => {
   }
 });
 
-test('a stream that has failed is not read on', () => {
+test('a failed stream cannot be read again', () => {
   const parser = stream();
   parser.push(Buffer.alloc(64, 0xff));
   assert.throws(() => parser.next(), JuteError);
   assert.throws(() => parser.next(), /not read again/);
 });
 
-test('a snapshot that ends wrongly, has no root or odd paths is refused', () => {
+test('a snapshot with a bad signature, no root or invalid paths is rejected', () => {
   const bytes = snapshotBytes();
   const wrong = Buffer.from(bytes);
   wrong.write('BenWasGone', wrong.length - 10);
@@ -193,7 +193,7 @@ test('a snapshot that ends wrongly, has no root or odd paths is refused', () => 
   assert.throws(() => messagesOf([snapshotBytes([znode('/'), znode('/a/')])]), /path "\/a\/"/);
 });
 
-test('what the image refuses comes out of the stream', () => {
+test('an error from the image propagates out of the stream', () => {
   class Refusing extends RecordingImage {
     override addNode(): void {
       throw new Error('no more room');
@@ -205,7 +205,7 @@ test('what the image refuses comes out of the stream', () => {
   assert.throws(() => parser.next(), /no more room/);
 });
 
-test('random bytes never do more than end the stream', () => {
+test('corrupted bytes cause at most a JuteError', () => {
   const prng = new Prng(1);
   for (let round = 0; round < 3000; round += 1) {
     const bytes = Buffer.from(WITH_TREE);
@@ -231,7 +231,7 @@ test('a large packet in single bytes takes linear time', () => {
   assert.ok(processorMs() - begin < 5000);
 });
 
-test('the source of a snapshot is closed when it is through and when it is given up', () => {
+test('the snapshot source is closed on completion and on abort', () => {
   const whole = sourceOf(TREE, ZXID);
   for (const chunk of snapshotChunks(whole)) assert.ok(chunk.length > 0);
   assert.equal(whole.closed, 1);

@@ -25,7 +25,7 @@ function frameOf(write: (writer: JuteWriter) => void): Buffer {
   return frame.subarray(4);
 }
 
-/** Checks header and body, and that every cut of the body is refused. */
+/** Checks header and body, and that every truncation is rejected. */
 function assertReply<T>(frame: Buffer, decode: (reader: JuteReader) => T, expected: T): void {
   const reader = new JuteReader(frame);
   assert.deepEqual(decoder.decodeReplyHeader(reader), { xid: 9, zxid: ZXID, err: 0 });
@@ -61,7 +61,7 @@ describe('replies', () => {
     assertReply(stat, decoder.decodeStatReply, STAT);
   });
 
-  it('writes what reads yield', () => {
+  it('writes the replies to reads', () => {
     const data = frameOf((w) => replies.writeGetDataReply(w, 9, ZXID, hex('0a0b'), STAT));
     assert.deepEqual(data, hex(`${HEADER} 00000002 0a0b ${STAT_HEX}`));
     assertReply(data, decoder.decodeGetDataReply, { data: hex('0a0b'), stat: STAT });
@@ -115,7 +115,7 @@ describe('replies', () => {
 });
 
 describe('multi replies', () => {
-  it('frames each result with a header and ends with one that says done', () => {
+  it('gives each result a header and ends with a done header', () => {
     const frame = frameOf((w) => replies.writeMultiReply(w, 9, ZXID, MULTI_RESULTS));
     assert.deepEqual(
       frame,
@@ -146,7 +146,7 @@ describe('multi replies', () => {
     assertReply(frame, decoder.decodeMultiReply, [{ ...result, type: OpCode.error }]);
   });
 
-  it('refuses a result that cannot stand in a multi', () => {
+  it('rejects a result that is not allowed in a multi', () => {
     const result: TxnResult = { type: 7, err: 0, path: null, stat: STAT, results: null };
     assert.throws(() => frameOf((w) => replies.writeMultiReply(w, 1, 1, [result])), InvariantError);
     const bytes = hex('00000007 00 00000000 ffffffff 01 ffffffff');
@@ -188,7 +188,7 @@ describe('the reply to a transaction', () => {
     );
   });
 
-  it('does not exist for what is no reply, or lacks its parts', () => {
+  it('throws for a type without a reply, or for an incomplete result', () => {
     for (const type of [OpCode.createSession, OpCode.create, OpCode.setData, OpCode.error]) {
       assert.throws(
         () => replies.writeTxnReply(new JuteWriter(), 9, ZXID, { ...plain, type }),

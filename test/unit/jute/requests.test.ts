@@ -86,7 +86,7 @@ describe('requests', () => {
     });
   });
 
-  it('carries every request there and back', () => {
+  it('round-trips every request', () => {
     for (const request of REQUESTS) {
       assert.deepEqual(decoded(request.type, encoded(request)), request);
     }
@@ -100,13 +100,13 @@ describe('requests', () => {
     }
   });
 
-  it('refuses every cut and skips what is behind', () => {
+  it('rejects every truncation and ignores trailing bytes', () => {
     for (const request of REQUESTS) {
       assertLongerRead(encoded(request), (bytes) => decoded(request.type, bytes));
     }
   });
 
-  it('takes every byte but 0 for true, as Java does', () => {
+  it('reads any nonzero byte as true, as Java does', () => {
     for (const [byte, watch] of [
       ['00', false],
       ['01', true],
@@ -120,7 +120,7 @@ describe('requests', () => {
     assert.deepEqual(decoded(OpCode.multi, multi), { type: OpCode.multi, ops: [] });
   });
 
-  it('names an op code that it does not know', () => {
+  it('reports an unknown op code', () => {
     for (const opCode of [0, 10, OpCode.check, OpCode.deleteContainer, 999, -2]) {
       assert.throws(
         () => decoded(opCode, Buffer.alloc(0)),
@@ -130,7 +130,7 @@ describe('requests', () => {
     }
   });
 
-  it('keeps createSession for the servers among themselves', () => {
+  it('accepts createSession only from servers', () => {
     assert.deepEqual(decoded(OpCode.createSession, hex('00001388')), {
       type: OpCode.createSession,
       timeoutMs: 5000,
@@ -139,7 +139,7 @@ describe('requests', () => {
     assert.equal(isClientOpCode(OpCode.closeSession), true);
   });
 
-  it('refuses an operation that cannot stand in a multi', () => {
+  it('rejects an operation that is not allowed in a multi', () => {
     for (const type of [OpCode.multi, OpCode.setAcl, OpCode.getData, OpCode.error, 77]) {
       const writer = new JuteWriter().int(type).boolean(false).int(-1);
       const bytes = writer.raw(encoded(MULTI)).take();
@@ -158,7 +158,7 @@ describe('requests', () => {
     }
   });
 
-  it('refuses a null path, but where it is one of the bad paths', () => {
+  it('rejects a null path, except where it is treated as a bad path', () => {
     const path = Buffer.alloc(4, 0xff);
     const rest = Buffer.alloc(20);
     for (const type of [OpCode.create, OpCode.delete, OpCode.exists, OpCode.getAcl, OpCode.sync]) {
@@ -168,7 +168,7 @@ describe('requests', () => {
     assert.deepEqual(decoded(OpCode.setData, hex('ffffffff ffffffff 00000001')), set);
   });
 
-  it('reads null watch lists as none', () => {
+  it('reads null watch lists as empty', () => {
     const watches = hex('0000000000000001 ffffffff 00000000 ffffffff');
     assert.deepEqual(decoded(OpCode.setWatches, watches), {
       type: OpCode.setWatches,

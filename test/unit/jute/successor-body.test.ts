@@ -1,4 +1,4 @@
-/** How a leader names its successor on the wire. */
+/** The wire format of leadership transfer. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Encoder } from 'cbor-x';
@@ -14,8 +14,8 @@ import { decodeSuccessorBody, encodeSuccessorBody } from '../../../node/jute/suc
 import { decodeTrailer, encodeTrailer } from '../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 
-describe('a successor on the wire', () => {
-  it('comes from a leader, and so does the word to follow it', () => {
+describe('successor packets', () => {
+  it('are accepted only from a leader', () => {
     const messages: readonly ZabMessage[] = [
       { type: 'successor', sid: 3, epoch: 7 },
       { type: 'succeed', zxid: makeZxid(6, 12) },
@@ -27,13 +27,13 @@ describe('a successor on the wire', () => {
     }
   });
 
-  it('is named only to who has said that it understands', () => {
+  it('require the followsSuccessor flag in the trailer', () => {
     const trailer = { followsSuccessor: true };
     assert.deepEqual(decodeTrailer(encodeTrailer(trailer)), trailer);
     assert.deepEqual(decodeTrailer(new Encoder().encode({ followsSuccessor: 1 })), {});
   });
 
-  it('may be said with more than is known here, and not with less', () => {
+  it('may have unknown keys but must have a valid sid', () => {
     const codec = new Encoder({ useRecords: false, variableMapSize: true });
     assert.equal(decodeSuccessorBody(codec.encode({ sid: 3, more: 'of it' })), 3);
     assert.equal(decodeSuccessorBody(encodeSuccessorBody(0)), 0);

@@ -1,4 +1,4 @@
-/** What stands behind FOLLOWERINFO and LEADERINFO: ours, somebody's, or garbage. */
+/** The trailer of FOLLOWERINFO and LEADERINFO, with valid, unknown and invalid contents. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -18,18 +18,18 @@ function encode(message: ZabMessage): Buffer {
   return encodeMessage(new JuteWriter(), message).take();
 }
 
-test('a heartbeat comes out as it went in', () => {
+test('the heartbeat interval round-trips', () => {
   for (const heartbeatMs of [1, 23, 24, 255, 256, 60_000]) {
     assert.deepEqual(decodeTrailer(encodeTrailer({ heartbeatMs })), { heartbeatMs });
   }
 });
 
-test('nothing to say is no bytes, as Apache writes it', () => {
+test('an empty trailer has no bytes, as in ZooKeeper', () => {
   assert.equal(encodeTrailer({}).length, 0);
   assert.deepEqual(decodeTrailer(new Uint8Array(0)), {});
 });
 
-test('a heartbeat out of range or of another type is none', () => {
+test('a heartbeat that is out of range or has the wrong type is ignored', () => {
   // {"heartbeatMs": 0}, 60001, -1, 1.5, "20", null, [20]
   const key = '6b 686561727462656174 4d73';
   for (const value of ['00', '19ea61', '20', 'f93e00', '623230', 'f6', '8114']) {
@@ -44,7 +44,7 @@ test('a key of a later version is skipped', () => {
   assert.deepEqual(decodeTrailer(bytes), { heartbeatMs: 20 });
 });
 
-test('bytes that are no map say nothing, and never throw', () => {
+test('bytes that are not a map decode as an empty trailer and never throw', () => {
   const prng = new Prng(5);
   for (let i = 0; i < 5000; i += 1) {
     const bytes = Uint8Array.from({ length: prng.below(40) }, () => prng.below(256));
@@ -57,7 +57,7 @@ test('bytes that are no map say nothing, and never throw', () => {
   assert.deepEqual(decodeTrailer(new Uint8Array(1024 * 1024).fill(0x5f)), {});
 });
 
-test("Apache's FOLLOWERINFO and LEADERINFO have none, and ours go there and back", () => {
+test("ZooKeeper's FOLLOWERINFO and LEADERINFO have no trailer, and Picket's round-trip", () => {
   const { boot: _, ...info } = learnerInfo(2, 6);
   const { boot: __, ...answer } = leaderInfo(7);
   assert.deepEqual(decodeFromLearner(encode(info)), info);

@@ -36,8 +36,8 @@ describe('transactions', () => {
     assert.equal(rest.length, 0);
   });
 
-  it('takes an error that carries the record of the operation it voids', () => {
-    // What an Apache server sends of a failed multi that it has applied itself.
+  it('accepts an error that still has the record of the voided operation', () => {
+    // ZooKeeper sends a failed multi in this form after applying it.
     const create = hex(`00000002 2f61 00000000 ${OPEN} 00 00000001`);
     const length = create.length.toString(16).padStart(8, '0');
     const voided = `ffffffff ${length} ${create.toString('hex')}`;
@@ -67,7 +67,7 @@ describe('transactions', () => {
     assert.equal(txnHeaderType(bytes), OpCode.error);
   });
 
-  it('carries every transaction there and back, from any Uint8Array', () => {
+  it('round-trips every transaction, from any Uint8Array', () => {
     for (const txn of TXNS) {
       const bytes = encoded(txn);
       const padded = new Uint8Array(bytes.length + 7);
@@ -82,7 +82,7 @@ describe('transactions', () => {
     }
   });
 
-  it('takes a digest behind any transaction and hands it out', () => {
+  it('accepts and returns a digest after any transaction', () => {
     for (const txn of TXNS) {
       const decoded = decodeTxn(Buffer.concat([encoded(txn), DIGEST]));
       assert.deepEqual(decoded.txn, txn);
@@ -94,7 +94,7 @@ describe('transactions', () => {
     for (const txn of TXNS) {
       const bytes = encoded(txn);
       for (const count of [1, 4, 8, 11, 13, 24]) {
-        // A vector count of 0 is how closeSession begins, so four zero bytes are its body.
+        // For closeSession, four zero bytes are a valid body: an empty vector.
         if (txn.type === OpCode.closeSession && txn.paths === null) continue;
         const longer = Buffer.concat([bytes, Buffer.alloc(count)]);
         assert.throws(() => decodeTxn(longer), JuteError, `${txn.type} and ${count} bytes`);
@@ -102,7 +102,7 @@ describe('transactions', () => {
     }
   });
 
-  it('refuses every cut, but for the layouts that may end early', () => {
+  it('rejects every truncation, except for layouts that may end early', () => {
     for (const txn of TXNS) {
       const bytes = encoded(txn);
       assertCutsRefused(bytes, decodeTxn, earlyEnds(txn, bytes));
@@ -111,8 +111,8 @@ describe('transactions', () => {
 });
 
 /**
- * A create may lack parentCVersion and closeSession its list. Twelve bytes that begin with 2 are
- * a digest there, so a list of two paths may end after eight bytes of them.
+ * A create may lack parentCVersion, and a closeSession its list. Twelve bytes that start with 2 are
+ * read as a digest, so a list of two paths also parses when truncated to that length.
  */
 function earlyEnds(txn: Txn, bytes: Buffer): number[] {
   if (txn.type === OpCode.create) return [bytes.length - 4];
@@ -131,7 +131,7 @@ describe('transactions of older servers', () => {
       ephemeral: false,
       parentCversion: -1,
     });
-    // Only create, only alone: create2 came with parentCVersion, and multi did too.
+    // Only for a top-level create: create2 and multi have always had parentCVersion.
     bytes[31] = OpCode.create2;
     assert.throws(() => decodeTxn(bytes), JuteError);
     const record = bytes.subarray(32);
@@ -147,14 +147,14 @@ describe('transactions of older servers', () => {
     assert.deepEqual(decoded.rest, DIGEST);
   });
 
-  it('does not take a list of twelve bytes for a digest', () => {
+  it('does not mistake a twelve-byte list for a digest', () => {
     const bytes = hex(`${HEADER_HEX} fffffff5 00000001 00000004 2f616263`);
     assert.deepEqual(decodeTxn(bytes).txn, { type: OpCode.closeSession, paths: ['/abc'] });
   });
 });
 
-describe('transactions that are none', () => {
-  it('names a type that is not known', () => {
+describe('invalid transactions', () => {
+  it('reports an unknown type', () => {
     for (const type of [0, 3, 99]) {
       const bytes = new JuteWriter().raw(hex(HEADER_HEX)).int(type).take();
       assert.throws(() => decodeTxn(bytes), {
@@ -180,7 +180,7 @@ describe('transactions that are none', () => {
     }
   });
 
-  it('refuses a header that is short', () => {
+  it('rejects a truncated header', () => {
     for (let length = 0; length < 32; length += 1) {
       assert.throws(() => txnHeaderType(new Uint8Array(length)), JuteError);
       assert.throws(() => decodeTxnHeader(new Uint8Array(length)), JuteError);

@@ -1,4 +1,4 @@
-/** The file with the ages: what is read is what was written, or nothing. */
+/** The ages file either reads back exactly or is rejected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -31,7 +31,7 @@ function newDisk(): SimDisk {
   return disk;
 }
 
-/** Null while it has not answered, and for good when the process ends before. */
+/** Returns null if the save never completed. */
 function save(disk: SimDisk, ages: SavedAges): { error: Error | null } | null {
   let answer: { error: Error | null } | null = null;
   saveAges(
@@ -47,7 +47,7 @@ function save(disk: SimDisk, ages: SavedAges): { error: Error | null } | null {
   return answer;
 }
 
-test('what is read is what was written last', () => {
+test('loading returns the ages that were saved last', () => {
   const disk = newDisk();
   assert.equal(loadAges(disk, DIRECTORY), null);
   for (const ages of [EARLIER, LATER, { nowMs: 0, points: [] }]) {
@@ -56,7 +56,7 @@ test('what is read is what was written last', () => {
   }
 });
 
-test('no damage is taken for an age', () => {
+test('any damage is detected', () => {
   const disk = newDisk();
   save(disk, LATER);
   const whole = Buffer.from(disk.peek(FILE));
@@ -73,7 +73,7 @@ test('no damage is taken for an age', () => {
   refuses(Buffer.concat([whole, Buffer.of(0)]));
 });
 
-test('what a later version writes is left alone, and so is nonsense with a checksum', () => {
+test('a later version, and invalid contents with a valid checksum, are rejected', () => {
   const disk = newDisk();
   save(disk, EARLIER);
   const good = { kind: 'ages', version: 1, nowMs: 9, steps: [1, 4, 1, 5] };
@@ -99,7 +99,7 @@ test('what a later version writes is left alone, and so is nonsense with a check
   }
 });
 
-test('power that goes at any step leaves the one or the other, whole', () => {
+test('power loss at any step leaves either the old or the new file intact', () => {
   const found = new Set<number | undefined>();
   for (let step = 1; step <= 8; step += 1) {
     for (let seed = 1; seed <= 10; seed += 1) {
@@ -117,7 +117,7 @@ test('power that goes at any step leaves the one or the other, whole', () => {
   assert.equal(found.size, 2);
 });
 
-test('a step that fails is told, leaves the earlier file, and the next attempt works', () => {
+test('a failed step is reported, and the next attempt works', () => {
   let failures = 0;
   for (let step = 1; step <= 4; step += 1) {
     const disk = newDisk();
@@ -133,7 +133,7 @@ test('a step that fails is told, leaves the earlier file, and the next attempt w
   assert.equal(failures, 4);
 });
 
-test('a peer that halts writes nothing more', () => {
+test('a halted server stops writing', () => {
   const disk = newDisk();
   let hasHalted = false;
   saveAges(
@@ -141,7 +141,7 @@ test('a peer that halts writes nothing more', () => {
     DIRECTORY,
     LATER,
     () => hasHalted,
-    () => assert.fail('nobody is told'),
+    () => assert.fail('unexpected callback'),
   );
   disk.runNext();
   hasHalted = true;

@@ -1,4 +1,4 @@
-/** The machine stops at operation N, for every N, in every phase of a journal's life. */
+/** Crashes the machine at every disk operation of a journal workload. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ function live(seed: number, stopAt: number): { disk: SimDisk; workload: Workload
 }
 
 for (let life = 1; life <= LIVES; life += 1) {
-  test(`life ${life}: a power cut at any operation loses nothing acknowledged`, () => {
+  test(`seed ${life}: power loss at any operation loses nothing acknowledged`, () => {
     const { operations } = live(life, 0).disk;
     assert.ok(operations > 100, `${operations} operations`);
     for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
@@ -36,7 +36,7 @@ for (let life = 1; life <= LIVES; life += 1) {
   });
 }
 
-test('a power cut at any operation of the recovery itself changes nothing', () => {
+test('power loss at any operation of the recovery itself changes nothing', () => {
   const { operations } = live(7, 0).disk;
   for (let stopAt = 3; stopAt <= operations; stopAt += 5) {
     const { disk, workload } = live(7, stopAt);
@@ -53,7 +53,7 @@ test('a power cut at any operation of the recovery itself changes nothing', () =
   }
 });
 
-test('a killed process at any operation loses nothing, and a power cut after it neither', () => {
+test('a kill at any operation loses nothing, even if power loss follows', () => {
   const { operations } = live(8, 0).disk;
   for (let stopAt = 1; stopAt <= operations; stopAt += 1) {
     const { disk, workload } = live(8, stopAt);
@@ -64,7 +64,7 @@ test('a killed process at any operation loses nothing, and a power cut after it 
   }
 });
 
-test('a peer goes on after each crash, over many of them', () => {
+test('the journal stays usable across many crashes', () => {
   const disk = new SimDisk();
   let expected: unknown = summary(recoverSmall(disk));
   for (let life = 1; life <= 60; life += 1) {
@@ -80,7 +80,7 @@ test('a peer goes on after each crash, over many of them', () => {
 });
 
 for (const code of ['EIO', 'ENOSPC']) {
-  test(`any operation that fails with ${code}, of journal, epochs, snapshots and purges`, () => {
+  test(`${code} at any journal, snapshot or purge operation loses nothing acknowledged`, () => {
     for (const life of [10, 11, 12]) {
       const first = live(life, 0).disk.operations;
       for (let failAt = 1; failAt <= first; failAt += 1) {
@@ -90,7 +90,7 @@ for (const code of ['EIO', 'ENOSPC']) {
         try {
           workload.run(STEPS);
         } catch (error) {
-          // At the start it has nothing to lose, and says what is wrong.
+          // A failure during startup is thrown, and there is nothing to lose yet.
           if (!(error instanceof StorageError) && errorCode(error) !== code) throw error;
         }
         disk.clearFaults();

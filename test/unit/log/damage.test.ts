@@ -1,6 +1,6 @@
 /**
- * Every byte of a small journal, flipped, zeroed or cut off: recovery says damage, or it finds all
- * that the journal proves to have been durable. It never goes on with less.
+ * Flips, zeroes or truncates every byte of a small journal. Recovery must either report damage or
+ * find everything that the journal proves durable; it must never continue with less.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -35,18 +35,18 @@ interface Span {
 
 interface Journal {
   readonly disk: SimDisk;
-  /** Of the segments in use, oldest first. */
+  /** The segments in use, oldest first. */
   readonly paths: readonly string[];
-  /** The bytes of each file that are records; the others are padding, or stale. */
+  /** The byte ranges of each file's records. The rest is padding or stale data. */
   readonly records: ReadonlyMap<string, readonly Span[]>;
   /** All transactions, and those before the last batch, which a later batch proves durable. */
   readonly all: readonly Zxid[];
   readonly proven: readonly Zxid[];
-  /** Where the last batch of the last segment begins. */
+  /** The offset of the last batch in the last segment. */
   readonly lastBatch: number;
 }
 
-/** Its files have had other lives; three segments or more, the last one with three batches. */
+/** Builds a journal of at least three recycled segments, the last with three batches. */
 function journal(): Journal {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 1216 }) };
@@ -92,7 +92,7 @@ function spansOf(disk: SimDisk, path: string, next: string | undefined): Span[] 
 
 const whole = journal();
 
-/** What recovery makes of the journal with one file changed; null for damage. */
+/** Recovers the journal with one file changed. Returns null if recovery reports damage. */
 function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): Recovered | null {
   const content = whole.disk.peek(path);
   whole.disk.poke(path, change(Buffer.from(content)));
@@ -106,7 +106,9 @@ function recoverChanged(path: string, change: (content: Buffer) => Uint8Array): 
   }
 }
 
-/** A change of these bytes is damage, or one of the last batch, or no record has been touched. */
+/**
+ * Asserts that a change is reported as damage unless it touches only the last batch or no record.
+ */
 function check(path: string, what: string, { from, to }: Span, recovered: Recovered | null): void {
   const spans = whole.records.get(path) ?? [];
   const touched = spans.filter((span) => span.from < to && from < span.to);
@@ -122,7 +124,7 @@ function check(path: string, what: string, { from, to }: Span, recovered: Recove
   assert.equal(recovered.promisedEpoch, 1);
 }
 
-/** Every byte of a record, and some of the others. */
+/** Visits every byte of the records, and a sample of the other bytes. */
 function everyByte(body: (path: string, offset: number, length: number) => void): void {
   for (const path of whole.paths) {
     const { length } = whole.disk.peek(path);
@@ -134,10 +136,10 @@ function everyByte(body: (path: string, offset: number, length: number) => void)
   }
 }
 
-test('the journal under test is what it should be', () => {
+test('the test journal has the expected shape', () => {
   assert.ok(whole.paths.length >= 3);
   assert.equal(whole.all.length, whole.proven.length + 3);
-  // Behind the last record stand those of a life before.
+  // Stale records from the file's previous use follow the last record.
   const path = whole.paths.at(-1) ?? '';
   const end = whole.records.get(path)?.at(-1)?.to ?? 0;
   const behind = whole.disk.peek(path).subarray(end);
@@ -145,7 +147,7 @@ test('the journal under test is what it should be', () => {
 });
 
 for (const mask of [0x01, 0x80, 0xff]) {
-  test(`any byte flipped by 0x${mask.toString(16)}`, () => {
+  test(`flipping any byte by 0x${mask.toString(16)} never loses proven data silently`, () => {
     everyByte((path, from) => {
       const recovered = recoverChanged(path, (content) => {
         content.writeUInt8(content.readUInt8(from) ^ mask, from);
@@ -164,7 +166,7 @@ for (const run of [1, 8, 64, 512]) {
       const changed = [...before.subarray(from, to).keys()].filter((i) => before[from + i] !== 0);
       const [first, last] = [changed[0], changed.at(-1)];
       if (first === undefined || last === undefined) return;
-      // A run that reaches into the last batch leaves no later batch to prove the one before.
+      // A range that reaches into the last batch leaves no later batch to prove the previous one.
       const isLast = path === whole.paths.at(-1);
       if (isLast && from < whole.lastBatch && to > whole.lastBatch) return;
       const recovered = recoverChanged(path, (content) => content.fill(0, from, to));
@@ -173,7 +175,7 @@ for (const run of [1, 8, 64, 512]) {
   });
 }
 
-test('a sealed segment cut anywhere is damage', () => {
+test('a sealed segment truncated anywhere is damage', () => {
   for (const path of whole.paths.slice(0, -1)) {
     const end = whole.records.get(path)?.at(-1)?.to ?? 0;
     for (let length = 0; length < end; length += 1) {
@@ -185,7 +187,7 @@ test('a sealed segment cut anywhere is damage', () => {
   }
 });
 
-test('a segment file that has become shorter is damaged, wherever it ends', () => {
+test('a segment file that has shrunk is damage, wherever it ends', () => {
   const path = whole.paths.at(-1) ?? '';
   const { length } = whole.disk.peek(path);
   for (const to of [whole.lastBatch, length - 1]) {
@@ -202,7 +204,7 @@ test('a last batch that ends early is a torn tail', () => {
   for (let to = whole.lastBatch; to < end; to += 1) {
     const recovered = recoverChanged(path, (content) => content.fill(0, to));
     assert.ok(recovered !== null);
-    // Less than a mark says nothing, and zeros at the end are what was there.
+    // A tear is undetectable without a complete mark, or if only zeros were lost.
     const isCut = whole.disk
       .peek(path)
       .subarray(to, end)
@@ -212,7 +214,7 @@ test('a last batch that ends early is a torn tail', () => {
   }
 });
 
-test('a missing segment is damage, or a snapshot has made it unnecessary', () => {
+test('a missing segment is damage, unless a snapshot has made it unnecessary', () => {
   const [first = '', ...others] = whole.paths;
   for (const path of others.slice(0, -1)) {
     const disk = whole.disk.clone();
@@ -230,19 +232,19 @@ test('a missing segment is damage, or a snapshot has made it unnecessary', () =>
 test('a batch whose sectors arrived in any order is a torn tail', () => {
   const path = whole.paths.at(-1) ?? '';
   const end = whole.records.get(path)?.at(-1)?.to ?? 0;
-  // The first record of the last batch behind its mark is gone; the others read back.
+  // Zero the first record after the last batch's mark; the others stay valid.
   const hole = whole.lastBatch + 32;
   const recovered = recoverChanged(path, (bytes) => bytes.fill(0, hole, hole + 40));
   assert.ok(recovered !== null);
   assert.deepEqual(zxidsOf(recovered), whole.proven);
   assert.equal(recovered.tornBytesDropped, end - hole);
-  // Its mark is gone, too.
+  // Zero the mark too.
   const unmarked = recoverChanged(path, (bytes) => bytes.fill(0, hole - 32, hole + 40));
   assert.ok(unmarked !== null);
   assert.deepEqual(zxidsOf(unmarked), whole.proven);
 });
 
-test('what recovery has copied is no torn tail: it was flushed before the file got its name', () => {
+test('records that recovery copied are never a torn tail: they were flushed before the rename', () => {
   const disk = whole.disk.clone();
   recover(disk);
   const path = segmentPaths(disk).at(-1) ?? '';
@@ -262,7 +264,7 @@ test('what recovery has copied is no torn tail: it was flushed before the file g
   }
 });
 
-test('records in another order are damage, each with a good checksum', () => {
+test('reordered records are damage even though each checksum is valid', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk) };
   const [path = ''] = segmentPaths(disk);
@@ -279,7 +281,7 @@ test('records in another order are damage, each with a good checksum', () => {
   assert.throws(() => recover(disk), /a record chained to the one before/);
 });
 
-test('rot in a batch is damage when a torn batch behind it has left but one record', () => {
+test('corruption in a batch is damage if even one record of a later torn batch survives', () => {
   const path = whole.paths.at(-1) ?? '';
   const recovered = recoverChanged(path, (bytes) => {
     bytes.fill(0, whole.lastBatch, whole.lastBatch + 100);
@@ -288,8 +290,8 @@ test('rot in a batch is damage when a torn batch behind it has left but one reco
   assert.equal(recovered, null);
 });
 
-test('bytes behind the end of a sealed segment are void', () => {
-  // What was torn there has been dropped or copied; the seal says where the segment ends.
+test('bytes after the end of a sealed segment are ignored', () => {
+  // Anything torn there was dropped or copied; the seal defines the end of the segment.
   const path = whole.paths[0] ?? '';
   const recovered = recoverChanged(path, (content) =>
     Buffer.concat([content, Buffer.alloc(99, 7)]),
@@ -298,7 +300,7 @@ test('bytes behind the end of a sealed segment are void', () => {
   assert.deepEqual(zxidsOf(recovered), whole.all);
 });
 
-test('records that no peer writes are damage even with a good checksum', () => {
+test('invalid records are rejected on append', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk) };
   assert.throws(
@@ -311,7 +313,7 @@ test('records that no peer writes are damage even with a good checksum', () => {
   );
 });
 
-test('the error names the file, the place, what was expected and the remedy', () => {
+test('the error has the file, the offset, what was expected and the remedy', () => {
   const disk = whole.disk.clone();
   const path = whole.paths[1] ?? '';
   const content = Buffer.from(disk.peek(path));

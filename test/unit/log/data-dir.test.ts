@@ -1,4 +1,4 @@
-/** The checks on a peer's directories; `directory-lock.test.ts` has the lock itself. */
+/** Checks on a server's data directories. `directory-lock.test.ts` covers the lock itself. */
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -17,7 +17,7 @@ import { KERNEL_LOCK_NAME, LOCK_NAME } from '../../../node/log/lock/lock-file.ts
 import { OsDisk } from '../../../node/log/os-disk.ts';
 import { exitCodeOf } from '../../../node/runtime/halt.ts';
 
-/** A lock that is taken stays so here. */
+/** These tests need no lock retries. */
 const AT_ONCE = { patienceMs: 0 };
 
 function inDirectory(body: (directory: string) => Promise<void> | void): () => Promise<void> {
@@ -32,7 +32,7 @@ function inDirectory(body: (directory: string) => Promise<void> | void): () => P
 }
 
 test(
-  'directories are made, locked and released',
+  'directories are created, locked and released',
   inDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'b/c') };
     const opened = openDataDirs(dirs);
@@ -50,7 +50,7 @@ test(
 );
 
 test(
-  'a dataLogDir that leads to dataDir is the same directory, and locked once',
+  'a dataLogDir that links to dataDir is locked only once',
   inDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'log') };
     fs.mkdirSync(dirs.dataDir);
@@ -63,7 +63,7 @@ test(
 );
 
 test(
-  'a folder that leads elsewhere is locked there, where another peer may have it',
+  'a symlinked journal directory is locked at its target',
   inDirectory((directory) => {
     const places = ['a', 'b'].map((name) => {
       const dataDir = path.join(directory, name);
@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  'a log on a medium of its own that is not there is missed',
+  'an unmounted journal disk is detected',
   inDirectory((directory) => {
     const dirs = { dataDir: path.join(directory, 'a'), dataLogDir: path.join(directory, 'b') };
     const { journalDirectory, snapshotDirectory, lock } = openDataDirs(dirs);
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  'a journal that is gone is missed where no snapshot was taken, too',
+  'a missing journal is detected even if no snapshot was taken',
   inDirectory((directory) => {
     const dirs = { dataDir: directory, dataLogDir: directory };
     const { journalDirectory, snapshotDirectory, lock } = openDataDirs(dirs);
@@ -122,7 +122,7 @@ test(
 );
 
 test(
-  'the data of an Apache server is refused with the remedy, beside a journal it is not',
+  'ZooKeeper data is refused with a remedy, unless there is also a journal',
   inDirectory((directory) => {
     const dirs = { dataDir: directory, dataLogDir: directory };
     fs.mkdirSync(path.join(directory, 'version-2'));
@@ -133,7 +133,7 @@ test(
       (error) => error instanceof ApacheDataError && /empty directory/.test(error.message),
     );
     fs.mkdirSync(path.join(directory, 'journal/lost+found'), { recursive: true });
-    assert.throws(() => openDataDirs(dirs), ApacheDataError, 'an empty medium is no journal');
+    assert.throws(() => openDataDirs(dirs), ApacheDataError, 'an empty disk is not a journal');
     fs.writeFileSync(path.join(directory, 'journal/0000000000000001.seg'), '');
     openDataDirs(dirs).lock.release();
   }),
@@ -141,7 +141,7 @@ test(
 
 for (const folder of ['snapshots', 'version-2']) {
   test(
-    `an empty medium at ${folder} is not taken for data`,
+    `an empty disk mounted at ${folder} is not mistaken for data`,
     inDirectory((directory) => {
       fs.mkdirSync(path.join(directory, folder, 'lost+found'), { recursive: true });
       fs.writeFileSync(path.join(directory, folder, '.DS_Store'), '');
@@ -153,7 +153,7 @@ for (const folder of ['snapshots', 'version-2']) {
 }
 
 test(
-  'a file system that cannot flush a directory is named, with exit code 3',
+  'a file system that cannot flush a directory is reported with exit code 3',
   inDirectory((directory) => {
     const fsync = mock.method(fs, 'fsyncSync', () => {
       throw Object.assign(new Error('invalid argument'), { code: 'EINVAL', syscall: 'fsync' });

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { explainDiskError } from '../../../node/log/errors.ts';
 
-test('a denied temporary file is explained by its directory', () => {
+test('a permission error for a temporary file reports its directory', () => {
   const temporary = path.join(os.tmpdir(), 'picket-voters-never-made.tmp');
   const denied = Object.assign(new Error(), { code: 'EACCES', syscall: 'open', path: temporary });
   const { message } = explainDiskError(denied, 'the files');

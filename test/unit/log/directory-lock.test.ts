@@ -1,6 +1,4 @@
-/**
- * One owner a directory: real processes, in namespaces of their own where this machine has them.
- */
+/** Directory locking with real processes, in separate pid namespaces where available. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -20,11 +18,11 @@ import { Program, until } from '../../helpers/system/processes.ts';
 const MODULE = new URL('../../../node/log/lock/lock-file.js', import.meta.url).href;
 const NAMESPACE = ['unshare', '-pf', '--mount-proc', '--kill-child'];
 const hasNamespaces = spawnSync('unshare', ['-pf', '--mount-proc', 'true']).status === 0;
-const skip = !hasNamespaces && 'this user may not make a pid namespace';
+const skip = !hasNamespaces && 'this user may not create a pid namespace';
 
 const AT_ONCE = { patienceMs: 0 };
 const SLOWLY = { patienceMs: 60_000 };
-/** Long enough for a busy machine to keep to it. */
+/** Long enough for a heavily loaded machine. */
 const BEAT_MS = 500;
 const BEATING = { ...AT_ONCE, beatMs: BEAT_MS };
 
@@ -43,11 +41,11 @@ afterEach(async () => {
 
 interface Place {
   readonly inNamespace?: boolean;
-  /** Of the `flock` command there is no trace then. */
+  /** Hides the `flock` command. */
   readonly withoutFlock?: boolean;
 }
 
-/** Runs `code` with the module's names in a process of its own. */
+/** Runs `code` in a child process that has imported the lock module. */
 function run(code: string, { inNamespace = false, withoutFlock = false }: Place = {}): Program {
   const text = `
     import { lockDirectory, lockOwner } from ${JSON.stringify(MODULE)};
@@ -61,7 +59,7 @@ function run(code: string, { inNamespace = false, withoutFlock = false }: Place 
   return program;
 }
 
-/** Has the lock until it is killed. */
+/** Starts a process that holds the lock until it is killed. */
 async function hold(place?: Place, options: LockOptions = AT_ONCE): Promise<Program> {
   const program = run(
     `lockDirectory(directory, ${JSON.stringify(options)});
@@ -73,7 +71,7 @@ async function hold(place?: Place, options: LockOptions = AT_ONCE): Promise<Prog
   return program;
 }
 
-/** How another process fares: `locked`, or the message of the error. */
+/** Tries to lock from another process. Resolves to `locked` or the error message. */
 async function attempt(place?: Place, options: LockOptions = AT_ONCE): Promise<string> {
   const program = run(
     `try {
@@ -90,8 +88,8 @@ async function attempt(place?: Place, options: LockOptions = AT_ONCE): Promise<s
 const { PATH } = process.env;
 afterEach(() => Object.assign(process.env, { PATH }));
 
-describe('the lock of a directory', () => {
-  it('names its owner, and goes with it, also where a child of it lives on', async () => {
+describe('the directory lock', () => {
+  it('identifies its owner and is released on exit, even if a child process survives', async () => {
     const owner = run(`
       import { spawn } from 'node:child_process';
       lockDirectory(directory);
@@ -113,7 +111,7 @@ describe('the lock of a directory', () => {
     assert.deepEqual(fs.readdirSync(directory), [KERNEL_LOCK_NAME]);
   });
 
-  it('is waited for, as whoever asks has it for a moment', async () => {
+  it('is retried, because a probe holds it briefly', async () => {
     const owner = run(`
       const lock = lockDirectory(directory);
       console.log('locked');
@@ -135,7 +133,7 @@ describe('the lock of a directory', () => {
   it('holds between processes that cannot see each other', { skip }, async () => {
     const inside = await hold({ inNamespace: true });
     const pid = lockOwner(directory);
-    assert.ok(typeof pid === 'number' && pid !== 1, 'the pid that it has here');
+    assert.ok(typeof pid === 'number' && pid !== 1, 'its pid in this namespace');
     assert.throws(() => lockDirectory(directory, AT_ONCE), DataDirLockedError);
     const hidden = /^DataDirLockedError: a process of another container or board is using/;
     assert.match(await attempt({ inNamespace: true }), hidden);
@@ -148,7 +146,7 @@ describe('the lock of a directory', () => {
     lock.release();
   });
 
-  it('is not that of a copy of the directory', async () => {
+  it('does not apply to a copy of the directory', async () => {
     const lock = lockDirectory(directory);
     const copy = path.join(directory, 'copy');
     fs.mkdirSync(copy);
@@ -160,7 +158,7 @@ describe('the lock of a directory', () => {
     lock.release();
   });
 
-  it('is written without hard links, too', () => {
+  it('works without hard links', () => {
     mock.method(fs, 'linkSync', () => {
       throw Object.assign(new Error('EPERM'), { code: 'EPERM' });
     });
@@ -172,8 +170,8 @@ describe('the lock of a directory', () => {
   });
 });
 
-describe('a peer of version 0.1.0', () => {
-  /** As it describes itself. */
+describe('a server of version 0.1.0', () => {
+  /** The lock file contents that 0.1.0 writes. */
   function lineOf(pid: number): string {
     const stat = fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
     const startTime = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
@@ -199,7 +197,7 @@ describe('a peer of version 0.1.0', () => {
     lockDirectory(directory, AT_ONCE).release();
   });
 
-  it('has left a lock of another boot, of a pid used again, or in pieces: all are stale', () => {
+  it('leaves a stale lock after a reboot, pid reuse or a partial write', () => {
     const [pid = '', startTime = '', bootId = ''] = lineOf(process.pid).trim().split(' ');
     const stale = [`${pid} ${startTime} other-boot\n`, `${pid} 1 ${bootId}\n`, '', 'nonsense'];
     for (const content of stale) {
@@ -211,7 +209,7 @@ describe('a peer of version 0.1.0', () => {
     }
   });
 
-  it('that has taken the directory over keeps its lock', () => {
+  it('keeps its lock after taking over the directory', () => {
     const file = path.join(directory, LOCK_NAME);
     const lock = lockDirectory(directory);
     fs.writeFileSync(file, '1 2 3\n');
@@ -220,8 +218,8 @@ describe('a peer of version 0.1.0', () => {
   });
 });
 
-describe('where the kernel does not lock for everybody', () => {
-  it('says so once, and knows who is gone', async () => {
+describe('without a reliable kernel lock, locking', () => {
+  it('warns once and detects a dead owner', async () => {
     Object.assign(process.env, { PATH: '/nowhere' });
     const owner = await hold({ withoutFlock: true });
     assert.equal(lockOwner(directory), owner.pid);
@@ -234,7 +232,7 @@ describe('where the kernel does not lock for everybody', () => {
     assert.match(warnings.join(), /there is no flock command/);
   });
 
-  it('watches for the heartbeat of an owner that it cannot see', { skip }, async () => {
+  it('watches the heartbeat of an owner that is not visible', { skip }, async () => {
     const hidden = { inNamespace: true, withoutFlock: true };
     const owner = await hold({ withoutFlock: true }, BEATING);
     assert.match(await attempt(hidden, BEATING), /a process of another container or board is/);
@@ -242,7 +240,7 @@ describe('where the kernel does not lock for everybody', () => {
     assert.equal(await attempt(hidden, BEATING), 'locked');
   });
 
-  it('watches for that of a process that has the file of another mount, too', async () => {
+  it('watches the heartbeat of a process that uses another mount', async () => {
     const owner = run(`
       import fs from 'node:fs';
       const lock = lockDirectory(directory);
@@ -262,19 +260,19 @@ describe('where the kernel does not lock for everybody', () => {
     lockDirectory(directory, BEATING).release();
   });
 
-  it('keeps no process alive', async () => {
+  it('does not keep the process alive', async () => {
     const owner = run('lockDirectory(directory);', { withoutFlock: true });
     assert.equal(await owner.succeeded(), '');
   });
 
-  it('ends an owner that was taken for dead', async () => {
+  it('terminates an owner that was presumed dead', async () => {
     const owner = await hold({ withoutFlock: true }, BEATING);
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), '1 2 other-board 0000000000\n');
     await owner.waitFor(/stood still for so long that it was taken for dead/);
     assert.notEqual((await owner.ended).code, 0);
   });
 
-  it('has a heartbeat on a shared file system, though the lock was given', async () => {
+  it('uses a heartbeat on a shared file system even if the lock was granted', async () => {
     const NFS = 0x6969n;
     const local = fs.statfsSync(directory, { bigint: true });
     mock.method(fs, 'statfsSync', () => ({ ...local, type: NFS }));

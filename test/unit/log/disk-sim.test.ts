@@ -11,7 +11,7 @@ diskContract('simulated disk', () => {
   return { disk, root: '/d', run: () => disk.run(), dispose: () => {} };
 });
 
-/** A file of four sectors that is durable, and then overwritten without a flush. */
+/** Creates a durable file of four sectors, then overwrites it without a flush. */
 function overwritten(): SimDisk {
   const disk = new SimDisk();
   disk.makeDirectorySync('/d');
@@ -23,7 +23,7 @@ function overwritten(): SimDisk {
   return disk;
 }
 
-test('a power cut tears an unsynced write at sectors, a killed process loses nothing', () => {
+test('power loss tears an unsynced write at sector boundaries, but a kill loses nothing', () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 60; seed += 1) {
     const disk = overwritten();
@@ -54,7 +54,7 @@ test('a name is durable only after a sync of its directory', () => {
   assert.deepEqual([...outcomes].sort(), ['', 'a', 'a.tmp']);
 });
 
-test('what was flushed survives every power cut', () => {
+test('flushed data survives any power loss', () => {
   for (let seed = 0; seed < 40; seed += 1) {
     const disk = overwritten();
     disk.openSync('/d/a', 'update').syncSync();
@@ -63,7 +63,7 @@ test('what was flushed survives every power cut', () => {
   }
 });
 
-test('a failed flush leaves pages that read back and are lost', () => {
+test('a failed flush leaves pages that are readable but not durable', () => {
   const disk = overwritten();
   disk.failNext({ type: 'error', code: 'EIO' });
   const file = disk.openSync('/d/a', 'update');
@@ -77,7 +77,7 @@ test('a failed flush leaves pages that read back and are lost', () => {
   assert.equal(disk.readFileSync('/d/a')[0], 1);
 });
 
-test('a full disk and a stopped machine', () => {
+test('a full disk fails writes, and a crash fails all later operations', () => {
   const disk = new SimDisk({ capacityBytes: 100 });
   disk.makeDirectorySync('/d');
   const file = disk.openSync('/d/a', 'create');
@@ -96,11 +96,11 @@ test('a full disk and a stopped machine', () => {
   assert.equal(disk.hasCrashed, true);
   assert.throws(() => disk.removeSync('/d/a'), SimCrash);
   disk.kill();
-  assert.throws(() => file.syncSync(), SimCrash, 'a file of the process before');
-  assert.equal(disk.readFileSync('/d/a').length, 100, 'as much was written as there was room for');
+  assert.throws(() => file.syncSync(), SimCrash, 'a file opened before the kill');
+  assert.equal(disk.readFileSync('/d/a').length, 100, 'the write filled the remaining space');
 });
 
-test('a failed flush may take its pages with it', () => {
+test('a failed flush may discard its pages', () => {
   const disk = overwritten();
   disk.flushFault = 'pages dropped';
   const file = disk.openSync('/d/a', 'update');
@@ -115,7 +115,7 @@ test('a failed flush may take its pages with it', () => {
   assert.equal(disk.readFileSync('/d/a')[0], 3, 'only one flush fails');
 });
 
-test('of a sector written twice without a flush the first version may be what is left', () => {
+test('a sector written twice without a flush may keep the first version', () => {
   const seen = new Set<number | undefined>();
   for (let seed = 0; seed < 60; seed += 1) {
     const disk = overwritten();
@@ -126,7 +126,7 @@ test('of a sector written twice without a flush the first version may be what is
   assert.deepEqual([...seen].sort(), [1, 2, 3]);
 });
 
-test('a full disk takes what its last sector has room for, until there is room again', () => {
+test("a full disk accepts writes only up to the end of the file's last sector", () => {
   const disk = new SimDisk();
   disk.makeDirectorySync('/d');
   const file = disk.openSync('/d/a', 'create');
@@ -143,7 +143,7 @@ test('a full disk takes what its last sector has room for, until there is room a
   assert.equal(disk.readFileSync('/d/a').length, 612);
 });
 
-test('what rots is seen once it is not in the cache, and reads as before when it has healed', () => {
+test('corruption is visible once the cache is dropped, and can be undone', () => {
   const disk = overwritten();
   const file = disk.openSync('/d/a', 'update');
   file.syncSync();
@@ -158,7 +158,7 @@ test('what rots is seen once it is not in the cache, and reads as before when it
   assert.deepEqual([...disk.readFileSync('/d/a').subarray(599, 603)], [2, 2, 2, 2]);
 });
 
-test('what has been written over rot stays', () => {
+test('data written over corruption is kept', () => {
   const disk = overwritten();
   const file = disk.openSync('/d/a', 'update');
   file.syncSync();
@@ -170,7 +170,7 @@ test('what has been written over rot stays', () => {
   assert.equal(disk.readFileSync('/d/a')[600], 5);
 });
 
-test('the durable view of a disk has nothing that was not flushed, and changes nothing', () => {
+test('the durable view excludes unflushed data and does not affect the disk', () => {
   const disk = overwritten();
   const view = disk.durable();
   assert.equal(view.readFileSync('/d/a')[0], 1);

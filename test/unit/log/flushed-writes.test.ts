@@ -1,4 +1,4 @@
-/** Durable writes where the system has no O_DSYNC, as on Windows. */
+/** Durable writes on systems without O_DSYNC, such as Windows. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import type { Done } from '../../../node/log/disk.ts';
 import { OsDisk } from '../../../node/log/os-disk.ts';
 
-test('without O_DSYNC a durable write succeeds only when its flush has', async (t) => {
+test('without O_DSYNC a durable write succeeds only if its flush does', async (t) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-flush-'));
   t.after(() => fs.rmSync(dir, { recursive: true }));
   const name = path.join(dir, 'segment');

@@ -1,4 +1,4 @@
-/** Group commit, order, limits and failure of a journal that is open. */
+/** Group commit, ordering, limits and failure handling of an open journal. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
@@ -19,7 +19,7 @@ import {
 } from '../../helpers/storage/log-journal.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
-test('what arrives while a flush is in flight is one next batch with one flush', () => {
+test('appends made during a flush form one batch with one flush', () => {
   const disk = new SimDisk();
   const reports: BatchReport[] = [];
   const { journal } = recover(disk, { onBatch: (report) => reports.push(report) });
@@ -46,7 +46,7 @@ test('what arrives while a flush is in flight is one next batch with one flush',
   assert.equal(zxidsOf(recover(disk)).length, 50);
 });
 
-test('a batch is reported with what waited for it, and for how long', () => {
+test('a batch report has the queue length and the wait times', () => {
   const disk = new SimDisk();
   const reports: BatchReport[] = [];
   const { journal } = recover(disk, {
@@ -76,7 +76,7 @@ test('a batch is reported with what waited for it, and for how long', () => {
   assert.ok(second.takenAtMs >= first.durableAtMs);
 });
 
-test('the next batch is on its way before the last one is told of', () => {
+test('the next batch is submitted before the previous one is acknowledged', () => {
   const disk = new SimDisk();
   const { journal } = recover(disk);
   let pending = -1;
@@ -88,7 +88,7 @@ test('the next batch is on its way before the last one is told of', () => {
   assert.equal(pending, 1);
 });
 
-test('appends of an idle journal wait for the rest of the turn', () => {
+test('appends to an idle journal wait for the end of the event-loop iteration', () => {
   const disk = new SimDisk();
   const deferred: (() => void)[] = [];
   const { journal } = recover(disk, { defer: (run) => deferred.push(run) });
@@ -127,7 +127,7 @@ for (const [what, operation] of [
   ['write', 1],
   ['flush', 2],
 ] as const) {
-  test(`a ${what} that fails: one report, then silence, never a retry`, () => {
+  test(`a failed ${what} is reported once and never retried`, () => {
     const disk = new SimDisk();
     const failures: Error[] = [];
     const { journal } = recover(disk, { onFailed: (error) => failures.push(error) });
@@ -151,8 +151,8 @@ for (const [what, operation] of [
   });
 }
 
-test('a disk without room for the next segment: word of it comes while there is room left', () => {
-  for (const asksFor of ['word', 'nothing']) {
+test('a nearly full disk is reported while the open segment still has space', () => {
+  for (const hasOnFull of [true, false]) {
     const disk = new SimDisk({ capacityBytes: 2500 });
     const events: string[] = [];
     const onFull = (error: Error): void => {
@@ -162,7 +162,7 @@ test('a disk without room for the next segment: word of it comes while there is 
     const { journal } = recover(disk, {
       segmentBytes: 1024,
       onFailed: (error) => events.push(error.name),
-      ...(asksFor === 'word' ? { onFull } : {}),
+      ...(hasOnFull ? { onFull } : {}),
     });
     let durable = 0;
     let durableWhenFull = 0;
@@ -173,9 +173,9 @@ test('a disk without room for the next segment: word of it comes while there is 
       disk.run();
       if (events.length === 0) durableWhenFull = counter;
     }
-    assert.deepEqual(events, asksFor === 'word' ? ['full', 'DiskFullError'] : ['DiskFullError']);
-    assert.ok(durable >= durableWhenFull + (asksFor === 'word' ? 3 : 0));
-    assert.ok(!disk.listSync('/j').some((name) => name.endsWith('.tmp')), 'nothing is in the way');
+    assert.deepEqual(events, hasOnFull ? ['full', 'DiskFullError'] : ['DiskFullError']);
+    assert.ok(durable >= durableWhenFull + (hasOnFull ? 3 : 0));
+    assert.ok(!disk.listSync('/j').some((name) => name.endsWith('.tmp')), 'no temporary file');
     disk.kill();
     disk.clearFaults();
     assert.throws(() => recover(disk, { segmentBytes: 1024 }), DiskFullError);
@@ -183,7 +183,7 @@ test('a disk without room for the next segment: word of it comes while there is 
   }
 });
 
-test('a start that finds no room for its segment leaves none of it, and writes nothing', () => {
+test('a startup without space for its segment writes nothing', () => {
   const disk = new SimDisk({ capacityBytes: 20_000 });
   recover(disk);
   const before = disk.listSync(JOURNAL);
@@ -193,21 +193,21 @@ test('a start that finds no room for its segment leaves none of it, and writes n
   assert.equal(disk.flushes, flushes);
 });
 
-test('a start that meets a quota leaves nothing of its segment either', () => {
+test('a startup that exceeds a quota leaves no partial segment', () => {
   const disk = new SimDisk();
   recover(disk);
   const before = disk.listSync(JOURNAL);
-  // The file is made, and the first write fails.
+  // Creating the file succeeds, and the first write fails.
   disk.failAt(disk.operations + 2, { type: 'error', code: 'EDQUOT' });
   assert.throws(() => recover(disk), DiskFullError);
   assert.deepEqual(disk.listSync(JOURNAL), before);
 });
 
-test('a disk that is full at start, or a directory that cannot be written', () => {
+test('a full disk at the first startup throws DiskFullError', () => {
   assert.throws(() => recover(new SimDisk({ capacityBytes: 10 })), DiskFullError);
 });
 
-test('close flushes what was appended and takes nothing more', () => {
+test('close flushes pending appends and ignores later ones', () => {
   const disk = new SimDisk();
   const { journal } = recover(disk);
   const events: string[] = [];
@@ -222,7 +222,7 @@ test('close flushes what was appended and takes nothing more', () => {
   assert.equal(recover(disk).txns.length, 2);
 });
 
-test('truncations and resets below what is committed break an invariant', () => {
+test('truncations and resets below the commit point violate an invariant', () => {
   const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   on.recovered = recover(on.disk);
   appendNow(on, txns(1, 1, 5), makeZxid(1, 4));
@@ -238,7 +238,7 @@ test('truncations and resets below what is committed break an invariant', () => 
   refused(makeZxid(1, 3), 'reset');
 });
 
-test('a snapshot of a leader that failed before UPTODATE may be replaced by an older one', () => {
+test('a snapshot from a leader that failed before UPTODATE may be replaced by an older one', () => {
   const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   on.recovered = recover(on.disk);
   appendNow(on, txns(1, 1, 5), makeZxid(1, 4));
@@ -251,7 +251,7 @@ test('a snapshot of a leader that failed before UPTODATE may be replaced by an o
   on.recovered = recover(on.disk);
   assert.equal(on.recovered.snapshotZxid, makeZxid(1, 5));
   assert.equal(on.recovered.confirmed, confirmed);
-  // The next leader is established: what it sent is committed.
+  // The next leader is established, so its snapshot is committed.
   appendNow(on, [txn(1, 6)], makeZxid(1, 5));
   on.recovered = recover(on.disk);
   assert.equal(on.recovered.confirmed, makeZxid(1, 5));
@@ -260,7 +260,7 @@ test('a snapshot of a leader that failed before UPTODATE may be replaced by an o
   assert.throws(again, /takes only what continues it/);
 });
 
-test('a snapshot is due by log bytes against snapshot bytes', () => {
+test('a snapshot is due when the journal is large relative to the last snapshot', () => {
   const written = (writtenBytes: number) => ({ writtenBytes, roomBytes: 0 });
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN - 1), 0), false);
   assert.equal(snapshotIsDue(written(LOG_BYTES_MIN), 0), true);
@@ -271,7 +271,7 @@ test('a snapshot is due by log bytes against snapshot bytes', () => {
   assert.equal(snapshotIsDue(room(ROOM_RATIO * LOG_BYTES_MIN), 0), true);
 });
 
-test('what counts for a snapshot is what was really written, after a restart, too', () => {
+test('the snapshot trigger counts the bytes actually written, also after a restart', () => {
   const shape = { blockBytes: 512, segmentBytes: 4096 };
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, shape) };
@@ -279,7 +279,7 @@ test('what counts for a snapshot is what was really written, after a restart, to
   const { sinceSnapshot } = on.recovered.journal;
   assert.deepEqual(sinceSnapshot, { writtenBytes: 10 * 512, roomBytes: 4096 });
   const again = recover(disk.clone(), shape).journal.sinceSnapshot;
-  // With what the recovery at the first start wrote, and the segment of that start.
+  // Includes the batch and the segment that the first startup wrote.
   assert.deepEqual(again, { writtenBytes: 11 * 512, roomBytes: 2 * 4096 });
   snapshotNow(on, makeZxid(1, 5));
   assert.deepEqual(on.recovered.journal.sinceSnapshot, { writtenBytes: 512, roomBytes: 0 });
@@ -287,7 +287,7 @@ test('what counts for a snapshot is what was really written, after a restart, to
   assert.ok(last.writtenBytes <= 512 && last.roomBytes === 0);
 });
 
-test('a snapshot that the leader has overtaken is recorded to no effect', () => {
+test('a snapshot older than one from the leader has no effect', () => {
   const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   on.recovered = recover(on.disk);
   appendNow(on, txns(1, 1, 5), makeZxid(1, 5));
@@ -309,7 +309,7 @@ test('a segment rolls when the next batch does not fit', () => {
   assert.equal(paths.length, on.recovered.journal.segmentCount);
 });
 
-test('a journal that is abandoned writes nothing more and tells nobody', () => {
+test('an abandoned journal stops writing and runs no callbacks', () => {
   for (const done of [0, 1]) {
     const disk = new SimDisk();
     const { journal } = recover(disk);
@@ -318,13 +318,13 @@ test('a journal that is abandoned writes nothing more and tells nobody', () => {
     journal.append([txn(1, 2)], 0, () => told.push(2));
     for (let i = 0; i < done; i += 1) disk.runNext();
     journal.abandon();
-    // What the medium was asked for before is all that it still does.
+    // Only operations that were already submitted may still run.
     const asked = disk.pending;
     const before = disk.operations;
     disk.run();
     journal.append([txn(1, 3)], 0, () => told.push(3));
     disk.run();
-    // A durable write is two operations: the flush is one.
+    // A durable write counts as two operations: the write and the flush.
     assert.ok(disk.operations - before <= 2 * asked, `${disk.operations - before} after ${done}`);
     assert.deepEqual(told, done === 0 ? [] : [1]);
   }

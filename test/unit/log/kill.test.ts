@@ -1,6 +1,4 @@
-/**
- * kill -9 against a real process on a real file system: everything it has acknowledged is there.
- */
+/** kill -9 of a real process on a real file system loses no acknowledged write. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -29,7 +27,7 @@ async function appendAndKill(directory: string, count: number): Promise<number[]
   });
   const [, signal] = await once(child, 'close');
   assert.equal(signal, 'SIGKILL');
-  // A line without its end was cut off in the middle of a number.
+  // Drop the last line, which may be incomplete.
   return text.split('\n').slice(0, -1).map(Number);
 }
 
@@ -50,7 +48,7 @@ function recover(directory: string): number[] {
   }
 }
 
-test('kill -9 loses nothing acknowledged, start after start', async () => {
+test('kill -9 loses nothing acknowledged, across several restarts', async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
   try {
     let acknowledged = 0;

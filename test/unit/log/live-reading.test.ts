@@ -1,6 +1,6 @@
 /**
- * What tools read of a journal while its peer goes on: it writes, takes the oldest segments away
- * and uses their files again, at the worst moments.
+ * Tools read the journal while the server writes, purges and recycles segments at the worst
+ * moments.
  */
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
@@ -40,7 +40,7 @@ function write(count: number): void {
   }
 }
 
-/** Takes away all that there was, and fills most of the files again. */
+/** Purges all existing segments and reuses most of their files. */
 function turnOver(): void {
   for (let i = 0; i < 2; i += 1) {
     write(10);
@@ -51,7 +51,7 @@ function turnOver(): void {
   write(30);
 }
 
-/** Before that file is opened or read for the first time. */
+/** Runs `act` just before `file` is first opened or read. */
 function whenRead(file: string, act: () => void): void {
   let isDue = true;
   const once = (name: string): void => {
@@ -74,7 +74,7 @@ function seqsNow(): readonly number[] {
   return findJournal(disk, JOURNAL, null).seqs;
 }
 
-test('segments that are taken away while others are read are named, not damaged', () => {
+test('segments purged during a read are reported as purged, not damaged', () => {
   const before = seqsNow();
   const found: [number, boolean][] = [];
   for (const { seq, segment, seal } of readSegments(disk, JOURNAL)) {
@@ -90,7 +90,7 @@ test('segments that are taken away while others are read are named, not damaged'
   );
 });
 
-test('a file that is used again while it is read is no segment any more', () => {
+test('a file that is recycled while it is being read is treated as purged', () => {
   const [first = 0, ...others] = seqsNow();
   const file = `${JOURNAL}/${segmentName(first)}`;
   const { readFileSync } = disk;
@@ -109,7 +109,7 @@ test('a file that is used again while it is read is no segment any more', () => 
   );
 });
 
-test('the journal is found while its oldest segments go and new ones are begun', () => {
+test('findJournal works while segments are being purged and created', () => {
   const before = segmentPaths(disk);
   for (const file of [before[1], before.at(-1)]) {
     whenRead(file ?? '', turnOver);
@@ -118,7 +118,7 @@ test('the journal is found while its oldest segments go and new ones are begun',
   }
 });
 
-test('batches that are written while the open segment is read leave no hole in it', () => {
+test('batches written while the open segment is being read leave no hole', () => {
   disk = new SimDisk();
   recovered = recover(disk);
   last = 0;
@@ -147,7 +147,7 @@ test('batches that are written while the open segment is read leave no hole in i
   assert.ok(batch > 5 && batch < last, `${batch} of ${last}`);
 });
 
-test('a segment that is missing between two others is damage to a tool, too', () => {
+test('tools also report a missing middle segment as damage', () => {
   const [, second = ''] = segmentPaths(disk);
   disk.removeSync(second);
   assert.throws(() => [...readSegments(disk, JOURNAL)], JournalDamagedError);
@@ -157,7 +157,7 @@ function reportOf(problem: string | null): DataReport {
   return { files: [], state: problem === null ? 'whole' : 'damaged', canStart: true, problem };
 }
 
-test('damage is what two readings in a row find alike', () => {
+test('damage is reported only when two consecutive passes agree', () => {
   const moving = Array.from({ length: 50 }, (_, i) => `segment ${i}`);
   for (const [problems, verdict] of [
     [[null], null],
@@ -185,6 +185,6 @@ test('damage is what two readings in a row find alike', () => {
   assert.equal(
     settledReport(busy, () => reading === 20),
     null,
-    'nobody can say',
+    'no stable result',
   );
 });

@@ -1,4 +1,4 @@
-/** Files of a journal that are gone, cut short or from an earlier time: all of it is noticed. */
+/** Recovery detects missing, truncated and outdated journal files. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
@@ -26,7 +26,7 @@ function withJournalOf(disk: SimDisk, other: SimDisk): SimDisk {
   return mixed;
 }
 
-test('a journal whose newest segment has been taken away has not just ended earlier', () => {
+test('a missing newest segment is not mistaken for the end of the journal', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
   const expectNoticed = (): void => {
@@ -48,7 +48,7 @@ test('a journal whose newest segment has been taken away has not just ended earl
   }
 });
 
-test('a journal that was put back from a copy is not gone on with', () => {
+test('a journal restored from an older copy is rejected', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
   let last = 0;
@@ -65,13 +65,13 @@ test('a journal that was put back from a copy is not gone on with', () => {
   assert.equal(recover(disk.clone()).snapshotZxid, at(1, last));
   for (const [i, copy] of copies.entries()) {
     const mixed = withJournalOf(disk, copy);
-    // The last copy has all that the snapshot was made from.
+    // The last copy contains everything in the snapshot.
     if (i === copies.length - 1) recover(mixed);
     else assert.throws(() => recover(mixed), OldJournalError, `copy ${i}`);
   }
 });
 
-test('nor is one from before the last start, where no snapshot tells of it', () => {
+test('a journal from before the last startup is rejected even without a snapshot', () => {
   const disk = new SimDisk();
   const run = (counter: number): void => {
     const on = { disk, recovered: recover(disk) };
@@ -86,7 +86,7 @@ test('nor is one from before the last start, where no snapshot tells of it', () 
   assert.throws(() => recover(withJournalOf(disk, copy)), OldJournalError);
 });
 
-test('after a clean stop no end of a file can be lost unseen', () => {
+test('after a clean shutdown, losing the end of any file is detected', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 4096 }) };
   for (let i = 1; i <= 10; i += 1) appendNow(on, txns(1, i, i));

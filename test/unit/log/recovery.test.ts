@@ -1,4 +1,4 @@
-/** What recovery makes of journals that nothing has damaged. */
+/** Recovery of undamaged journals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -34,7 +34,7 @@ function start(segmentBytes?: number) {
   return { disk, recovered };
 }
 
-test('a first start has an empty journal and says so', () => {
+test('the first startup reports a new, empty journal', () => {
   const { disk, recovered } = start();
   assert.equal(recovered.isNew, true);
   assert.equal(recovered.snapshotZxid, 0);
@@ -44,7 +44,7 @@ test('a first start has an empty journal and says so', () => {
   assert.deepEqual(summary(second), summary(recovered));
 });
 
-test('a new journal has no vote; a record gives it, over segments and starts', () => {
+test('a new journal has no vote, and a vote record persists across segments and restarts', () => {
   const on = start(1024);
   assert.equal(on.recovered.hasVote, false);
   appendNow(on, [{ type: 'vote', hasVote: true }]);
@@ -56,7 +56,7 @@ test('a new journal has no vote; a record gives it, over segments and starts', (
   assert.equal(recover(on.disk).hasVote, false);
 });
 
-test('a journal from before there was a word of votes has one', () => {
+test('a journal that predates the hasVote field has a vote', () => {
   const begin = encodeSegmentBegin({ previous: null, state: { ...EMPTY_STATE, hasVote: false } });
   const fields = Object(decodeCbor(begin));
   assert.equal(decodeSegmentBegin(begin).state.hasVote, false);
@@ -64,7 +64,7 @@ test('a journal from before there was a word of votes has one', () => {
   assert.equal(decodeSegmentBegin(encodeCbor(fields)).state.hasVote, true);
 });
 
-test('transactions come back byte for byte, with epochs and commits', () => {
+test('transactions are recovered byte for byte, with epochs and commits', () => {
   const on = start();
   appendNow(on, [{ type: 'promise', epoch: 1 }]);
   appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }]);
@@ -88,7 +88,7 @@ test('a commit known before its transaction is durable counts once the transacti
   assert.equal(recover(on.disk).committed, at(1, 3));
 });
 
-test('the journal goes on where recovery left it, over many starts and segments', () => {
+test('the journal continues after recovery, across many restarts and segments', () => {
   const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   for (let i = 1; i <= 30; i += 1) {
     on.recovered = recover(on.disk, { segmentBytes: 700 });
@@ -115,8 +115,8 @@ test('restarts that append nothing leave no files behind', () => {
   }
 });
 
-test('a killed process, then a power cut: recovery has made the cached tail durable', () => {
-  // The write is in the page cache only: no flush, no acknowledgement, but recovery reads it.
+test('a tail recovered from the page cache after a kill survives power loss', () => {
+  // The write is only in the page cache: unflushed and unacknowledged, but recovery reads it.
   const on = start();
   on.recovered.journal.append(txns(1, 1, 4), 0, () => assert.fail('no flush has run'));
   on.disk.failNext({ type: 'crash' });
@@ -128,8 +128,8 @@ test('a killed process, then a power cut: recovery has made the cached tail dura
   assert.deepEqual(summary(recover(on.disk)), summary(first));
 });
 
-test('a failed flush, a restart, then a power cut: what recovery reported stays', () => {
-  // The kernel has given the pages up and calls them clean: only a copy brings them to the medium.
+test('records recovered after a failed flush survive power loss', () => {
+  // The kernel has marked the pages clean, so only copying the records makes them durable.
   for (let seed = 0; seed < 10; seed += 1) {
     const disk = new SimDisk();
     let failures = 0;
@@ -138,7 +138,7 @@ test('a failed flush, a restart, then a power cut: what recovery reported stays'
     };
     const { journal } = recover(disk, { onFailed });
     journal.append(txns(1, 1, 4), 0, () => assert.fail('the flush has failed'));
-    // The write takes place, and the flush behind it fails.
+    // The write succeeds, and its flush fails.
     disk.failAt(disk.operations + 2, { type: 'error', code: 'EIO' });
     disk.run();
     assert.equal(failures, 1);
@@ -150,7 +150,7 @@ test('a failed flush, a restart, then a power cut: what recovery reported stays'
   }
 });
 
-test('a batch is never split over segments, and one larger than a segment has its own', () => {
+test('a batch never spans segments, and an oversized one gets a segment to itself', () => {
   const on = start(1024);
   appendNow(on, txns(1, 1, 2));
   appendNow(on, [txn(1, 3, 5000)]);
@@ -163,7 +163,7 @@ test('a batch is never split over segments, and one larger than a segment has it
   assert.equal(recovered.txns.length, 6);
 });
 
-test('truncation: the fold drops what is above it, in whatever segment it lies', () => {
+test('a truncation drops everything above it, in any segment', () => {
   const on = start(500);
   appendNow(on, [{ type: 'promise', epoch: 4 }]);
   appendNow(on, [{ type: 'epoch', epoch: 4, base: 0 }]);
@@ -188,7 +188,7 @@ test('truncation: the fold drops what is above it, in whatever segment it lies',
   assert.equal(recovered.committed, at(5, 1));
 });
 
-test('truncation to the very start, and away from an epoch that was joined', () => {
+test('a truncation can go back to zxid 0, past a joined epoch', () => {
   const on = start();
   appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 2)]);
   appendNow(on, [{ type: 'epoch', epoch: 2, base: at(1, 2) }, txn(2, 1)]);
@@ -199,7 +199,7 @@ test('truncation to the very start, and away from an epoch that was joined', () 
   assert.equal(recovered.currentEpoch, 2, 'an epoch once joined is not forgotten');
 });
 
-test('a snapshot of the leader replaces the history', () => {
+test('a snapshot from the leader replaces the history', () => {
   const on = start();
   appendNow(on, [{ type: 'epoch', epoch: 1, base: 0 }, ...txns(1, 1, 5)], at(1, 2));
   appendNow(on, [{ type: 'promise', epoch: 9 }]);
@@ -214,7 +214,7 @@ test('a snapshot of the leader replaces the history', () => {
   assert.equal(recovered.currentEpoch, 9);
 });
 
-test('a reset snapshot that is gone cannot be worked around', () => {
+test('a missing reset snapshot is damage', () => {
   const on = start();
   appendNow(on, txns(1, 1, 5), at(1, 2));
   snapshotNow(on, at(8, 40), true);
@@ -222,7 +222,7 @@ test('a reset snapshot that is gone cannot be worked around', () => {
   assert.throws(() => recover(on.disk), JournalDamagedError);
 });
 
-test('the newest snapshot that reads back is the base; without any, the whole log is', () => {
+test('recovery starts from the newest valid snapshot, or else replays the whole journal', () => {
   const on = start();
   appendNow(on, txns(1, 1, 4), at(1, 4));
   snapshotNow(on, at(1, 4));
@@ -252,7 +252,7 @@ test('a snapshot whose record never became durable does not count', () => {
   const on = start();
   appendNow(on, txns(1, 1, 4), at(1, 4));
   snapshotNow(on, at(1, 4));
-  // As if the crash came between the rename and the record.
+  // Simulate a crash between the rename and the record.
   on.disk.openSync(snapshotPath(at(1, 9)), 'create').closeSync();
   const recovered = recover(on.disk);
   assert.equal(recovered.snapshotZxid, at(1, 4));
@@ -283,10 +283,10 @@ test('purge keeps what the two newest snapshots need', () => {
   assert.equal(older.snapshotZxid, at(1, 30));
   assert.equal(older.txns.length, 10);
   on.disk.poke(snapshotPath(at(1, 30)), new Uint8Array());
-  assert.throws(() => recover(on.disk), JournalDamagedError, 'the log does not start at the first');
+  assert.throws(() => recover(on.disk), JournalDamagedError, 'the start of the log is purged');
 });
 
-test('purge takes nothing while there is one snapshot', () => {
+test('purge removes nothing while there is only one snapshot', () => {
   const on = start(1024);
   for (let i = 1; i <= 20; i += 1) appendNow(on, [txn(1, i)], at(1, i));
   snapshotNow(on, at(1, 20));
@@ -296,10 +296,10 @@ test('purge takes nothing while there is one snapshot', () => {
   assert.deepEqual(segmentPaths(on.disk), before);
 });
 
-test('a purged segment may have held a branch that was cut off', () => {
+test('a purged segment may have contained a truncated branch', () => {
   const on = start(300);
   for (let i = 1; i <= 9; i += 1) appendNow(on, [txn(4, i)], at(4, 3));
-  // The open segment begins above (4,5), which is where the branch is cut.
+  // The open segment starts above (4,5), where the branch is truncated.
   appendNow(on, [{ type: 'truncate', zxid: at(4, 5) }, ...txns(5, 1, 2)], at(4, 5));
   for (let i = 3; i <= 9; i += 1) appendNow(on, [txn(5, i)], at(5, i - 1));
   snapshotNow(on, at(5, 6));
@@ -317,7 +317,7 @@ test('the disk of another server is refused', () => {
   assert.throws(() => recover(on.disk, { sid: 7 }), ForeignJournalError);
 });
 
-test('snapshots without a journal are damage, not a first start', () => {
+test('snapshots without a journal are damage, not a first startup', () => {
   const on = start();
   appendNow(on, txns(1, 1, 2), at(1, 2));
   snapshotNow(on, at(1, 2));
@@ -325,16 +325,16 @@ test('snapshots without a journal are damage, not a first start', () => {
   assert.throws(() => recover(on.disk), JournalDamagedError);
 });
 
-test('temporary files of a crash are removed', () => {
+test('temporary files left by a crash are removed', () => {
   const on = start();
   on.disk.openSync(`${JOURNAL}/0000000000000002.seg.tmp`, 'create').closeSync();
   recover(on.disk);
   assert.deepEqual(on.disk.listSync(JOURNAL), ['0000000000000001.spare', '0000000000000002.seg']);
 });
 
-// Small ones fill their segment to the last block now and then; for large ones the file grows.
+// Small transactions sometimes fill a segment to its last block; large ones make the file grow.
 for (const bodyBytes of [21, 900]) {
-  test(`after a clean stop no transaction of ${bodyBytes} bytes goes without a word`, () => {
+  test(`after a clean shutdown, losing a ${bodyBytes}-byte transaction is detected`, () => {
     for (let count = 1; count <= 40; count += 1) {
       const on = start(4096);
       for (let i = 1; i <= count; i += 1) appendNow(on, [txn(1, i, bodyBytes)]);
@@ -357,7 +357,7 @@ for (const bodyBytes of [21, 900]) {
   });
 }
 
-test('a full disk keeps nobody from stopping', () => {
+test('a full disk does not prevent a clean shutdown', () => {
   for (const bodyBytes of [21, 900]) {
     for (let count = 1; count <= 40; count += 1) {
       const on = start(4096);

@@ -1,4 +1,4 @@
-/** What snapshots write besides the log, over the life of a tree. */
+/** The write overhead of snapshots relative to the journal. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SNAPSHOT_RATIO, snapshotIsDue } from '../../../node/log/snapshots/retention.ts';
@@ -6,7 +6,7 @@ import { SNAPSHOT_RATIO, snapshotIsDue } from '../../../node/log/snapshots/reten
 const MIB = 1024 * 1024;
 const LOG_MIB = 4000;
 
-/** Bytes of snapshots for each byte of log; a snapshot has so many bytes when so much is logged. */
+/** Snapshot bytes per journal byte, given the snapshot size as a function of the bytes logged. */
 function overhead(snapshotBytesAt: (logBytes: number) => number): number {
   let since = 0;
   let last = 0;
@@ -22,15 +22,15 @@ function overhead(snapshotBytesAt: (logBytes: number) => number): number {
   return written / (LOG_MIB * MIB);
 }
 
-test('a tree that keeps its size has snapshots of half the log at most', () => {
+test("snapshots of a constant-size tree add at most half of the journal's bytes", () => {
   for (const mib of [1, 8, 50, 200]) {
     const share = overhead(() => mib * MIB);
-    // The first snapshot comes before there is a last one to measure by.
+    // The first snapshot has no predecessor to be measured against.
     assert.ok(share <= 1 / SNAPSHOT_RATIO + mib / LOG_MIB, `${mib} MiB: ${share}`);
   }
 });
 
-test('of a tree that only grows, what is new is written once more', () => {
+test('for a growing tree, new data is written once more', () => {
   for (const growth of [0.15, 0.6, 1]) {
     const share = overhead((logBytes) => growth * logBytes);
     assert.ok(share <= 1 / SNAPSHOT_RATIO + growth, `${growth}: ${share}`);

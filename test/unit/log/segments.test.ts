@@ -1,4 +1,4 @@
-/** What fixed segments that are used again promise: to the medium, and to whoever reads them. */
+/** Guarantees of fixed-size, recycled segments for the disk and for readers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
@@ -19,14 +19,14 @@ import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 
 const at = makeZxid;
 
-/** Where the batches of the open segment begin. */
+/** The offsets of the batches in the open segment. */
 function marksOf(disk: SimDisk): number[] {
   const path = segmentPaths(disk).at(-1) ?? '';
   const { records } = scanSegment(openSegment(path, disk.peek(path)), null);
   return records.filter(({ type }) => type === RecordType.mark).map(({ offset }) => offset);
 }
 
-test('a block that holds what was acknowledged is not written again, unless packing is on', () => {
+test('a block with acknowledged data is not rewritten unless packing is on', () => {
   const shape = { blockBytes: 4096, segmentBytes: 32_768 };
   for (const isPacked of [false, true]) {
     const disk = new SimDisk();
@@ -40,7 +40,7 @@ test('a block that holds what was acknowledged is not written again, unless pack
   }
 });
 
-test('in the long run files are used again: none is made and none removed', () => {
+test('in steady state, files are recycled instead of created and removed', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
   const inodes = new Set<string>();
@@ -59,7 +59,7 @@ test('in the long run files are used again: none is made and none removed', () =
   assert.equal(recover(disk).snapshotZxid, at(1, last));
 });
 
-test('going on to the next segment costs a waiting write no flush', () => {
+test('rolling to the next segment adds no flush to a waiting write', () => {
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
   for (let i = 1; i <= 40; i += 1) {
@@ -68,7 +68,7 @@ test('going on to the next segment costs a waiting write no flush', () => {
     on.recovered.journal.append([txn(1, i)], 0, () => {
       isDurable = true;
     });
-    // Closing the old file is all that may come before it.
+    // Only closing the old file may come before it.
     for (let n = 0; n < 2 && !isDurable; n += 1) disk.runNext();
     assert.ok(isDurable, `transaction ${i}`);
     assert.equal(disk.flushes - flushes, 1);
@@ -77,7 +77,7 @@ test('going on to the next segment costs a waiting write no flush', () => {
   assert.ok(on.recovered.journal.segmentCount > 3);
 });
 
-test('a card that takes writes and keeps none ends the peer, at the start and later', () => {
+test('a card that drops writes stops the server, at startup and later', () => {
   const disk = new SimDisk();
   recover(disk);
   disk.isForgetful = true;
@@ -98,7 +98,7 @@ test('a card that takes writes and keeps none ends the peer, at the start and la
   assert.match(failures[0].message, /Replace it/);
 });
 
-test('flushes keep their distance under load, and a lone write does not wait', () => {
+test('flushes are spaced out under load, and an isolated write does not wait', () => {
   const disk = new SimDisk();
   const delays: number[] = [];
   const waiting: (() => void)[] = [];
@@ -112,10 +112,10 @@ test('flushes keep their distance under load, and a lone write does not wait', (
   const durable: number[] = [];
   for (let i = 1; i <= 3; i += 1) journal.append([txn(1, i)], 0, () => durable.push(i));
   disk.run();
-  assert.deepEqual(durable, [1], 'the first goes at once');
+  assert.deepEqual(durable, [1], 'the first write does not wait');
   assert.equal(delays.length, 1);
   assert.ok((delays[0] ?? 0) > 0 && (delays[0] ?? 0) <= 1000);
-  // The end does not wait.
+  // Closing does not wait for the interval.
   journal.close(() => durable.push(0));
   disk.run();
   assert.deepEqual(durable, [1, 2, 3, 0]);
@@ -123,9 +123,9 @@ test('flushes keep their distance under load, and a lone write does not wait', (
   assert.equal(disk.pending, 0);
 });
 
-test('stale bytes that look like endless records cost a recovery nothing', () => {
-  // A client may have written them. Without the mask over a record's length and type, a checksum
-  // over half a megabyte would be due at each of half a million places.
+test('stale bytes that look like long records do not slow down recovery', () => {
+  // A client may have written these bytes. Without the mask on a record's length and type, each of
+  // half a million offsets would need a checksum over half a megabyte.
   const disk = new SimDisk();
   const shape = { blockBytes: 4096, segmentBytes: 4 * 1024 * 1024 };
   const on = { disk, recovered: recover(disk, shape) };
@@ -141,8 +141,8 @@ test('stale bytes that look like endless records cost a recovery nothing', () =>
   assert.ok(process.cpuUsage().user - before < 5_000_000, 'microseconds');
 });
 
-test('a segment that has been begun and torn proves the end of the one before', () => {
-  // The first batch of a segment is written when the last one of the segment before is flushed.
+test('a torn first batch proves that the previous segment was flushed', () => {
+  // A segment's first batch is written only after the previous segment's last batch is flushed.
   const disk = new SimDisk();
   const on = { disk, recovered: recover(disk, { segmentBytes: 2048, blockBytes: 512 }) };
   let i = 0;
@@ -155,7 +155,7 @@ test('a segment that has been begun and torn proves the end of the one before', 
   const { records } = scanSegment(openSegment(open, content), null);
   const begin = records.find(({ type }) => type === RecordType.begin);
   assert.ok(begin !== undefined);
-  // Torn: the begin is gone, and transactions behind it read back.
+  // Tear the begin record, and leave the transactions after it valid.
   disk.poke(open, content.fill(0, begin.offset, begin.end));
   assert.throws(() => recover(disk.clone()), /the segment after this one/, 'it had been flushed');
   disk.poke(before, Buffer.from(disk.peek(before)).fill(0, 1536));
@@ -167,7 +167,7 @@ test('a segment that has been begun and torn proves the end of the one before', 
   assert.throws(() => recover(disk), /flushed before the next segment was begun/);
 });
 
-test('under heavy load a new file grows with the batches, and is full when it is used again', () => {
+test('under heavy load a new file grows with its batches, and is full size when recycled', () => {
   const disk = new SimDisk();
   const shape = { segmentBytes: 8192, blockBytes: 64 };
   const on = { disk, recovered: recover(disk, shape) };
@@ -190,7 +190,7 @@ test('under heavy load a new file grows with the batches, and is full when it is
   assert.equal(recover(disk, shape).committed, at(1, last));
 });
 
-test('what recovery keeps of a segment is its transactions, not the memory it was read into', () => {
+test('recovery keeps the transactions but not the segment buffer', () => {
   const disk = new SimDisk();
   const shape = { segmentBytes: 1024 * 1024, blockBytes: 4096 };
   const on = { disk, recovered: recover(disk, shape) };
@@ -200,8 +200,8 @@ test('what recovery keeps of a segment is its transactions, not the memory it wa
   assert.ok(bytes < 20 * 100, `${bytes} bytes for 20 transactions`);
 });
 
-test('a journal that fails while it closes has ended, too', () => {
-  // A peer with a full medium stopped in good order, ran out of room on the way, and never ended.
+test('close completes even if the journal fails while closing', () => {
+  // Regression: a server that ran out of disk space during a clean shutdown never exited.
   const disk = new SimDisk();
   const events: string[] = [];
   const { journal } = recover(disk, { onFailed: () => events.push('failed') });
@@ -212,8 +212,8 @@ test('a journal that fails while it closes has ended, too', () => {
   assert.deepEqual(events, ['failed', 'closed']);
 });
 
-test('a file that had not grown to its size when the peer died is not taken for a full one', () => {
-  // With a hole in it, it would be used again as if all its blocks had been written.
+test('a file that was still growing at a crash is not extended to full size', () => {
+  // A sparse file would later be recycled as if all its blocks were allocated.
   const disk = new SimDisk();
   const shape = { segmentBytes: 65_536, blockBytes: 64 };
   const on = { disk, recovered: recover(disk, shape) };
@@ -224,14 +224,14 @@ test('a file that had not grown to its size when the peer died is not taken for 
     last += 20;
   }
   const grown = open();
-  // More than one batch, or the next start takes its place.
+  // Write a second batch, or the next startup would replace the segment.
   appendNow(on, txns(1, last + 1, last + 20), at(1, last));
   recover(disk, shape);
   assert.notEqual(open(), grown);
   assert.ok(disk.peek(grown).length < shape.segmentBytes);
 });
 
-test('large writes find a full medium before one of them fails, and all of them are kept', () => {
+test('a full disk is detected before a large write fails, and no write is lost', () => {
   const disk = new SimDisk({ capacityBytes: 200_000 });
   const shape = { segmentBytes: 16_384, blockBytes: 64 };
   let isFull = false;

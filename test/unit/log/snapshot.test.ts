@@ -1,4 +1,4 @@
-/** Snapshot files: what goes in comes out, and a file that is not whole is never taken for one. */
+/** Snapshot files round-trip, and an incomplete or damaged file is never accepted. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -67,7 +67,7 @@ function plain(nodes: readonly SnapshotNode[]): unknown {
   }));
 }
 
-test('every field of a znode and every session comes back', () => {
+test('every znode field and every session round-trips', () => {
   const disk = newDisk();
   const ids = [new SessionId(-(2 ** 31), 5), new SessionId(1, -1)] as const;
   const report = write(
@@ -87,11 +87,11 @@ test('every field of a znode and every session comes back', () => {
   const { nodes, sessions } = load(disk);
   assert.deepEqual(plain(nodes), plain(ODD_NODES));
   assert.deepEqual(sessions, [`${ids[0]} 4000`, `${ids[1]} 40000`]);
-  assert.equal(nodes[2]?.acl, nodes[3]?.acl, 'equal lists are one list');
+  assert.equal(nodes[2]?.acl, nodes[3]?.acl, 'equal ACLs are shared');
   assert.deepEqual(disk.listSync(SNAPSHOTS), ['000111700000000c.snap']);
 });
 
-test('a snapshot of version 1 is read as ever', () => {
+test('a version 1 snapshot is still readable', () => {
   const disk = newDisk();
   const zxid = makeZxid(1, 47);
   const file = path.join(import.meta.dirname, '../../../../test/fixtures/snapshot-v1.snap');
@@ -99,13 +99,13 @@ test('a snapshot of version 1 is read as ever', () => {
   const image = new TreeImage();
   loadSnapshot(disk, SNAPSHOTS, zxid, image);
   const tree = image.finish(zxid);
-  // As the tree had them that was written.
+  // The values of the tree that the fixture was written from.
   assert.deepEqual([tree.digest.text, tree.nodeCount], ['0000001441fc4ae2', 49]);
   assert.deepEqual(tree.ephemeralsOf(new SessionId(0x1000000, -5)), ['/app/lock']);
   assert.equal(tree.get('/app')?.acl, tree.get('/app/ünï-中/n3')?.acl);
 });
 
-test('a snapshot goes on when its source says so, and ends with the error that it gives', () => {
+test("a snapshot waits for its throttle and aborts with the throttle's error", () => {
   const disk = newDisk();
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
   const waiting: ((error: Error | null) => void)[] = [];
@@ -124,7 +124,7 @@ test('a snapshot goes on when its source says so, and ends with the error that i
   assert.deepEqual(disk.listSync(SNAPSHOTS), []);
 });
 
-test('a large tree goes out in slices, and the event loop is free between them', () => {
+test('a large tree is written in slices that yield to the event loop', () => {
   const disk = newDisk();
   const nodes = Array.from({ length: 5000 }, (_, i) => node(`/n${i}`, i));
   writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, nodes), () => {});
@@ -169,7 +169,7 @@ test('any flipped, missing or additional byte is damage', () => {
     }
     damaged(whole.subarray(0, offset), `cut at ${offset}`);
   }
-  damaged(Buffer.concat([whole, Buffer.alloc(1)]), 'a byte behind the end');
+  damaged(Buffer.concat([whole, Buffer.alloc(1)]), 'a trailing byte');
   disk.removeSync(path);
   assert.throws(() => verifySnapshot(disk, SNAPSHOTS, ZXID), SnapshotDamagedError);
 });
@@ -197,7 +197,7 @@ test('a disk that fails at any operation leaves no snapshot, or a whole one', ()
   }
 });
 
-test('a full disk is an error, and the file is taken away again', () => {
+test('a full disk is an error, and the temporary file is removed', () => {
   const disk = newDisk(300);
   const result = write(disk, sourceOf(ZXID, ODD_NODES));
   assert.ok(result instanceof Error);
@@ -205,13 +205,13 @@ test('a full disk is an error, and the file is taken away again', () => {
   assert.deepEqual(disk.listSync(SNAPSHOTS), []);
 });
 
-test('a file that does not read back is not published', () => {
+test('a file that fails verification is not published', () => {
   const disk = newDisk();
   let result: Error | null = null;
   writeSnapshot(disk, SNAPSHOTS, SID, sourceOf(ZXID, ODD_NODES), (error) => {
     result = error;
   });
-  // The medium changes a byte after the last write.
+  // Corrupt a byte after the last write.
   for (let i = 0; i < 4; i += 1) disk.runNext();
   const temporary = disk.listSync(SNAPSHOTS).map((name) => `${SNAPSHOTS}/${name}`)[0] ?? '';
   const content = Buffer.from(disk.peek(temporary));
@@ -222,7 +222,7 @@ test('a file that does not read back is not published', () => {
   assert.deepEqual(disk.listSync(SNAPSHOTS), []);
 });
 
-test('two snapshots of one zxid may be under way', () => {
+test('two snapshots of one zxid may be written concurrently', () => {
   const disk = newDisk();
   let done = 0;
   for (let i = 0; i < 2; i += 1) {
@@ -236,14 +236,14 @@ test('two snapshots of one zxid may be under way', () => {
   assert.equal(load(disk).nodes.length, 6);
 });
 
-test('a snapshot that is given up while a slice is deflated writes nothing more', () => {
+test('a snapshot abandoned while a slice is being deflated writes nothing more', () => {
   const disk = newDisk();
   const deflated: (() => void)[] = [];
   const deflate = disk.deflate.bind(disk);
   disk.deflate = (bytes, done) => deflated.push(() => deflate(bytes, done));
   let isGivenUp = false;
   const source = { ...sourceOf(ZXID, ODD_NODES), isGivenUp: () => isGivenUp };
-  writeSnapshot(disk, SNAPSHOTS, SID, source, () => assert.fail('somebody was told'));
+  writeSnapshot(disk, SNAPSHOTS, SID, source, () => assert.fail('unexpected callback'));
   disk.run();
   const { operations } = disk;
   isGivenUp = true;
@@ -253,7 +253,7 @@ test('a snapshot that is given up while a slice is deflated writes nothing more'
   assert.equal(disk.operations, operations);
 });
 
-test('a snapshot that is given up is not published, whenever that happens', () => {
+test('a snapshot abandoned at any point is not published', () => {
   const whole = newDisk();
   write(whole, sourceOf(ZXID, ODD_NODES));
   const operations = whole.operations;
@@ -266,11 +266,11 @@ test('a snapshot that is given up is not published, whenever that happens', () =
     };
     const result = write(disk, { ...sourceOf(ZXID, ODD_NODES), isGivenUp });
     if (result !== null) {
-      assert.equal(disk.operations, operations, 'it was never given up');
+      assert.equal(disk.operations, operations, 'it was never abandoned');
       assert.ok(until > 2);
       return;
     }
     assert.ok(!disk.listSync(SNAPSHOTS).some((name) => name.endsWith('.snap')), `at ${until}`);
   }
-  assert.fail('it is asked for ever');
+  assert.fail('the snapshot never completed');
 });

@@ -1,4 +1,4 @@
-/** The journal of a peer of release 0.1.0: files that grow, each with its state in the header. */
+/** The version 1 journal of release 0.1.0: growing files, each with its state in the header. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -48,7 +48,7 @@ function contentOf(recovered: Recovered): unknown {
   return { promisedEpoch, currentEpoch, epochs, committed, snapshotZxid, txns: zxids };
 }
 
-test('it is read as the release that wrote it reads it, also with the power cut again', () => {
+test('a version 1 journal reads as it did in 0.1.0, also after power loss', () => {
   const disk = fixture();
   assert.deepEqual(contentOf(recover(disk)), expected);
   for (let start = 1; start < 5; start += 1) {
@@ -57,7 +57,7 @@ test('it is read as the release that wrote it reads it, also with the power cut 
   }
 });
 
-test('the peer goes on in the new form, and the old files go when snapshots allow', () => {
+test('the journal continues in the new format, and old files are purged after snapshots', () => {
   const disk = fixture();
   const old = segmentPaths(disk);
   const on = { disk, recovered: recover(disk, { segmentBytes: 1024 }) };
@@ -73,7 +73,7 @@ test('the peer goes on in the new form, and the old files go when snapshots allo
     segmentPaths(disk).filter((file) => old.includes(file)),
     [],
   );
-  // Files of another size are of no use as segments: they go as soon as one is asked for.
+  // Spares of another size cannot be reused, so they are deleted when a segment is needed.
   for (let i = 1; i <= 40; i += 1) {
     last += 1;
     appendNow(on, [{ type: 'txn', zxid: last, txn: txnBytes(last) }], last - 1);
@@ -85,7 +85,7 @@ test('the peer goes on in the new form, and the old files go when snapshots allo
   assert.equal(epochOf(last), recovered.currentEpoch);
 });
 
-test('damage in it is found as before', () => {
+test('damage in a version 1 journal is still detected', () => {
   const disk = fixture();
   for (const file of segmentPaths(disk).slice(0, -1)) {
     const content = Buffer.from(disk.peek(file));

@@ -1,4 +1,4 @@
-/** When a peer says what its digest is, and what it does when it has diverged. */
+/** When a server reports its digest, and what it does after diverging. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
@@ -43,7 +43,7 @@ class Guarded {
     this.guard.applied(tree.lastZxid);
   }
 
-  /** The zxids that were reported since the last time. */
+  /** Advances the clock and returns the zxids reported since the last call. */
   after(ms: number): number[] {
     this.clock.time.runFor(ms);
     return this.reports.splice(0);
@@ -61,8 +61,8 @@ class Guarded {
   }
 }
 
-describe('a learner reports', () => {
-  it('when it begins to serve, and once when nothing is written any more', () => {
+describe('a learner reports its digest', () => {
+  it('when it starts serving, and once after writes stop', () => {
     const learner = new Guarded(2, 3);
     learner.write();
     learner.guard.entered('following');
@@ -73,7 +73,7 @@ describe('a learner reports', () => {
     assert.deepEqual(learner.after(60_000), []);
   });
 
-  it('every 128th zxid while there are writes', () => {
+  it('at every 128th zxid while there are writes', () => {
     const learner = new Guarded(2, 3);
     learner.guard.entered('following');
     learner.after(0);
@@ -85,7 +85,7 @@ describe('a learner reports', () => {
     assert.deepEqual(reports, [128, 256]);
   });
 
-  it('nothing while it looks for a leader', () => {
+  it('only while it has a leader', () => {
     const learner = new Guarded(2, 3);
     learner.guard.entered('looking');
     for (let i = 0; i < 130; i += 1) learner.write();
@@ -101,7 +101,7 @@ describe('a leader', () => {
     return leader;
   }
 
-  it('tells the one that differs, and goes on', () => {
+  it('notifies a diverged learner and keeps running', () => {
     const leader = leading();
     const digest = leader.replica.digests.at(1) ?? '';
     leader.guard.fromLearner(20, 2, { type: 'digest', zxid: 1, digest });
@@ -110,7 +110,7 @@ describe('a leader', () => {
     assert.deepEqual(leader.halts, []);
   });
 
-  it('that differs from a quorum halts', () => {
+  it('halts if it differs from a quorum', () => {
     const leader = leading();
     const digest = 'f'.repeat(16);
     for (const sid of [2, 3])
@@ -122,7 +122,7 @@ describe('a leader', () => {
     assert.ok(leader.isMarked);
   });
 
-  it('judges nobody by a zxid that it has forgotten or has not reached', () => {
+  it('ignores digests for a zxid that it no longer has or has not reached', () => {
     const leader = leading(5);
     for (const sid of [2, 3, 4, 5]) {
       const digest = (sid === 5 ? 'e' : 'f').repeat(16);
@@ -133,13 +133,13 @@ describe('a leader', () => {
   });
 });
 
-describe('a peer whose memory has changed by itself', () => {
+describe('a server with corrupted memory', () => {
   for (const [who, sid, participants, observers, isMarked] of [
     ['follower', 2, 3, 0, true],
     ['observer of one voter', 2, 1, 1, true],
-    ['peer alone, which has nobody to take a tree from', 1, 1, 0, false],
+    ['only voter', 1, 1, 0, false],
   ] as const) {
-    it(`halts, and ${isMarked ? 'marks' : 'does not mark'} its data: a ${who}`, () => {
+    it(`halts and ${isMarked ? 'marks' : 'does not mark'} its data: ${who}`, () => {
       const peer = new Guarded(sid, participants, observers);
       peer.write();
       peer.guard.entered(sid === 1 ? 'leading' : 'following');

@@ -1,4 +1,4 @@
-/** What a diverged peer leaves for the next start, through crashes at every step. */
+/** The quarantine state of a diverged server, including crashes at every step. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -37,14 +37,14 @@ it('without a mark there is nothing to do', () => {
   assert.equal(new Quarantine({ disk: damaged(), ...DIRS }).open(), false);
 });
 
-it('a mark holds until the peer is resynchronised; the copy stays', () => {
+it('a mark persists until the server is resynchronized, and the copy is kept', () => {
   const disk = damaged();
   new Quarantine({ disk, ...DIRS }).mark('it differs');
   const next = new Quarantine({ disk, ...DIRS });
   assert.equal(next.open(), true);
   assertCopied(disk);
   assert.equal(read(disk, '/log/journal/1'), 'a journal');
-  // What a resynchronisation that fails half-way has done to the journal is not copied.
+  // Changes to the journal from a failed resynchronization are not copied.
   disk.removeSync('/log/journal/1');
   assert.equal(new Quarantine({ disk, ...DIRS }).open(), true);
   assertCopied(disk);
@@ -53,7 +53,7 @@ it('a mark holds until the peer is resynchronised; the copy stays', () => {
   assert.equal(read(disk, '/data/diverged/resynchronised'), 'it differs\n');
 });
 
-it('a second divergence takes the place of the first', () => {
+it('a second divergence replaces the first', () => {
   const disk = damaged();
   const first = new Quarantine({ disk, ...DIRS });
   first.mark('once');
@@ -70,7 +70,7 @@ it('a second divergence takes the place of the first', () => {
   assert.deepEqual(disk.listSync('/data/diverged/snapshots'), []);
 });
 
-it('a power cut at any step of the copy loses neither the mark nor the copy', () => {
+it('power loss at any step of the copy loses neither the mark nor the copy', () => {
   for (let step = 1; ; step += 1) {
     const disk = damaged();
     new Quarantine({ disk, ...DIRS }).mark('it differs');

@@ -1,4 +1,4 @@
-/** What a peer has in memory after it has read a journal, however long that is. */
+/** The in-memory state after replaying a journal of any length. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -41,7 +41,7 @@ function open(disk: SimDisk): OpenedStore {
   });
 }
 
-test('a long journal gives the whole tree, and of its transactions the newest', () => {
+test('a long journal yields the whole tree but only the newest transactions', () => {
   const disk = new SimDisk();
   const { store } = open(disk);
   const writer = new JuteWriter();
@@ -106,7 +106,7 @@ function textOf({ zxid, txn }: HistoryEntry): string {
   return `${zxid} ${Buffer.from(txn).toString('hex')}`;
 }
 
-test('what is handed on is the committed part of the history, whatever the journal went through', () => {
+test('the sink receives exactly the committed part of the history, after any crash', () => {
   let handedOn = 0;
   for (let seed = 1; seed <= 60; seed += 1) {
     const disk = new SimDisk();

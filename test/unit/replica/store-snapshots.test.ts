@@ -1,4 +1,4 @@
-/** When a peer takes snapshots, and when it does not. */
+/** When a server takes snapshots. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
@@ -47,7 +47,7 @@ class Peer {
     for (let i = 1; i <= ZNODES; i += 1) driver.write(create(`/n${i}`));
   }
 
-  /** Logs 17 MiB unless told otherwise, which is enough for a snapshot of such a tree. */
+  /** Logs 17 MiB by default, which is enough to trigger a snapshot. */
   log(txns = 17, txnBytes = 1024 * 1024): void {
     const records: TxnRecord[] = [];
     for (let i = 0; i < txns; i += 1) {
@@ -60,7 +60,7 @@ class Peer {
     this.disk.run();
   }
 
-  /** What a commit asks for; runs everything that follows. */
+  /** Simulates a commit and runs all resulting work. */
   commit(): void {
     this.store.snapshotIfDue(this.tree, () => this.tree.lastZxid);
     this.run();
@@ -76,17 +76,17 @@ class Peer {
   }
 }
 
-test('a snapshot is taken when enough was logged, not at the start', () => {
+test('a snapshot is taken once enough has been logged, not at startup', () => {
   const peer = new Peer();
   peer.commit();
   assert.deepEqual(peer.snapshots, []);
   peer.log();
   peer.commit();
   assert.equal(peer.snapshots.length, 1);
-  assert.ok(peer.clock.time.nowMs > 0, 'it took its time');
+  assert.ok(peer.clock.time.nowMs > 0, 'it was rate-limited');
 });
 
-test('no snapshot begins while they are held, for whatever reason', () => {
+test('no snapshot starts while any hold is active', () => {
   const peer = new Peer();
   peer.store.holdSnapshots('the board is at 82 °C');
   peer.store.holdSnapshots('the voltage is low');
@@ -100,7 +100,7 @@ test('no snapshot begins while they are held, for whatever reason', () => {
   assert.equal(peer.snapshots.length, 1);
 });
 
-test('a snapshot under way is given up for a hold, and taken afterwards', () => {
+test('a hold aborts a running snapshot, which is taken again after the release', () => {
   const peer = new Peer();
   peer.log();
   peer.store.snapshotIfDue(peer.tree, () => peer.tree.lastZxid);
@@ -114,24 +114,24 @@ test('a snapshot under way is given up for a hold, and taken afterwards', () => 
   assert.match(peer.snapshots.join(), /^[0-9a-f]{16}\.snap$/);
 });
 
-test('the next snapshot is due by the size of the last one, which this process has written', () => {
+test('the next snapshot is due based on the size of the one just written', () => {
   const peer = new Peer({ snapshotLogBytesMin: 1 });
   peer.log(1, 100);
   peer.commit();
   peer.log(1, 100);
   peer.commit();
-  assert.equal(peer.snapshots.length, 1, 'a block of log is not worth another one');
+  assert.equal(peer.snapshots.length, 1, 'one more block triggers no snapshot');
   peer.log();
   peer.commit();
   assert.equal(peer.snapshots.length, 2);
 });
 
-test('a store that is closed gives up its snapshot at once, and then nothing is written', () => {
+test('closing the store aborts its snapshot immediately and stops all writes', () => {
   const peer = new Peer();
   peer.log();
   peer.store.snapshotIfDue(peer.tree, () => peer.tree.lastZxid);
   peer.disk.run();
-  assert.equal(peer.snapshots.length, 1, 'a file that is being written, and waits for its pace');
+  assert.equal(peer.snapshots.length, 1, 'the file is waiting for the throttle');
   let operationsAtEnd = 0;
   peer.store.close(() => {
     operationsAtEnd = peer.disk.operations;
@@ -143,9 +143,9 @@ test('a store that is closed gives up its snapshot at once, and then nothing is 
   assert.equal(peer.clock.time.nowMs, 0);
 });
 
-test('nobody is told of a tree that was not written before the store was closed', () => {
+test('writeTree does not call back if the store is closed first', () => {
   const peer = new Peer();
-  peer.store.writeTree(peer.tree, () => assert.fail('somebody was told'));
+  peer.store.writeTree(peer.tree, () => assert.fail('unexpected callback'));
   let isClosed = false;
   peer.store.close(() => {
     isClosed = true;

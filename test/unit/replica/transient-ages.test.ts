@@ -1,4 +1,4 @@
-/** How old a peer takes its TTL znodes for, over pauses, restarts and other peers' trees. */
+/** TTL znode ages across pauses, restarts and tree replacements. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -15,7 +15,7 @@ const TICK_MS = 2000;
 const SECOND = 1000;
 const HOUR = 3_600_000;
 
-/** A peer without its protocol: it starts, serves, writes and ends. */
+/** A server without the protocol: it starts, serves, writes and stops. */
 class Peer {
   readonly disk = new SimDisk();
   readonly warnings: string[] = [];
@@ -29,7 +29,7 @@ class Peer {
     this.ages = this.start();
   }
 
-  /** A process begins, with a monotonic clock of its own and the tree as it is. */
+  /** Simulates a new process, with a new monotonic clock and the current tree. */
   start(): TransientAges {
     this.clock = new VirtualClock();
     this.replica = new Replica(this.driver.tree, null);
@@ -50,7 +50,7 @@ class Peer {
     return this.ages;
   }
 
-  /** A TTL znode; its zxid. */
+  /** Creates a TTL znode and returns its zxid. */
   lease(path: string): number {
     const request = { ...create(path, CreateMode.persistentWithTtl), ttlMs: 1 };
     this.driver.write({ ...request, type: OpCode.createTtl });
@@ -64,7 +64,7 @@ class Peer {
     this.clock.time.runFor(endMs - this.clock.monotonicMs());
   }
 
-  /** In good order. */
+  /** A clean shutdown. */
   stop(): void {
     let isDone = false;
     this.ages.close(() => {
@@ -74,7 +74,6 @@ class Peer {
     assert.ok(isDone);
   }
 
-  /** Without a word. */
   kill(): void {
     this.disk.kill();
   }
@@ -87,7 +86,7 @@ class Peer {
   }
 }
 
-test('ages go on after a stop, and what was off does not count', () => {
+test('ages persist across a shutdown, and downtime does not count', () => {
   const peer = new Peer();
   const first = peer.lease('/first');
   for (let night = 1; night <= 3; night += 1) {
@@ -102,7 +101,7 @@ test('ages go on after a stop, and what was off does not count', () => {
   assert.equal(peer.ages.ageOf(second), HOUR);
 });
 
-test('a kill costs no more than half of what was served since the start, and an hour at most', () => {
+test('a kill loses at most half of the time served since startup, and at most an hour', () => {
   for (const ranMs of [21 * SECOND, 5 * 60 * SECOND, HOUR, 9 * HOUR]) {
     const peer = new Peer();
     const first = peer.lease('/first');
@@ -112,13 +111,13 @@ test('a kill costs no more than half of what was served since the start, and an 
       peer.kill();
       peer.start();
       const lostMs = beforeMs + ranMs - peer.ages.ageOf(first);
-      assert.ok(lostMs >= 0, 'nothing grows older by a restart');
+      assert.ok(lostMs >= 0, 'a restart never increases an age');
       assert.ok(lostMs <= Math.min(HOUR, ranMs / 2 + TICK_MS), `${lostMs} of ${ranMs} ms`);
     }
   }
 });
 
-test('the file is written seldom, and not at all while nothing has an age', () => {
+test('the file is written rarely, and never without containers or TTL znodes', () => {
   const peer = new Peer();
   peer.driver.write(create('/plain'));
   peer.serve(100 * HOUR);
@@ -130,7 +129,7 @@ test('the file is written seldom, and not at all while nothing has an age', () =
   assert.ok(peer.disk.flushes >= 100 && peer.disk.flushes <= 110, `${peer.disk.flushes} flushes`);
 });
 
-test('what came after the last note of the file is taken for new', () => {
+test('transactions after the last save count as new', () => {
   const peer = new Peer();
   const first = peer.lease('/first');
   peer.serve(11 * SECOND);
@@ -143,7 +142,7 @@ test('what came after the last note of the file is taken for new', () => {
   assert.equal(peer.ages.ageOf(second), 3 * SECOND);
 });
 
-test('time without a quorum, and time in which the process stood still, does not count', () => {
+test('time without a quorum or with the process paused does not count', () => {
   const peer = new Peer();
   const first = peer.lease('/first');
   peer.serve(10 * SECOND);
@@ -156,7 +155,7 @@ test('time without a quorum, and time in which the process stood still, does not
   assert.equal(peer.ages.ageOf(first), 20 * SECOND + 2 * TICK_MS);
 });
 
-test('a damaged file costs the ages, and is named', () => {
+test('a damaged file resets the ages with a warning', () => {
   const peer = new Peer();
   const first = peer.lease('/first');
   peer.serve(HOUR);
@@ -168,10 +167,10 @@ test('a damaged file costs the ages, and is named', () => {
   assert.equal(peer.ages.ageOf(first), SECOND);
   peer.stop();
   peer.start();
-  assert.equal(peer.warnings.length, 1, 'the next stop has mended it');
+  assert.equal(peer.warnings.length, 1, 'the next shutdown rewrote the file');
 });
 
-test('a stop that finds a note being written waits for it and writes the last one', () => {
+test('a shutdown waits for a save in progress and then saves again', () => {
   const peer = new Peer();
   const first = peer.lease('/first');
   while (peer.disk.pending === 0) peer.clock.time.runNext(HOUR);
@@ -183,7 +182,7 @@ test('a stop that finds a note being written waits for it and writes the last on
   assert.equal(peer.ages.ageOf(first), ageMs);
 });
 
-test("a leader's tree leaves the ages of what this peer knew, and what is new to it is new", () => {
+test("a leader's tree keeps the ages of known znodes, and new ones start at zero", () => {
   const peer = new Peer();
   const known = peer.lease('/known');
   peer.serve(HOUR);
@@ -196,7 +195,7 @@ test("a leader's tree leaves the ages of what this peer knew, and what is new to
   assert.equal(peer.ages.ageOf(unknown), SECOND);
 });
 
-test('the tree of another ensemble has no age from this one', () => {
+test('a tree from another ensemble does not inherit ages', () => {
   const stranger = (zxid: number): DataTree => {
     const other = new TreeDriver();
     while (other.tree.lastZxid < zxid - 1) other.write(create(`/n${other.tree.lastZxid}`));
@@ -211,10 +210,10 @@ test('the tree of another ensemble has no age from this one', () => {
   peer.take(stranger(5));
   assert.equal(peer.ages.ageOf(5), 0);
   peer.serve(SECOND);
-  assert.equal(peer.ages.ageOf(peer.lease('/more')), 0, 'a zxid that this peer knew as another');
+  assert.equal(peer.ages.ageOf(peer.lease('/more')), 0, 'a reused zxid has no age');
 });
 
-test('the file does not outlast the tree that it was written for', () => {
+test('the file is rewritten when its tree is replaced', () => {
   const peer = new Peer();
   for (let i = 0; i < 10; i += 1) peer.lease(`/own${i}`);
   peer.serve(HOUR);

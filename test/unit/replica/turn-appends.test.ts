@@ -27,7 +27,7 @@ function add(token: number, bytes = 10): JournalRecord {
   return record;
 }
 
-it('makes one append of the transactions of a turn, durable with the last', () => {
+it('batches the transactions of one iteration and reports only the last token', () => {
   const records = [add(1), add(2), add(3)];
   assert.equal(appended.length, 0);
   assert.equal(turn.length, 1);
@@ -40,7 +40,7 @@ it('makes one append of the transactions of a turn, durable with the last', () =
   assert.equal(turn.length, 1);
 });
 
-it('keeps the order, and tells of every record that is no transaction', () => {
+it('keeps the order and reports the token of every record that is not a transaction', () => {
   add(1);
   add(2);
   appends.add({ records: [{ type: 'promise', epoch: 2 }], committed: 0, token: 3 });
@@ -55,7 +55,7 @@ it('keeps the order, and tells of every record that is no transaction', () => {
   assert.deepEqual(durable, [2, 3, 5]);
 });
 
-it('hands over early when much is gathered', () => {
+it('flushes early when the batch is large', () => {
   add(1, 60 * 1024);
   assert.equal(appended.length, 0);
   add(2, 60 * 1024);

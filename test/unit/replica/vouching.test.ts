@@ -1,4 +1,4 @@
-/** Who makes a peer count that does not know whether it has forgotten. */
+/** When a server that may have lost its data is granted a vote. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -10,7 +10,7 @@ import { stateOf } from '../../helpers/zab/zab-driver.ts';
 const ONE = 'server.1=a:2888:3888\n';
 const THREE = `${ONE}server.2=b:2888:3888\nserver.3=c:2888:3888\n`;
 
-/** What is logged, and whether the peer has its vote. */
+/** Returns the records logged and whether the server has a vote. */
 function vouch(servers: string, disk = new SimDisk(), hasVote = false) {
   const { config } = loadConfig(`dataDir=/data\nclientPort=2181\n${servers}`, {
     file: 'zoo.cfg',
@@ -29,19 +29,19 @@ function vouch(servers: string, disk = new SimDisk(), hasVote = false) {
   return { logged, hasVote: history.hasVote };
 }
 
-test('nobody, in an ensemble', () => {
+test('an ensemble member is not granted a vote by default', () => {
   assert.deepEqual(vouch(THREE), { logged: [], hasVote: false });
   assert.deepEqual(vouch(THREE, new SimDisk(), true), { logged: [], hasVote: true });
 });
 
-test('a peer for itself that is alone', () => {
+test('the only voter grants itself a vote', () => {
   for (const servers of ['', ONE]) {
     assert.deepEqual(vouch(servers), { logged: [{ type: 'vote', hasVote: true }], hasVote: true });
     assert.deepEqual(vouch(servers, new SimDisk(), true), { logged: [], hasVote: true });
   }
 });
 
-test('the file initialize, until it is removed', () => {
+test('the initialize file grants a vote until it is removed', () => {
   for (const hasVote of [false, true]) {
     const disk = new SimDisk();
     disk.makeDirectorySync('/data');
