@@ -105,8 +105,7 @@ export class LogReplay {
     const last = formatZxid(this.tree.lastZxid);
     this.warnings.push(
       `${file} contains no transactions: the server crashed while creating it, or a disk or a ` +
-        `copy lost everything after zxid ${last}. If another server has a higher zxid, use its ` +
-        'data',
+        `copy lost everything after zxid ${last}. If another server has a higher zxid, use that`,
     );
   }
 

@@ -166,8 +166,7 @@ export class FilesDeniedError extends StorageError {
   constructor(directory: string, names: readonly string[]) {
     super(
       'FilesDeniedError',
-      `cannot read and write ${names.length} of the files in ${directory}, starting with ` +
-        `${names[0]}`,
+      `cannot read and write ${names.length} of the files in ${directory}, such as ${names[0]}`,
       deniedFilesRemedy(directory),
     );
   }

@@ -150,8 +150,7 @@ export class DivergenceGuard {
   private diverged(zxid: Zxid, own: string, quorum: string): void {
     const at = formatZxid(zxid);
     this.end(
-      `the tree differs from that of a quorum at ${at}: local digest ${own}, quorum digest ` +
-        `${quorum}`,
+      `the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`,
     );
   }
 

@@ -73,13 +73,13 @@ test('zoo.cfg alone provides both directories and the sid', () => {
 test("without --to, Picket starts with ZooKeeper's zoo.cfg", async () => {
   const [clientPort = 0] = await claimPorts(1);
   home.configure(clientPort, [`dataLogDir=${logDir}`], fixture.dataDir);
-  assert.match((await home.end()).output, /holds the data of Apache ZooKeeper/);
+  assert.match((await home.end()).output, /contains Apache ZooKeeper data/);
   imported([home.configFile]);
   const server = await home.serve();
   assert.equal((await server.stop('SIGTERM')).code, 0);
   const back = path.join(home.dir, 'back');
   assert.equal(picket(['export', home.configFile, '--to', back]).code, 0);
-  refused(['import', fixture.dataDir], /--to is missing/);
+  refused(['import', fixture.dataDir], /--to is required/);
 });
 
 test('relative directories are resolved against likely working directories', () => {
@@ -95,21 +95,21 @@ test('relative directories are resolved against likely working directories', () 
   for (const name of ['data', 'logs']) {
     fs.cpSync(path.join(zookeeper, name), path.join(zookeeper, 'conf', name), { recursive: true });
   }
-  const message = /dataDir=data: is relative .*data and .*data hold data; name one of them/;
+  const message = /dataDir=data: is relative .*data and .*data contain data; specify one of them/;
   refused(['import', file, '--to', 'other'], message);
   writeConfig(file, 'dataDir=nowhere');
   refused(
     ['import', file, '--to', 'other'],
-    /dataDir=nowhere: is relative .*holds no version-2 below/,
+    /dataDir=nowhere: is relative .*no version-2 was found from/,
   );
 });
 
 test('a dataDir whose log is elsewhere is refused with a hint', () => {
   const to = ['--to', home.dataDir];
   const file = path.join(fixture.dataDir, 'zoo.cfg');
-  refused(['import', fixture.dataDir, ...to], /holds no log: .*--log-is-complete/);
+  refused(['import', fixture.dataDir, ...to], /contains no log: .*--log-is-complete/);
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
-  const named = new RegExp(`${file} says that the log is in ${logDir}[.;] .*import that zoo.cfg`);
+  const named = new RegExp(`${file} sets dataLogDir to ${logDir}[.;] .*import that zoo.cfg`);
   refused(['import', fixture.dataDir, ...to], named);
   imported([fixture.dataDir, '--log-dir', logDir, ...to]);
 });
@@ -125,17 +125,17 @@ test('a log that continues elsewhere is detected through a nearby zoo.cfg', () =
   writeConfig(file, `dataDir=${fixture.dataDir}`, `dataLogDir=${logDir}`);
   refused(
     ['import', fixture.dataDir, ...to],
-    /log of this server is in .*zk-log, and log\.3 there/,
+    /server's dataLogDir to .*zk-log, where log\.3 is newer/,
   );
   assert.match(picket(['import', file, ...to]).output, /zxid 0x3$/m);
 });
 
 test('a file that is not a configuration is refused', () => {
   const log = path.join(logDir, 'version-2/log.1');
-  refused(['import', log, '--to', 'x'], /log\.1: dataDir: is not set; name the zoo\.cfg/);
+  refused(['import', log, '--to', 'x'], /log\.1: dataDir: is not set; specify the server's zoo\.cfg/);
   refused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
   const there = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
-  refused(there, /none\.cfg: file: does not exist; name an existing zoo\.cfg/);
+  refused(there, /none\.cfg: file: does not exist; specify an existing zoo\.cfg/);
 });
 
 test('an export needs no log until ZooKeeper has run on it', () => {
@@ -149,7 +149,7 @@ test('an export needs no log until ZooKeeper has run on it', () => {
   assert.equal(picket(['export', peer, '--to', theirs]).code, 0);
   imported(['back', '--to', 'again']);
   fs.writeFileSync(path.join(home.dir, 'back/version-2/currentEpoch'), '1');
-  refused(['import', 'back', '--to', 'once-more'], /holds no log/);
+  refused(['import', 'back', '--to', 'once-more'], /contains no log/);
 });
 
 test('a running server that has not written yet is detected by its command line', async () => {
@@ -163,7 +163,7 @@ test('a running server that has not written yet is detected by its command line'
     await server.waitFor(/up/);
     const { code, output } = picket(['import', file, '--to', 'new']);
     assert.equal(code, 22, output);
-    assert.match(output, /process \d+ still writes to .*data\. Stop that server first/);
+    assert.match(output, /process \d+ is still writing to .*data\. Stop that server .*first/);
   } finally {
     await server.stop('SIGKILL');
   }

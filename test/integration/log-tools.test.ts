@@ -77,7 +77,7 @@ test('verify and dump work while the server is writing', async () => {
     assert.notEqual(state, 'damaged');
     const dump = await picket('log', 'dump', home.dataDir);
     assert.equal(dump.code, ExitCode.ok);
-    assert.match(dump.output, new RegExp(`^process ${server.pid} uses this directory`, 'm'));
+    assert.match(dump.output, new RegExp(`^process ${server.pid} is using this directory`, 'm'));
   }
   isWriting = false;
   const made = await writing;
@@ -156,9 +156,9 @@ test('an interrupted write is reported as torn, and corrupt flushed data as dama
 
 test('an invalid target is rejected with a hint', async () => {
   for (const [target, message] of [
-    [path.join(home.dir, 'none'), /none does not exist. Name a peer's dataDir/],
-    [home.configFile, /has no name that Picket or ZooKeeper gives/],
-    [home.dir, /journal does not exist. Name the peer's dataDir, and with --log-dir/],
+    [path.join(home.dir, 'none'), /none does not exist. Specify a server's dataDir/],
+    [home.configFile, /is not a Picket or ZooKeeper file name/],
+    [home.dir, /journal does not exist. Specify the server's dataDir, and add --log-dir/],
   ] as const) {
     const { code, output } = await picket('log', 'verify', target);
     assert.equal(code, ExitCode.invalidInvocation);

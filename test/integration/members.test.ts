@@ -39,7 +39,7 @@ test('a former ensemble member refuses to serve alone until it forgets its voter
   assert.match(shown.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);
 
   const forgotten = members(home.configFile, '--forget');
-  assert.match(forgotten.stdout, /^Forgotten .* 1, 2, 3\.\n[\s\S]*must never start again/);
+  assert.match(forgotten.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
   const alone = await home.serve();
   const reader = await clientOf(ensemble, [1]);
   assert.equal(String((await reader.getData('/kept')).data), 'here');
@@ -57,7 +57,7 @@ test('a damaged voters file prevents startup', async (t) => {
   fs.writeFileSync(path.join(home.dataDir, 'voters'), '# \0\0\0\n1:2:\n');
   const end = await endOf(home.start());
   assert.equal(end.code, ExitCode.dataDir, end.output);
-  assert.match(end.output, /does not say which servers voted.*picket(\.js)? members --forget/);
+  assert.match(end.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
   assert.equal(members(home.configFile, '--forget').status, ExitCode.ok);
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
 });

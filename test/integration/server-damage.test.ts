@@ -98,7 +98,7 @@ test('a journal damaged before its tail is refused, with the location and the re
     const { code, output } = await home.end();
     assert.equal(code, ExitCode.journalDamaged, output);
     assert.ok(output.includes(`the journal is damaged: ${file} at byte`), output);
-    assert.match(output, /Move the directories/);
+    assert.match(output, /Move the journal and snapshots directories/);
     flipByte(file, Math.floor(offset));
   }
   const [, missing = ''] = files;
@@ -114,7 +114,7 @@ test('a torn tail is truncated without losing acknowledged writes', async () => 
   await filled(10, 100);
   tearBatch(segments().at(-1) ?? '');
   const program = await home.serve();
-  assert.match(program.output, /cut a torn tail off the journal/);
+  assert.match(program.output, /truncated a torn journal tail/);
   await assertFilled(10);
   await program.stop();
 });
@@ -157,7 +157,7 @@ test('a server does not start on a full disk', { skip: noMount }, async () => {
       fs.writeFileSync(`${home.dataDir}/filler`, Buffer.alloc(filledPages * 4096));
       const { code, output } = await home.end();
       assert.equal(code, ExitCode.journalIo, output);
-      assert.match(output, /no room left to write/);
+      assert.match(output, /not enough free space to write/);
     } finally {
       unmount(home.dataDir);
     }
@@ -181,7 +181,7 @@ test('a disk that fills up stops the server without losing data', {
     await client.close();
     const { code, output } = await endOf(program);
     assert.equal(code, ExitCode.journalIo, output);
-    assert.match(output, /"level":"error"[^\n]*no room left to write/);
+    assert.match(output, /"level":"error"[^\n]*not enough free space to write/);
     assert.ok(acknowledged.length > 20);
     remount(home.dataDir, 'size=16m');
     const again = await home.serve();
@@ -236,7 +236,7 @@ async function fillUp(ensemble: PicketEnsemble, sid: number): Promise<void> {
       await client.create(`/full-${sid}/${i}`, Buffer.alloc(10_000, i));
     }
     await client.create(`/full-${sid}/after`, '');
-    assert.match(ensemble.log(sid), /no room left to write/);
+    assert.match(ensemble.log(sid), /not enough free space to write/);
   } finally {
     await client.close();
   }

@@ -111,8 +111,7 @@ function sidOf(dataDir: string, asked: number | undefined, usual: number | null)
 
 const AFTER_DIRECTORY = [
   'A standalone server can start now. For an ensemble, import the same directory on every board,',
-  'each with its own --sid, before starting any. Import from the server with the highest ' +
-    'epoch and,',
+  'each with its own --sid, before starting any. Use the server with the highest epoch and,',
   'among those, the highest zxid: only that server is sure to have all acknowledged writes.',
 ];
 const AFTER_BACKUP = [

@@ -64,8 +64,7 @@ export function readPicketData(directories: PicketDirectories): PicketData {
   const { committed, confirmed, txns } = history;
   if (confirmed < committed) {
     throw new UnfitPeerError(
-      'this server was stopped while it was synchronizing with a leader up to ' +
-        `${formatZxid(committed)}`,
+      `this server was stopped while synchronizing with a leader up to ${formatZxid(committed)}`,
     );
   }
   const { tree } = rebuilt;

@@ -9,6 +9,8 @@ import type { ImportOptions } from './import-command.ts';
 const TARGET = 'a Picket dataDir, or a single Picket or ZooKeeper data file';
 
 export function addStorageCommands(program: Command, end: (exitCode: number) => void): void {
+  const example = (args: string): string => `\nExample:\n  ${program.name()} ${args}`;
+
   program
     .command('import')
     .description('convert Apache ZooKeeper data or a backup to Picket data')
@@ -22,6 +24,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .option('--sid <n>', 'server id of the target', wholeNumber(0, SID_MAX))
     .option('--log-is-complete', 'assume that no log file is missing, even if there are none')
     .option('--ignore-digests', 'accept a tree that differs from the digests in the log')
+    .addHelpText('after', example('import /etc/zookeeper/conf/zoo.cfg --to /var/lib/picket'))
     .action(async (source: string, options: ImportOptions) => {
       const { runImport } = await import('./import-command.ts');
       end(await runImport(source, options));
@@ -33,6 +36,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .argument('<source>', 'zoo.cfg or dataDir of a stopped Picket server')
     .requiredOption('--to <place>', 'target dataDir or zoo.cfg')
     .option('--log-dir <directory>', 'source dataLogDir, if separate from dataDir')
+    .addHelpText('after', example('export /var/lib/picket --to /var/lib/zookeeper'))
     .action(async (source: string, options: ExportOptions) => {
       const { runExport } = await import('./export-command.ts');
       end(await runExport(source, options));
@@ -40,7 +44,8 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
 
   const log = program
     .command('log')
-    .description('inspect the journal and snapshots (safe on a running server)');
+    .description('inspect the journal and snapshots (safe on a running server)')
+    .addHelpText('after', example('log verify /var/lib/picket'));
   log
     .command('dump')
     .description('print every record')
@@ -48,6 +53,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--after <zxid>', 'print only transactions after this zxid, such as 0x200000003', zxid)
     .option('--json', 'print one JSON object per line')
+    .addHelpText('after', example('log dump /var/lib/picket --after 0x200000003'))
     .action(async (target: string, options: LogOptions) => {
       const { runDump } = await import('../log/log-command.ts');
       end(await runDump(target, options));
@@ -58,6 +64,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .argument('<path>', TARGET)
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
+    .addHelpText('after', example('log verify /var/lib/picket --json'))
     .action(async (target: string, options: LogOptions) => {
       const { runVerify } = await import('../log/log-command.ts');
       end(await runVerify(target, options));
@@ -68,6 +75,7 @@ export function addStorageCommands(program: Command, end: (exitCode: number) => 
     .argument('<path>', "the server's zoo.cfg or dataDir")
     .option('--log-dir <directory>', 'the dataLogDir, if separate from dataDir')
     .option('--json', 'print the report as JSON')
+    .addHelpText('after', example('log wear /etc/picket/zoo.cfg'))
     .action(async (target: string, options: LogOptions) => {
       const { runWear } = await import('../log/log-command.ts');
       end(await runWear(target, options));

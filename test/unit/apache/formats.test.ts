@@ -50,12 +50,12 @@ test('a snappy-java stream decodes with any chunking, and invalid streams are re
   for (const chunkBytes of [1, 7, stream.length]) {
     assert.equal(await decode(stream, chunkBytes), blocks.join(''));
   }
-  await assert.rejects(decode(stream.subarray(0, -1), 100), /end within a block/);
-  await assert.rejects(decode(Buffer.alloc(40), 100), /does not begin as snappy-java/);
+  await assert.rejects(decode(stream.subarray(0, -1), 100), /ends in the middle of a block/);
+  await assert.rejects(decode(Buffer.alloc(40), 100), /does not have a snappy-java header/);
   const huge = Buffer.concat([stream.subarray(0, 16), Buffer.from('7fffffff', 'hex')]);
-  await assert.rejects(decode(huge, 100), /block of 2147483647 bytes/);
+  await assert.rejects(decode(huge, 100), /block length 2147483647/);
   const lying = Buffer.concat([stream.subarray(0, 16), Buffer.from('00000005ffffffff7f', 'hex')]);
-  await assert.rejects(decode(lying, 100), /no plausible length/);
+  await assert.rejects(decode(lying, 100), /invalid uncompressed length/);
 });
 
 test('a snapshot may end with a digest, the last zxid, both or neither', async () => {

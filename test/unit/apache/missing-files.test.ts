@@ -62,24 +62,24 @@ describe('a missing log', () => {
   it('is detected when there are only snapshots, unless declared complete', async () => {
     fixture.write(create('/a')).snapshot();
     fs.rmSync(file('log.1'));
-    const message = /version-2 holds no log: .* since 0x1 would be missing.*--log-is-complete/;
+    const message = /version-2 contains no log: .* after 0x1 would be missing.*--log-is-complete/;
     await refused('log', message);
     await refused('log', message, { dataLogDir: fixture.dataDir });
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 1);
   });
 
   it('is accepted for a server that never wrote, if the log directory is known', async () => {
-    await refused('log', /holds no log: .* since 0x0/);
+    await refused('log', /contains no log: .* after 0x0/);
     assert.equal((await restore({ dataLogDir: fixture.dataDir })).tree.lastZxid, 0);
     fs.writeFileSync(file('currentEpoch'), '1');
-    await refused('log', /holds no log/, { dataLogDir: fixture.dataDir });
+    await refused('log', /contains no log/, { dataLogDir: fixture.dataDir });
   });
 
   it('is detected when a snapshot is newer than the last log', async () => {
     fixture.write(create('/a')).snapshot();
     fixture.write(create('/b')).snapshot();
     fs.rmSync(file('log.2'));
-    await refused('log', /last transaction in the log is 0x1, and by .*snapshot\.2 .* come to 0x2/);
+    await refused('log', /log ends at 0x1, but .*snapshot\.2 shows .* reached 0x2/);
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, 2);
   });
 
@@ -88,14 +88,14 @@ describe('a missing log', () => {
     fixture.write(create('/b'));
     flipByte(fixture.snapshot(), 100);
     fs.rmSync(file('log.2'));
-    await refused('log', /log ends at 0x1, and .*snapshot\.2, which is damaged, had come to 0x2/);
+    await refused('log', /log ends at 0x1, but the damaged snapshot .*snapshot\.2 reached 0x2/);
   });
 
   it('is detected when the server reached a later epoch, unless that epoch had no writes', async () => {
     fixture.writeAt(makeZxid(1, 1), create('/a'));
     fs.writeFileSync(file('currentEpoch'), '2');
     const log = path.basename(fixture.logFile);
-    const later = /log is 0x100000001, and by .*currentEpoch the server had come to epoch 2/;
+    const later = /log ends at 0x100000001, but .*currentEpoch shows .* reached epoch 2/;
     await refused('log', later);
     passQuietly(2);
     assert.equal((await restore()).currentEpoch, 2);
@@ -137,8 +137,8 @@ describe('a log without a snapshot', () => {
     fs.rmSync(fixture.snapshot());
     fixture.write(create('/b'));
     fs.rmSync(file('log.1'));
-    await refused('snapshot', /there is no snapshot, and the log begins with 0x2/);
-    await refused('snapshot', /begins with 0x2/, { isLogComplete: true });
+    await refused('snapshot', /there is no snapshot, and the log starts at 0x2/);
+    await refused('snapshot', /starts at 0x2/, { isLogComplete: true });
   });
 
   it('is validated by its digests if it starts in a later epoch', async () => {
@@ -148,7 +148,7 @@ describe('a log without a snapshot', () => {
     fixture = new ApacheFixture(false);
     fs.rmSync(file('snapshot.0'));
     fixture.writeAt(makeZxid(3, 1), create('/a'));
-    await refused('snapshot', /begins with 0x300000001/);
+    await refused('snapshot', /starts at 0x300000001/);
     assert.equal((await restore({ isLogComplete: true })).tree.lastZxid, makeZxid(3, 1));
   });
 
@@ -161,7 +161,7 @@ describe('a log without a snapshot', () => {
     fs.rmSync(file('log.100000001'));
     fs.rmSync(file('snapshot.0'));
     await assert.rejects(restore({ isLogComplete: true }), (error) => {
-      return error instanceof ApacheDataDamagedError && /does not fit the tree/.test(error.message);
+      return error instanceof ApacheDataDamagedError && /does not apply to the tree/.test(error.message);
     });
   });
 });

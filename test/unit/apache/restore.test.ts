@@ -65,7 +65,7 @@ describe('restoring a ZooKeeper data directory', () => {
     const { acceptedEpoch, currentEpoch } = await restore();
     assert.deepEqual({ acceptedEpoch, currentEpoch }, { acceptedEpoch: 6, currentEpoch: 4 });
     fs.writeFileSync(path.join(fixture.files, 'acceptedEpoch'), 'six');
-    await assert.rejects(restore(), damaged(/acceptedEpoch holds no epoch/));
+    await assert.rejects(restore(), damaged(/acceptedEpoch does not contain an epoch/));
   });
 
   it('accepts the version-2 path and a separate log directory', async () => {
@@ -128,7 +128,7 @@ describe('restoring a ZooKeeper data directory', () => {
       fs.writeFileSync(empty, Buffer.alloc(bytes));
       const { warnings } = await assertRestored();
       assert.equal(warnings.length, 1, `${bytes} bytes`);
-      assert.match(warnings.join(), /log\.3 holds no transaction.*followed zxid 0x2\b/);
+      assert.match(warnings.join(), /log\.3 contains no transactions.*after zxid 0x2\b/);
     }
   });
 
@@ -141,14 +141,14 @@ describe('restoring a ZooKeeper data directory', () => {
     flipByte(newer, 100);
     const restored = await assertRestored();
     assert.equal(restored.snapshot, older);
-    assert.match(restored.warnings.join(), /snapshot\.2 is damaged.*the snapshot before it/);
+    assert.match(restored.warnings.join(), /snapshot\.2 is damaged.*using the previous snapshot/);
     flipByte(older, 100);
     fs.truncateSync(path.join(fixture.files, 'snapshot.0'), 50);
     const replayed = await assertRestored();
     assert.equal(replayed.snapshot, null, 'the log is complete');
-    assert.match(replayed.warnings.join(), /snapshot\.0 is damaged.*the whole log is taken/);
+    assert.match(replayed.warnings.join(), /snapshot\.0 is damaged.*using the complete log/);
     fs.rmSync(path.join(fixture.files, 'log.1'));
-    await assert.rejects(restore(), damaged(/no snapshot that reads back(\n.*snapshot\.\d.*){3}/));
+    await assert.rejects(restore(), damaged(/no valid snapshot(\n.*snapshot\.\d.*){3}/));
   });
 
   it('refuses a gap between two logs', async () => {
@@ -175,11 +175,11 @@ describe('restoring a ZooKeeper data directory', () => {
     await assert.rejects(
       restore(),
       damaged(
-        /differs from the digests.*from zxid 0x2 on: there it has \w{16}, .* had \w{16}.*--ign/,
+        /differs from the logged digests.*zxid 0x2: its digest is \w{16}, .* logged \w{16}.*--ign/,
       ),
     );
     const { warnings } = await restore(false);
-    assert.match(warnings.join(), /differs from the digests/);
+    assert.match(warnings.join(), /differs from the logged digests/);
   });
 
   it('refuses logs that end before the snapshot was complete', async () => {
@@ -190,7 +190,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fs.renameSync(file, path.join(fixture.files, 'snapshot.1'));
     await assert.rejects(
       restore(),
-      damaged(/written until 0x2, and the logs end at 0x1.*--log-dir/),
+      damaged(/changes up to 0x2, but the logs end at 0x1.*--log-dir/),
     );
   });
 
@@ -198,7 +198,7 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/a'), create('/a/e', '', true));
     const { tree, warnings } = await restore();
     assert.equal(tree.get('/a/e'), undefined);
-    assert.match(warnings.join(), /session 0x100000000000007 had ended: its ephemerals \(1\)/);
+    assert.match(warnings.join(), /session 0x100000000000007 was closed: deleted its ephemerals \(1\)/);
   });
 
   it('warns about ACLs with unsupported schemes or other digest algorithms', async () => {
@@ -210,9 +210,9 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/b'), { ...SET_ACL, path: '/b', acl: sha256 });
     fixture.write(create('/c'), { ...SET_ACL, path: '/c', acl: acl('sasl', 'ann') });
     assert.deepEqual((await restore()).warnings, [
-      'some ACLs are for sasl: a peer lets nobody in by these',
-      'some digest ids are not by SHA-1: the peer needs DigestAuthenticationProvider.digestAlg ' +
-        'as the server had it',
+      'some ACLs use sasl: Picket cannot authenticate clients with these schemes',
+      'some digest ids do not use SHA-1: set DigestAuthenticationProvider.digestAlg ' +
+        'to the value that ZooKeeper used',
     ]);
   });
 
@@ -224,7 +224,7 @@ describe('restoring a ZooKeeper data directory', () => {
       fs.closeSync(descriptor);
       try {
         await once(holder, 'spawn');
-        const message = new RegExp(`process ${holder.pid} still writes to .*Stop that server`);
+        const message = new RegExp(`process ${holder.pid} is still writing to .*Stop that server`);
         if (mode === 'r') await assertRestored();
         else await assert.rejects(restore(), message);
       } finally {
@@ -256,13 +256,13 @@ describe('a directory without ZooKeeper data', () => {
         assert.rejects(restore(true, directory), (error) => {
           return error instanceof NotApacheDataError && message.test(error.message);
         });
-      await refused(fixture.dataDir, /neither a snapshot nor a log.*zoo\.cfg/);
+      await refused(fixture.dataDir, /no ZooKeeper snapshot or log.*zoo\.cfg/);
       fs.rmdirSync(fixture.files);
       await refused(fixture.dataDir, /has no version-2/);
       await refused(path.join(fixture.dataDir, 'none'), /none does not exist/);
       fs.mkdirSync(fixture.files);
       fs.writeFileSync(path.join(fixture.files, 'log.1'), 'text that somebody put here');
-      await refused(fixture.dataDir, /does not begin as a log of ZooKeeper/);
+      await refused(fixture.dataDir, /does not have a ZooKeeper log header/);
     } finally {
       fixture.remove();
     }

@@ -111,7 +111,7 @@ test('no server starts from a partly published import, and the next import works
     assert.deepEqual(contents(), names);
     assert.throws(
       () => openDataDirs(directories),
-      /import was interrupted: run the same one again/,
+      /import was interrupted: run it again/,
     );
     assert.equal(verifyData(directories).state, 'damaged');
     await write();
@@ -144,16 +144,16 @@ test('a signal that arrives during blocking work is not lost', async () => {
 });
 
 test('the data of a running or diverged server is not read', async () => {
-  assert.throws(read, /holds no journal of Picket/);
+  assert.throws(read, /contains no Picket journal/);
   await write();
   const lock = lockDirectory(dataDir);
   assert.throws(read, DataDirLockedError);
   lock.release();
   const quarantine = new Quarantine({ disk: new OsDisk(), dataDir, dataLogDir: dataDir });
   quarantine.mark('for the test');
-  assert.throws(read, /differed from that of its quorum/);
+  assert.throws(read, /diverged from that of its quorum/);
   quarantine.open();
-  assert.throws(read, /differed from that of its quorum/);
+  assert.throws(read, /diverged from that of its quorum/);
   quarantine.resynchronised();
   read();
 });

@@ -278,7 +278,7 @@ test('reordered records are damage even though each checksum is valid', () => {
   const swapped = [second, promise].map(({ offset, end }) => content.subarray(offset, end));
   const [before, after] = [content.subarray(0, promise.offset), content.subarray(second.end)];
   disk.poke(path, Buffer.concat([before, ...swapped, after]));
-  assert.throws(() => recover(disk), /a record chained to the one before/);
+  assert.throws(() => recover(disk), /a record chained to the previous one/);
 });
 
 test('corruption in a batch is damage if even one record of a later torn batch survives', () => {
@@ -305,11 +305,11 @@ test('invalid records are rejected on append', () => {
   const on = { disk, recovered: recover(disk) };
   assert.throws(
     () => on.recovered.journal.append([txn(1, 1), txn(1, 3)], 0, () => {}),
-    /the journal takes only what continues it/,
+    /an appended record continues the journal/,
   );
   assert.throws(
     () => on.recovered.journal.append([{ type: 'txn', zxid: 5, txn: txn(1, 2).txn }], 0, () => {}),
-    /continues it|names its own zxid/,
+    /continues the journal|zxid matches its header/,
   );
 });
 

@@ -97,7 +97,7 @@ test(
     openDataDirs(dirs).lock.release();
     fs.renameSync(dirs.dataLogDir, path.join(directory, 'away'));
     assert.throws(() => openDataDirs(dirs), JournalElsewhereError);
-    assert.throws(() => openDataDirs(dirs), /Mount the medium of dataLogDir/, 'no lock is left');
+    assert.throws(() => openDataDirs(dirs), /Mount the disk for dataLogDir/, 'no lock is left');
     fs.rmSync(snapshotDirectory, { recursive: true });
     openDataDirs(dirs).lock.release();
   }),
@@ -130,7 +130,7 @@ test(
     fs.writeFileSync(path.join(directory, 'version-2/log.100000001'), 'ZKLG');
     assert.throws(
       () => openDataDirs(dirs),
-      (error) => error instanceof ApacheDataError && /empty directory/.test(error.message),
+      (error) => error instanceof ApacheDataError && /directory that contains only this myid/.test(error.message),
     );
     fs.mkdirSync(path.join(directory, 'journal/lost+found'), { recursive: true });
     assert.throws(() => openDataDirs(dirs), ApacheDataError, 'an empty disk is not a journal');
@@ -162,7 +162,7 @@ test(
     try {
       assert.throws(
         () => openDataDirs({ dataDir, dataLogDir: dataDir }),
-        (error) => exitCodeOf(error) === 3 && /file system \(\S+\) lacks fsync/.test(String(error)),
+        (error) => exitCodeOf(error) === 3 && /file system \(\S+\) does not support fsync/.test(String(error)),
       );
     } finally {
       fsync.mock.restore();

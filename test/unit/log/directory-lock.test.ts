@@ -135,7 +135,7 @@ describe('the directory lock', () => {
     const pid = lockOwner(directory);
     assert.ok(typeof pid === 'number' && pid !== 1, 'its pid in this namespace');
     assert.throws(() => lockDirectory(directory, AT_ONCE), DataDirLockedError);
-    const hidden = /^DataDirLockedError: a process of another container or board is using/;
+    const hidden = /^DataDirLockedError: a process in another container or on another board is using/;
     assert.match(await attempt({ inNamespace: true }), hidden);
     await inside.stop('SIGKILL');
     assert.equal(await attempt({ inNamespace: true }), 'locked');
@@ -189,7 +189,7 @@ describe('a server of version 0.1.0', () => {
     assert.throws(() => lockDirectory(directory, AT_ONCE), says);
     if (hasNamespaces) {
       const hidden = await attempt({ inNamespace: true });
-      assert.match(hidden, /of version 0\.1\.0 and, if it still runs, in another container/);
+      assert.match(hidden, /from version 0\.1\.0\. If that server is still running in another container/);
     }
     assert.equal(fs.readFileSync(file, 'utf8'), lineOf(peer.pid));
     await peer.stop('SIGKILL');
@@ -235,7 +235,7 @@ describe('without a reliable kernel lock, locking', () => {
   it('watches the heartbeat of an owner that is not visible', { skip }, async () => {
     const hidden = { inNamespace: true, withoutFlock: true };
     const owner = await hold({ withoutFlock: true }, BEATING);
-    assert.match(await attempt(hidden, BEATING), /a process of another container or board is/);
+    assert.match(await attempt(hidden, BEATING), /a process in another container or on another board is/);
     await owner.stop('SIGKILL');
     assert.equal(await attempt(hidden, BEATING), 'locked');
   });
@@ -268,7 +268,7 @@ describe('without a reliable kernel lock, locking', () => {
   it('terminates an owner that was presumed dead', async () => {
     const owner = await hold({ withoutFlock: true }, BEATING);
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), '1 2 other-board 0000000000\n');
-    await owner.waitFor(/stood still for so long that it was taken for dead/);
+    await owner.waitFor(/stalled for so long that another one took over its lock/);
     assert.notEqual((await owner.ended).code, 0);
   });
 

@@ -143,8 +143,12 @@ for (const [what, operation] of [
     journal.append([txn(1, 4)], 0, () => {
       durable += 1;
     });
-    journal.purge(() => assert.ok(true));
+    let purges = 0;
+    journal.purge(() => {
+      purges += 1;
+    });
     disk.run();
+    assert.equal(purges, 1, 'purge still calls back');
     assert.equal(failures.length, 1);
     assert.equal(durable, 0);
     assert.equal(disk.operations, operations, 'the disk is left alone');
@@ -232,7 +236,7 @@ test('truncations and resets below the commit point violate an invariant', () =>
       type === 'truncate'
         ? ({ type: 'truncate', zxid } as const)
         : ({ type: 'snapshot', zxid, isReset: true } as const);
-    assert.throws(() => journal.append([record], 0, () => {}), /takes only what continues it/);
+    assert.throws(() => journal.append([record], 0, () => {}), /an appended record continues the journal/);
   };
   refused(makeZxid(1, 3), 'truncate');
   refused(makeZxid(1, 3), 'reset');
@@ -257,7 +261,7 @@ test('a snapshot from a leader that failed before UPTODATE may be replaced by an
   assert.equal(on.recovered.confirmed, makeZxid(1, 5));
   const reset = { type: 'snapshot', zxid: makeZxid(1, 4), isReset: true } as const;
   const again = (): void => on.recovered.journal.append([reset], 0, () => {});
-  assert.throws(again, /takes only what continues it/);
+  assert.throws(again, /an appended record continues the journal/);
 });
 
 test('a snapshot is due when the journal is large relative to the last snapshot', () => {

@@ -32,7 +32,7 @@ test('a missing newest segment is not mistaken for the end of the journal', () =
   const expectNoticed = (): void => {
     const copy = disk.clone();
     copy.removeSync(segmentPaths(copy).at(-1) ?? '');
-    assert.throws(() => recover(copy), /the segment after this one, in which the journal goes on/);
+    assert.throws(() => recover(copy), /the next segment, because this one is sealed/);
   };
   for (let i = 1; i <= 40; i += 1) {
     appendNow(on, txns(1, i, i));

@@ -157,14 +157,14 @@ test('a torn first batch proves that the previous segment was flushed', () => {
   assert.ok(begin !== undefined);
   // Tear the begin record, and leave the transactions after it valid.
   disk.poke(open, content.fill(0, begin.offset, begin.end));
-  assert.throws(() => recover(disk.clone()), /the segment after this one/, 'it had been flushed');
+  assert.throws(() => recover(disk.clone()), /the next segment, because/, 'it had been flushed');
   disk.poke(before, Buffer.from(disk.peek(before)).fill(0, 1536));
   assert.equal(zxidsOf(recover(disk.clone())).length, 3 * (i - 1));
   const sealed = Buffer.from(disk.peek(before));
   const last = scanSegment(openSegment(before, sealed), null).records.at(-1);
   assert.ok(last !== undefined);
   disk.poke(before, sealed.fill(0, last.offset, last.end));
-  assert.throws(() => recover(disk), /flushed before the next segment was begun/);
+  assert.throws(() => recover(disk), /flushed before the next segment was started/);
 });
 
 test('under heavy load a new file grows with its batches, and is full size when recycled', () => {

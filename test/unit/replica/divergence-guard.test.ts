@@ -147,7 +147,7 @@ describe('a server with corrupted memory', () => {
       assert.ok(node !== undefined);
       node.version += 1;
       peer.after(2000);
-      assert.deepEqual(peer.halts, ['/z0 has changed in memory without having been written']);
+      assert.deepEqual(peer.halts, ['/z0 changed in memory without a transaction']);
       assert.equal(peer.isMarked, isMarked);
     });
   }

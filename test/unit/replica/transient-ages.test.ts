@@ -162,7 +162,7 @@ test('a damaged file resets the ages with a warning', () => {
   peer.stop();
   peer.disk.poke(`${DIRECTORY}/ages`, Buffer.from('no ages'));
   peer.start();
-  assert.match(peer.warnings.join(), /^\/data\/snapshots\/ages cannot be read/);
+  assert.match(peer.warnings.join(), /^cannot read \/data\/snapshots\/ages/);
   peer.serve(SECOND);
   assert.equal(peer.ages.ageOf(first), SECOND);
   peer.stop();
