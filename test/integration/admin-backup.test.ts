@@ -84,15 +84,15 @@ describe('a backup over HTTP', () => {
     fs.writeFileSync(file, whole.subarray(0, whole.length - 100));
     await assert.rejects(restoreBackup(file, reading), /damaged.*Fetch the backup again/s);
     fs.writeFileSync(file, (await ask(port, SNAPSHOT)).text);
-    assert.throws(() => isBackupFile(file), /a refusal: "Auth info is missing/);
+    assert.throws(() => isBackupFile(file), /not a backup: "Auth info is missing/);
     fs.writeFileSync(file, '');
     assert.throws(() => isBackupFile(file), /is empty/);
     fs.writeFileSync(file, gzipSync(whole));
-    assert.throws(() => isBackupFile(file), /packed with gzip/);
+    assert.throws(() => isBackupFile(file), /compressed with gzip/);
     const inner = path.join(home.dir, 'version-2/snapshot.1');
     fs.mkdirSync(path.dirname(inner));
     fs.writeFileSync(inner, whole);
-    await assert.rejects(restoreBackup(inner, reading), /lacks what the log holds/);
+    await assert.rejects(restoreBackup(inner, reading), /lacks the transactions in the log/);
   });
 
   it("is imported into an ensemble's zoo.cfg only with a sid", async () => {
@@ -100,7 +100,7 @@ describe('a backup over HTTP', () => {
     const [config, dataDir] = [path.join(home.dir, 'three.cfg'), path.join(home.dir, 'second')];
     fs.writeFileSync(config, `dataDir=${dataDir}\nserver.1=a:1:2\nserver.2=b:1:2\n`);
     const args = [MAIN, 'import', file, '--to', config];
-    await assert.rejects(run(process.execPath, args), /myid is missing: give --sid N/);
+    await assert.rejects(run(process.execPath, args), /myid is missing: pass --sid N/);
     assert.match(await run(process.execPath, [...args, '--sid', '2']), /for server 2/);
   });
 

@@ -48,7 +48,7 @@ test('prints all that it finds, errors first, and one line for keys that ask for
   const command = ['-c', '"$0" "$@" 2>&1', process.execPath, MAIN, 'check', 'zoo.cfg'];
   const { status, stdout } = spawnSync('sh', command, { cwd: home.dir, encoding: 'utf8' });
   const expected = [
-    /^zoo.cfg:2: .*holds the data of Apache ZooKeeper.*/,
+    /^zoo.cfg:2: .*contains Apache ZooKeeper data.*/,
     /zoo.cfg:11: .*the file is empty/,
     /zoo.cfg:13: .*is the client port too.*/,
     /warning: zoo.cfg:6: .*did you mean syncLimit.*/,
@@ -93,7 +93,7 @@ test('only warns beside a running peer, and refuses the journal of another serve
     await peer.stop();
   }
   write('data/myid', '2');
-  assert.match((await check()).errors, /belongs to server 1, and this is server 2/);
+  assert.match((await check()).errors, /belongs to server 1, but this is server 2/);
 });
 
 test('only warns of an address that is not there yet, once', async () => {

@@ -39,7 +39,7 @@ function dataDirOf(ensemble: PicketEnsemble, sid: number): string {
 async function awaitDivergence(ensemble: PicketEnsemble, sid: number): Promise<void> {
   await until(`peer ${sid} to end`, WAIT_MS, () => ensemble.pid(sid) === undefined);
   assert.equal(ensemble.exitCode(sid), ExitCode.diverged, ensemble.log(sid));
-  assert.match(ensemble.log(sid), /this peer stops: the tree differs from that of a quorum at 0x/);
+  assert.match(ensemble.log(sid), /halting: the tree differs from that of a quorum at 0x/);
   const marks = fs.readdirSync(path.join(dataDirOf(ensemble, sid), 'diverged'));
   assert.deepEqual(marks, ['found']);
 }

@@ -114,7 +114,7 @@ test('a word of the whitelist that there is none of is named, by check and by th
 test('a lock that is no file is named', async () => {
   home.configure(clientPort);
   fs.mkdirSync(path.join(home.dataDir, 'picket.lock'), { recursive: true });
-  assertEnd(await home.end(), ExitCode.dataDir, /picket\.lock is not a file/);
+  assertEnd(await home.end(), ExitCode.dataDir, /picket\.lock is not a regular file/);
 });
 
 test('a client port on every address is named so', async () => {
@@ -177,7 +177,7 @@ test('a dataDir below a file, that is a file, or whose folders are files', async
   fs.writeFileSync(file, '');
   for (const dataDir of [path.join(file, 'below'), file]) {
     home.configure(clientPort, [], dataDir);
-    assertEnd(await home.end(), ExitCode.dataDir, /cannot use .*file/, /no directory/);
+    assertEnd(await home.end(), ExitCode.dataDir, /cannot use .*file/, /not a directory/);
   }
   for (const name of ['journal', 'snapshots']) {
     const dataDir = path.join(home.dir, name);
@@ -283,7 +283,7 @@ test('a dataDir that a peer of another container uses, and one that has just bee
   await first.waitFor(/picket is up/);
   assertEnd(await home.end(), ExitCode.dataDirInUse, /is using this directory/);
   const third = new Program('unshare', [...namespace, ...server]);
-  assertEnd(await endOf(third), ExitCode.dataDirInUse, /of another container or board is using/);
+  assertEnd(await endOf(third), ExitCode.dataDirInUse, /in another container or on another board is using/);
   await first.stop('SIGKILL');
   await (await home.serve()).stop('SIGTERM');
 });
@@ -297,7 +297,7 @@ test('a dataDir of another peer', async () => {
   assertEnd(
     await home.end(),
     ExitCode.dataDir,
-    /belongs to server 1, and this is server 2/,
+    /belongs to server 1, but this is server 2/,
     /myid/,
   );
 });

@@ -96,8 +96,8 @@ test('a dump of the journal commands neither a terminal nor a spreadsheet', asyn
 test('a copy of the directory of a running peer is not said to be in use', async () => {
   const copy = path.join(home.dir, 'copy');
   await run('cp', ['-a', home.dataDir, copy]);
-  assert.match((await picket('log', 'verify', home.dataDir)).output, /uses this directory/);
-  assert.doesNotMatch((await picket('log', 'verify', copy)).output, /uses this directory/);
+  assert.match((await picket('log', 'verify', home.dataDir)).output, /is using this directory/);
+  assert.doesNotMatch((await picket('log', 'verify', copy)).output, /is using this directory/);
 });
 
 test("log verify names ZooKeeper's directory, and a journal folder, as what they are", async () => {
@@ -107,8 +107,8 @@ test("log verify names ZooKeeper's directory, and a journal folder, as what they
   for (const directory of [apache, path.dirname(apache)]) {
     const { code, output } = await picket('log', 'verify', directory);
     assert.equal(code, 2);
-    assert.match(output, /holds the files of Apache ZooKeeper.*log verify .*log\.1.* import /);
+    assert.match(output, /contains Apache ZooKeeper files.*log verify .*log\.1.* import /);
   }
   const { output } = await picket('log', 'verify', path.join(home.dataDir, 'journal'));
-  assert.ok(output.includes(`Name the folder above it: ${home.dataDir}`), output);
+  assert.ok(output.includes(`Specify its parent directory: ${home.dataDir}`), output);
 });

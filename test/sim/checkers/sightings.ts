@@ -88,14 +88,14 @@ export type Sighting = (typeof SIGHTINGS)[number];
 
 /** What is known only from what a board says of itself. */
 const LINES: readonly (readonly [string, Sighting])[] = [
-  ['warning: cut a torn tail', 'torn tail'],
+  ['warning: truncated a torn journal tail', 'torn tail'],
   ['wrote a snapshot', 'snapshot'],
   ['needs a segment no longer', 'segment purged'],
   ['writes into a segment of before', 'segment recycled'],
   ['does not start', 'start refused'],
   ['does not start: the journal is damaged', 'damaged journal refused'],
   ['warning: the snapshot is damaged', 'damaged snapshot passed over'],
-  ['halts with 21: storage failed: no room left', 'halt on a full disk'],
+  ['halts with 21: storage failed: not enough free space', 'halt on a full disk'],
   ['halts with 21: storage failed: EIO: /data/', 'halt on a failed flush'],
   ['a reconnect storm breaks', 'connections broken by a storm'],
   ['gets an empty card', 'observer begins empty'],
