@@ -120,6 +120,15 @@ function filesIn(directory: string, names: RegExp): ApacheFile[] {
   return files.sort((a, b) => a.zxid - b.zxid);
 }
 
+/** Returns no entries if the directory is missing or unreadable. */
+export function listOrEmpty(directory: string): string[] {
+  try {
+    return fs.readdirSync(directory);
+  } catch {
+    return [];
+  }
+}
+
 function listFiles(directory: string): string[] {
   try {
     return fs.readdirSync(directory);

@@ -4,28 +4,19 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { ApacheFiles } from './files.ts';
+import { type ApacheFiles, listOrEmpty } from './files.ts';
 
 /** The pid of a process that has a log open for writing, or null if this user can see none. */
 export function writerOf({ logs }: ApacheFiles): number | null {
   const files = new Set(logs.map((log) => fs.realpathSync(log.path)));
-  for (const name of files.size === 0 ? [] : listed('/proc')) {
+  for (const name of files.size === 0 ? [] : listOrEmpty('/proc')) {
     if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
     const descriptors = path.join('/proc', name, 'fd');
-    for (const descriptor of listed(descriptors)) {
+    for (const descriptor of listOrEmpty(descriptors)) {
       if (files.has(writtenBy(path.join(descriptors, descriptor)))) return Number(name);
     }
   }
   return null;
-}
-
-function listed(directory: string): string[] {
-  try {
-    return fs.readdirSync(directory);
-  } catch {
-    // The process belongs to another user or has exited.
-    return [];
-  }
 }
 
 /** The path behind a descriptor, or an empty string if it is not open for writing. */

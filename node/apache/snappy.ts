@@ -4,6 +4,7 @@
  */
 import { Transform, type TransformCallback } from 'node:stream';
 import { snappyUncompressor } from 'hysnappy';
+import { errorMessage } from '../core/system-error.ts';
 import { JuteError } from '../jute/errors.ts';
 import { Inflow } from '../jute/inflow.ts';
 
@@ -58,8 +59,7 @@ export class SnappyDecoder extends Transform {
     try {
       return Buffer.from(this.uncompress(block, bytes));
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      throw new JuteError(`a block cannot be decompressed (${reason})`);
+      throw new JuteError(`a block cannot be decompressed (${errorMessage(error)})`);
     }
   }
 }

@@ -16,7 +16,7 @@ import fs from 'node:fs';
 import { type Duplex, PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { errorCode } from '../core/system-error.ts';
+import { errorCode, errorMessage } from '../core/system-error.ts';
 import { BadTreeImageError } from '../core/tree/tree-image.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
@@ -91,8 +91,7 @@ export async function readApacheSnapshot(
   } catch (error) {
     const isDamage = error instanceof JuteError || error instanceof BadTreeImageError;
     if (!isDamage && !errorCode(error).startsWith('Z_')) throw error;
-    const reason = error instanceof Error ? error.message : '';
-    throw new ApacheSnapshotDamagedError(`${file} is damaged: ${reason}`);
+    throw new ApacheSnapshotDamagedError(`${file} is damaged: ${errorMessage(error)}`);
   }
 }
 

@@ -40,7 +40,7 @@ import {
   type NodeChildren,
 } from '../jute/reply-decoder.ts';
 import { badPath, ClientCalls, type Watch } from './client-calls.ts';
-import { hasCode, ZooKeeperError } from './client-error.ts';
+import { hasCode, MultiError, ZooKeeperError } from './client-error.ts';
 import {
   type CreateOptions,
   SESSION_TIMEOUT_MS_DEFAULT,
@@ -50,7 +50,6 @@ import {
 import { ClientSession, type ClientState, type SessionEvent } from './client-session.ts';
 import { parseConnectString } from './connect-string.ts';
 import { bytesOf, createRequest } from './create-request.ts';
-import { MultiError } from './multi-error.ts';
 import { dialTcp } from './transport.ts';
 import type { Watcher, WatchGroup } from './watch-registry.ts';
 

@@ -6,7 +6,11 @@
  * PING and REVALIDATE have a different meaning in each direction, so there is one decoder per
  * sender. Picket peers may append extension fields to FOLLOWERINFO, LEADERINFO and ACKEPOCH, which
  * Apache ZooKeeper ignores.
+ *
+ * The data of Picket's digest and successor packets is one CBOR map; unknown keys are ignored.
+ * These packets are sent only to peers that have announced support.
  */
+import { Encoder } from 'cbor-x/encode';
 import { assertNever } from '../core/invariant.ts';
 import type { Id } from '../core/tree/acl/acl.ts';
 import { PacketType, type SessionTouch, type ZabMessage } from '../core/zab/messages.ts';
@@ -17,11 +21,9 @@ import {
   encodeBoardBody,
   encodeBoardsBody,
 } from './board-body.ts';
-import { decodeDigestBody, encodeDigestBody } from './digest-body.ts';
 import { JuteError } from './errors.ts';
 import { JuteReader } from './reader.ts';
 import { readIds, writeIds } from './records.ts';
-import { decodeSuccessorBody, encodeSuccessorBody } from './successor-body.ts';
 import { decodeTrailer, encodeTrailer } from './trailer.ts';
 import type { JuteWriter } from './writer.ts';
 import { readZxid } from './zxid-field.ts';
@@ -29,6 +31,8 @@ import { readZxid } from './zxid-field.ts';
 /** The zxid of packets that do not refer to a transaction. */
 const NO_ZXID = -1;
 const NO_DATA = new Uint8Array(0);
+const DIGEST_BYTES = 8;
+const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
 /**
  * Appends the packet for `message` and returns the writer. For a snap message this is only the
@@ -300,4 +304,39 @@ function touchesIn(data: Buffer | null): SessionTouch[] {
     touches.push({ session: reader.session(), timeoutMs: reader.int() });
   }
   return touches;
+}
+
+/** `digest` is sixteen hexadecimal digits. */
+export function encodeDigestBody(digest: string): Uint8Array {
+  return codec.encode({ digest: Buffer.from(digest, 'hex') });
+}
+
+export function decodeDigestBody(bytes: Uint8Array): string {
+  const digest = cborField(bytes, 'digest packet', 'digest');
+  if (!(digest instanceof Uint8Array) || digest.length !== DIGEST_BYTES) {
+    throw new JuteError('digest packet has no digest');
+  }
+  return Buffer.from(digest).toString('hex');
+}
+
+export function encodeSuccessorBody(sid: number): Uint8Array {
+  return codec.encode({ sid });
+}
+
+export function decodeSuccessorBody(bytes: Uint8Array): number {
+  const sid = cborField(bytes, 'successor packet', 'sid');
+  if (typeof sid !== 'number' || !Number.isSafeInteger(sid) || sid < 0) {
+    throw new JuteError('successor packet has no sid');
+  }
+  return sid;
+}
+
+function cborField(bytes: Uint8Array, name: string, key: string): unknown {
+  let item: unknown;
+  try {
+    item = codec.decode(bytes);
+  } catch {
+    throw new JuteError(`${name} is not valid CBOR`);
+  }
+  return typeof item === 'object' && item !== null ? Reflect.get(item, key) : undefined;
 }

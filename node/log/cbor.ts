@@ -4,6 +4,7 @@
  * after a check that no precision is lost.
  */
 import { Encoder } from 'cbor-x/encode';
+import { errorMessage } from '../core/system-error.ts';
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
@@ -21,7 +22,7 @@ export function decodeCbor(bytes: Uint8Array): unknown {
   try {
     return codec.decode(bytes);
   } catch (error) {
-    throw new CborError(`one CBOR item (${error instanceof Error ? error.message : 'unreadable'})`);
+    throw new CborError(`one CBOR item (${errorMessage(error)})`);
   }
 }
 

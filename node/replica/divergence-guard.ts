@@ -149,9 +149,7 @@ export class DivergenceGuard {
 
   private diverged(zxid: Zxid, own: string, quorum: string): void {
     const at = formatZxid(zxid);
-    this.end(
-      `the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`,
-    );
+    this.end(`the tree differs from that of a quorum at ${at}: ${own} here, ${quorum} there`);
   }
 
   private lookSoon(): void {

@@ -8,6 +8,7 @@
 import path from 'node:path';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
+import { errorMessage } from '../core/system-error.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { TxnAges } from '../core/tree/txn-ages.ts';
 import type { Zxid } from '../core/zxid.ts';
@@ -145,7 +146,7 @@ function load({ disk, directory, log }: TransientAgesOptions): SavedAges | null 
     return loadAges(disk, directory);
   } catch (error) {
     const file = path.join(directory, AGES_NAME);
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     log.warn(`cannot read ${file}: the ages of TTL znodes restart from zero`, { error: message });
     return null;
   }

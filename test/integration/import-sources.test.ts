@@ -132,7 +132,10 @@ test('a log that continues elsewhere is detected through a nearby zoo.cfg', () =
 
 test('a file that is not a configuration is refused', () => {
   const log = path.join(logDir, 'version-2/log.1');
-  refused(['import', log, '--to', 'x'], /log\.1: dataDir: is not set; specify the server's zoo\.cfg/);
+  refused(
+    ['import', log, '--to', 'x'],
+    /log\.1: dataDir: is not set; specify the server's zoo\.cfg/,
+  );
   refused(['import', 'none.cfg', '--to', 'x'], /none\.cfg does not exist/);
   const there = ['import', fixture.dataDir, '--log-dir', logDir, '--to', 'none.cfg'];
   refused(there, /none\.cfg: file: does not exist; specify an existing zoo\.cfg/);

@@ -283,7 +283,11 @@ test('a dataDir that a peer of another container uses, and one that has just bee
   await first.waitFor(/picket is up/);
   assertEnd(await home.end(), ExitCode.dataDirInUse, /is using this directory/);
   const third = new Program('unshare', [...namespace, ...server]);
-  assertEnd(await endOf(third), ExitCode.dataDirInUse, /in another container or on another board is using/);
+  assertEnd(
+    await endOf(third),
+    ExitCode.dataDirInUse,
+    /in another container or on another board is using/,
+  );
   await first.stop('SIGKILL');
   await (await home.serve()).stop('SIGTERM');
 });

@@ -4,10 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { ZooKeeperError } from '../../node/client/client-error.ts';
+import { MultiError, ZooKeeperError } from '../../node/client/client-error.ts';
 import type { ZooKeeperClientOptions } from '../../node/client/client-options.ts';
 import type { SessionEvent } from '../../node/client/client-session.ts';
-import { MultiError } from '../../node/client/multi-error.ts';
 import type { WatchEvent } from '../../node/client/watch-registry.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';

@@ -5,7 +5,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
-import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
+import {
+  homeOf,
+  isApacheLog,
+  isApacheSnapshot,
+  listOrEmpty,
+  VERSION_DIRECTORY,
+} from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { directoriesIn, isFile, type NamedDirectories } from './config-directories.ts';
@@ -153,19 +159,11 @@ function realPath(name: string): string {
 function neighboursOf(dataDir: string): string[] {
   const home = realPath(dataDir);
   return [home, path.dirname(home)]
-    .flatMap((parent) => listed(parent).map((name) => path.join(parent, name)))
+    .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
     .filter((directory) => directory !== home && path.basename(directory) !== VERSION_DIRECTORY);
 }
 
 /** The ZooKeeper files in `directory`. */
 function filesOf(directory: string): string[] {
-  return listed(path.join(directory, VERSION_DIRECTORY));
-}
-
-function listed(directory: string): string[] {
-  try {
-    return fs.readdirSync(directory);
-  } catch {
-    return [];
-  }
+  return listOrEmpty(path.join(directory, VERSION_DIRECTORY));
 }

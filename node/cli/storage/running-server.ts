@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { listOrEmpty } from '../../apache/files.ts';
 import { directoriesIn } from './config-directories.ts';
 
 const MAIN_CLASS =
@@ -12,15 +13,11 @@ const MAIN_CLASS =
 /** The server's pid, or null if this user can see no such server. */
 export function serverOn(dataDir: string): number | null {
   const wanted = identityOf(dataDir);
-  for (const name of wanted === null ? [] : processes()) {
+  for (const name of wanted === null ? [] : listOrEmpty('/proc')) {
+    if (!/^\d+$/.test(name)) continue;
     if (identityOf(dataDirOf(path.join('/proc', name))) === wanted) return Number(name);
   }
   return null;
-}
-
-function processes(): string[] {
-  const names = fs.existsSync('/proc') ? fs.readdirSync('/proc') : [];
-  return names.filter((name) => /^\d+$/.test(name));
 }
 
 /**

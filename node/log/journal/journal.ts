@@ -8,14 +8,15 @@
  * the kernel may have dropped the dirty pages and then report success. After the first failure,
  * `onFailed` is called once and the journal does nothing more.
  */
+import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { assertNever, broken } from '../../core/invariant.ts';
 import type { JournalRecord } from '../../core/zab/journal-record.ts';
 import type { Zxid } from '../../core/zxid.ts';
+import type { Disk, Done } from '../disk.ts';
 import { DiskFullError, explainDiskError } from '../errors.ts';
-import { purgeSnapshots } from '../snapshots/purge.ts';
 import type { LogSize } from '../snapshots/retention.ts';
-import type { JournalEnd } from '../snapshots/snapshot-format.ts';
+import { type JournalEnd, snapshotZxid } from '../snapshots/snapshot-format.ts';
 import type { BlockRule } from './batch.ts';
 import { Fold, type FoldState } from './fold.ts';
 import type { JournalPlace } from './journal-reader.ts';
@@ -333,6 +334,23 @@ export class Journal {
       });
     });
   }
+}
+
+/** Runs after the segments are purged, so that the remaining ones always have a base snapshot. */
+function purgeSnapshots(disk: Disk, directory: string, oldest: Zxid, done: Done): void {
+  const names = disk.listSync(directory).filter((name) => {
+    const zxid = snapshotZxid(name);
+    return zxid !== null && zxid < oldest;
+  });
+  const removeNext = (error: Error | null): void => {
+    const name = names.shift();
+    if (error !== null || name === undefined) return done(error);
+    disk.remove(path.join(directory, name), (removeError) => {
+      if (removeError !== null) return done(removeError);
+      disk.syncDirectory(directory, removeNext);
+    });
+  };
+  removeNext(null);
 }
 
 function bodiesOf(appends: readonly Append[]): readonly RecordBody[] {

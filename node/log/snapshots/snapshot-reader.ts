@@ -5,7 +5,7 @@
 
 import path from 'node:path';
 import { crc32, inflateRawSync } from 'node:zlib';
-import { errorCode } from '../../core/system-error.ts';
+import { errorCode, errorMessage } from '../../core/system-error.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../core/zxid.ts';
 import {
@@ -199,6 +199,6 @@ function inflate(packed: Uint8Array): Buffer {
   try {
     return inflateRawSync(packed, { chunkSize: INFLATED_BYTES, maxOutputLength: FRAME_BYTES_MAX });
   } catch (error) {
-    throw new CborError(`valid deflate data (${error instanceof Error ? error.message : error})`);
+    throw new CborError(`valid deflate data (${errorMessage(error)})`);
   }
 }

@@ -161,7 +161,9 @@ describe('a log without a snapshot', () => {
     fs.rmSync(file('log.100000001'));
     fs.rmSync(file('snapshot.0'));
     await assert.rejects(restore({ isLogComplete: true }), (error) => {
-      return error instanceof ApacheDataDamagedError && /does not apply to the tree/.test(error.message);
+      return (
+        error instanceof ApacheDataDamagedError && /does not apply to the tree/.test(error.message)
+      );
     });
   });
 });

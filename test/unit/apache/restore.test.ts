@@ -198,7 +198,10 @@ describe('restoring a ZooKeeper data directory', () => {
     fixture.write(create('/a'), create('/a/e', '', true));
     const { tree, warnings } = await restore();
     assert.equal(tree.get('/a/e'), undefined);
-    assert.match(warnings.join(), /session 0x100000000000007 was closed: deleted its ephemerals \(1\)/);
+    assert.match(
+      warnings.join(),
+      /session 0x100000000000007 was closed: deleted its ephemerals \(1\)/,
+    );
   });
 
   it('warns about ACLs with unsupported schemes or other digest algorithms', async () => {

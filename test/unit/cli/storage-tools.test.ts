@@ -109,10 +109,7 @@ test('no server starts from a partly published import, and the next import works
     assert.equal((await killed.ended).signal, 'SIGKILL');
     const names = ['picket.lock', 'picket.unfinished', ...published];
     assert.deepEqual(contents(), names);
-    assert.throws(
-      () => openDataDirs(directories),
-      /import was interrupted: run it again/,
-    );
+    assert.throws(() => openDataDirs(directories), /import was interrupted: run it again/);
     assert.equal(verifyData(directories).state, 'damaged');
     await write();
     assert.deepEqual(contents(), ['journal', 'myid', 'snapshots']);

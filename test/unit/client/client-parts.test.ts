@@ -1,12 +1,11 @@
 /** The parts of the client that need no connection: paths, errors, rotation, watches, create. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode, ZooKeeperError } from '../../../node/client/client-error.ts';
+import { hasCode, MultiError, ZooKeeperError } from '../../../node/client/client-error.ts';
 import { shuffled } from '../../../node/client/client-options.ts';
 import { pathProblem, prependChroot, stripChroot } from '../../../node/client/client-path.ts';
 import { createRequest } from '../../../node/client/create-request.ts';
 import { HostRotation } from '../../../node/client/host-rotation.ts';
-import { MultiError } from '../../../node/client/multi-error.ts';
 import { type WatchEvent, WatchRegistry } from '../../../node/client/watch-registry.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';

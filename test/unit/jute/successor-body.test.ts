@@ -8,9 +8,10 @@ import { JuteError } from '../../../node/jute/errors.ts';
 import {
   decodeFromLeader,
   decodeFromLearner,
+  decodeSuccessorBody,
   encodeMessage,
+  encodeSuccessorBody,
 } from '../../../node/jute/quorum-packet.ts';
-import { decodeSuccessorBody, encodeSuccessorBody } from '../../../node/jute/successor-body.ts';
 import { decodeTrailer, encodeTrailer } from '../../../node/jute/trailer.ts';
 import { JuteWriter } from '../../../node/jute/writer.ts';
 

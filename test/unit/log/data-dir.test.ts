@@ -130,7 +130,9 @@ test(
     fs.writeFileSync(path.join(directory, 'version-2/log.100000001'), 'ZKLG');
     assert.throws(
       () => openDataDirs(dirs),
-      (error) => error instanceof ApacheDataError && /directory that contains only this myid/.test(error.message),
+      (error) =>
+        error instanceof ApacheDataError &&
+        /directory that contains only this myid/.test(error.message),
     );
     fs.mkdirSync(path.join(directory, 'journal/lost+found'), { recursive: true });
     assert.throws(() => openDataDirs(dirs), ApacheDataError, 'an empty disk is not a journal');
@@ -162,7 +164,9 @@ test(
     try {
       assert.throws(
         () => openDataDirs({ dataDir, dataLogDir: dataDir }),
-        (error) => exitCodeOf(error) === 3 && /file system \(\S+\) does not support fsync/.test(String(error)),
+        (error) =>
+          exitCodeOf(error) === 3 &&
+          /file system \(\S+\) does not support fsync/.test(String(error)),
       );
     } finally {
       fsync.mock.restore();

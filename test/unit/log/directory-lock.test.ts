@@ -135,7 +135,8 @@ describe('the directory lock', () => {
     const pid = lockOwner(directory);
     assert.ok(typeof pid === 'number' && pid !== 1, 'its pid in this namespace');
     assert.throws(() => lockDirectory(directory, AT_ONCE), DataDirLockedError);
-    const hidden = /^DataDirLockedError: a process in another container or on another board is using/;
+    const hidden =
+      /^DataDirLockedError: a process in another container or on another board is using/;
     assert.match(await attempt({ inNamespace: true }), hidden);
     await inside.stop('SIGKILL');
     assert.equal(await attempt({ inNamespace: true }), 'locked');
@@ -189,7 +190,10 @@ describe('a server of version 0.1.0', () => {
     assert.throws(() => lockDirectory(directory, AT_ONCE), says);
     if (hasNamespaces) {
       const hidden = await attempt({ inNamespace: true });
-      assert.match(hidden, /from version 0\.1\.0\. If that server is still running in another container/);
+      assert.match(
+        hidden,
+        /from version 0\.1\.0\. If that server is still running in another container/,
+      );
     }
     assert.equal(fs.readFileSync(file, 'utf8'), lineOf(peer.pid));
     await peer.stop('SIGKILL');
@@ -235,7 +239,10 @@ describe('without a reliable kernel lock, locking', () => {
   it('watches the heartbeat of an owner that is not visible', { skip }, async () => {
     const hidden = { inNamespace: true, withoutFlock: true };
     const owner = await hold({ withoutFlock: true }, BEATING);
-    assert.match(await attempt(hidden, BEATING), /a process in another container or on another board is/);
+    assert.match(
+      await attempt(hidden, BEATING),
+      /a process in another container or on another board is/,
+    );
     await owner.stop('SIGKILL');
     assert.equal(await attempt(hidden, BEATING), 'locked');
   });

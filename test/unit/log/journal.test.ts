@@ -236,7 +236,10 @@ test('truncations and resets below the commit point violate an invariant', () =>
       type === 'truncate'
         ? ({ type: 'truncate', zxid } as const)
         : ({ type: 'snapshot', zxid, isReset: true } as const);
-    assert.throws(() => journal.append([record], 0, () => {}), /an appended record continues the journal/);
+    assert.throws(
+      () => journal.append([record], 0, () => {}),
+      /an appended record continues the journal/,
+    );
   };
   refused(makeZxid(1, 3), 'truncate');
   refused(makeZxid(1, 3), 'reset');

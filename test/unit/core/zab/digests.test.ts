@@ -5,11 +5,12 @@ import { Prng } from '../../../../node/core/prng.ts';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
 import { makeZxid } from '../../../../node/core/zxid.ts';
-import { decodeDigestBody, encodeDigestBody } from '../../../../node/jute/digest-body.ts';
 import { JuteError } from '../../../../node/jute/errors.ts';
 import {
+  decodeDigestBody,
   decodeFromLeader,
   decodeFromLearner,
+  encodeDigestBody,
   encodeMessage,
 } from '../../../../node/jute/quorum-packet.ts';
 import { decodeTrailer, encodeTrailer } from '../../../../node/jute/trailer.ts';
