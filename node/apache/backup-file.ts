@@ -67,7 +67,7 @@ export async function restoreBackup(
   const tree = image.finish(writtenUntil);
   const { high, low } = tree.digest;
   const hasDifference = digest !== null && (digest.high !== high || digest.low !== low);
-  const difference = `the tree in ${file} differs from its digest: it changed while it was being saved`;
+  const difference = `the tree in ${file} differs from its digest: it changed during the backup`;
   if (hasDifference && mustMatchDigests) {
     const remedy =
       'Take a backup while no client is writing, or accept this one with --ignore-digests';

@@ -126,7 +126,7 @@ test('the only server with lost writes exits with code 29 and can list them', as
   assert.match((await picket(...list.slice(0, -1), '12')).text, /zxid in hexadecimal/);
 });
 
-test("set-aside requires a journal's disk to be mounted, and keeps the journal there", async (context) => {
+test('set-aside needs the journal disk mounted, and keeps the journal there', async (context) => {
   const ensemble = await PicketEnsemble.start(1);
   context.after(() => ensemble.stop());
   await create(ensemble, 1, '/old');

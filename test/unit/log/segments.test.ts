@@ -95,7 +95,7 @@ test('a card that drops writes stops the server, at startup and later', () => {
   }
   assert.equal(failures.length, 1);
   assert.ok(failures[0] instanceof MediumForgetsError);
-  assert.match(failures[0].message, /Replace it/);
+  assert.match(failures[0].message, /Replace the disk/);
 });
 
 test('flushes are spaced out under load, and an isolated write does not wait', () => {
