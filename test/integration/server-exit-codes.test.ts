@@ -237,7 +237,7 @@ test('read-only files of the journal are named before the peer serves', async ()
   }
   for (const name of spares) fs.chmodSync(path.join(journal, name), 0o400);
   const says = new RegExp(
-    `in ${journal} .*: 2 cannot.*${spares[0]}.* chmod -R u\\+rwX ${journal}"`,
+    `2 of the files in ${journal}, .*${spares[0]}.* chmod -R u\\+rwX ${journal}"`,
   );
   assertEnd(await endAsNobody(), ExitCode.dataDir, says);
 });
@@ -311,6 +311,6 @@ test('a dataDir of Apache ZooKeeper', async () => {
   const version2 = path.join(home.dataDir, 'version-2');
   fs.mkdirSync(version2, { recursive: true });
   fs.writeFileSync(path.join(version2, 'log.100000001'), 'ZKLG');
-  assertEnd(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /empty directory/);
+  assertEnd(await home.end(), ExitCode.dataDir, /Apache ZooKeeper/, /contains only this myid/);
   assert.deepEqual(fs.readdirSync(home.dataDir), ['version-2'], 'nothing is added to it');
 });

@@ -191,7 +191,7 @@ function onOneBoard(board: Board): void {
 
   it('is not restarted with a full card', async () => {
     await board.sh(`rm -r ${DATA}/*; cat /dev/zero >${DATA}/ballast || true`);
-    await assertStaysDown(21, 'no room');
+    await assertStaysDown(21, 'not enough free space');
   });
 
   it('empties a mounted data directory at purge, and leaves no unit enabled', async () => {
