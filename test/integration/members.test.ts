@@ -1,4 +1,4 @@
-/** Real peers remember with whom they served, and a command forgets it. */
+/** Real servers store their last known voters, and `picket members --forget` clears them. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -14,7 +14,7 @@ function members(...args: readonly string[]) {
   return spawnSync(process.execPath, [MAIN, 'members', ...args], { encoding: 'utf8' });
 }
 
-test('a peer with an old file that names it alone does not serve before it may forget', async (t) => {
+test('a former ensemble member refuses to serve alone until it forgets its voters', async (t) => {
   const ensemble = await PicketEnsemble.start(3);
   const home = new ServerHome();
   t.after(async () => {
@@ -39,7 +39,7 @@ test('a peer with an old file that names it alone does not serve before it may f
   assert.match(shown.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);
 
   const forgotten = members(home.configFile, '--forget');
-  assert.match(forgotten.stdout, /^Forgotten .* 1, 2, 3\.\n[\s\S]*must never start again/);
+  assert.match(forgotten.stdout, /^Forgot .* 1, 2, 3\.\n[\s\S]*must never start again/);
   const alone = await home.serve();
   const reader = await clientOf(ensemble, [1]);
   assert.equal(String((await reader.getData('/kept')).data), 'here');
@@ -49,7 +49,7 @@ test('a peer with an old file that names it alone does not serve before it may f
   await alone.stop();
 });
 
-test('a damaged file of voters is no reason to go without', async (t) => {
+test('a damaged voters file prevents startup', async (t) => {
   const home = new ServerHome();
   t.after(() => home.remove());
   home.configure((await claimPorts(1))[0] ?? 0);
@@ -57,7 +57,7 @@ test('a damaged file of voters is no reason to go without', async (t) => {
   fs.writeFileSync(path.join(home.dataDir, 'voters'), '# \0\0\0\n1:2:\n');
   const end = await endOf(home.start());
   assert.equal(end.code, ExitCode.dataDir, end.output);
-  assert.match(end.output, /does not say which servers voted.*picket(\.js)? members --forget/);
+  assert.match(end.output, /valid list of the last known voters.*picket(\.js)? members --forget/);
   assert.equal(members(home.configFile, '--forget').status, ExitCode.ok);
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'voters')));
 });

@@ -1,18 +1,24 @@
 /**
- * Finds the data of an Apache server, by its zoo.cfg or by directories that a person names, and
- * suggests other places when some are missing.
+ * Locates a ZooKeeper server's data from its zoo.cfg or from directories on the command line, and
+ * suggests other locations when files are missing.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { ApacheDataMissingError } from '../../apache/errors.ts';
-import { homeOf, isApacheLog, isApacheSnapshot, VERSION_DIRECTORY } from '../../apache/files.ts';
+import {
+  homeOf,
+  isApacheLog,
+  isApacheSnapshot,
+  listOrEmpty,
+  VERSION_DIRECTORY,
+} from '../../apache/files.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { directoriesIn, isFile, type NamedDirectories } from './config-directories.ts';
 
 export interface ApacheSource {
   readonly dataDir: string;
-  /** Undefined when the place of the log is not known. */
+  /** Undefined if the log directory is unknown. */
   readonly dataLogDir: string | undefined;
 }
 
@@ -28,16 +34,17 @@ export function apacheSourceOf(place: string, logDir: string | undefined): Apach
   const places = [found, ...others].map((it) => it?.dataDir).join(' and ');
   const message =
     found === undefined
-      ? `is relative to where the server was started, and holds no ${VERSION_DIRECTORY} below ` +
-        `${basesOf(file).join(', ')}; name the directory in place of the file`
-      : `is relative to where the server was started: ${places} hold data; name one of them`;
+      ? `is relative to the server's working directory, and no ${VERSION_DIRECTORY} was found ` +
+        `from ${basesOf(file).join(', ')}; specify the directory instead of this file`
+      : `is relative to the server's working directory, and ${places} contain data; specify ` +
+        'one of them';
   const value = named.dataDir;
   throw new ConfigError([{ file, line: undefined, key: 'dataDir', value, message }]);
 }
 
 /**
- * Directories in which the server may have been started, which is not recorded. `conf` usually is
- * beside `bin` and `data`.
+ * Candidates for the server's working directory, which is not recorded. `conf` is usually next to
+ * `bin` and `data`.
  */
 function basesOf(file: string): string[] {
   const beside = path.dirname(file);
@@ -45,8 +52,8 @@ function basesOf(file: string): string[] {
 }
 
 /**
- * The directories as absolute paths; several when a relative dataDir leads to data from more than
- * one base.
+ * Resolves the directories to absolute paths. Returns several results if a relative dataDir
+ * contains data under more than one base.
  */
 function resolvedFrom(
   file: string,
@@ -64,7 +71,7 @@ function resolvedFrom(
   );
 }
 
-/** The places of zoo.cfg in Debian, ZooKeeper's own archive, its image and the BSDs. */
+/** Default zoo.cfg paths of Debian, the ZooKeeper tarball, its container image and the BSDs. */
 const USUAL_CONFIGS = [
   '/etc/zookeeper/conf/zoo.cfg',
   '/etc/zookeeper/zoo.cfg',
@@ -75,18 +82,18 @@ const USUAL_CONFIGS = [
 
 const HINTS_MAX = 3;
 
-/** The same error, with places where the missing files may be. Nothing is read from there. */
+/** Adds possible locations of the missing files to the error. The files there are not read. */
 export function withWhereabouts(
   error: ApacheDataMissingError,
   { dataDir }: ApacheSource,
 ): ApacheDataMissingError {
   const configs = configsOf(dataDir);
-  const hints = configs.map((it) => `${it.file} says that the log is in ${it.dataLogDir}`);
+  const hints = configs.map((it) => `${it.file} sets dataLogDir to ${it.dataLogDir}`);
   const isWanted = error.missing === 'log' ? isApacheLog : isApacheSnapshot;
   for (const directory of neighboursOf(dataDir)) {
     const isSaid = configs.some((it) => it.dataLogDir === directory);
     if (isSaid || !filesOf(directory).some(isWanted)) continue;
-    hints.push(`${directory} holds a ${error.missing}`);
+    hints.push(`${directory} contains a ${error.missing}`);
   }
   if (hints.length === 0) return error;
   const { missing, problem, remedy } = error;
@@ -95,9 +102,9 @@ export function withWhereabouts(
 }
 
 /**
- * Throws ApacheDataMissingError where a zoo.cfg names this dataDir and a dataLogDir elsewhere, in
- * which a log begins behind `lastZxid`. Needed when only a directory was named, because its files
- * do not show such a log.
+ * Throws ApacheDataMissingError if a zoo.cfg pairs this dataDir with a separate dataLogDir that has
+ * a log starting after `lastZxid`. This check is needed when only a directory was specified,
+ * because its files do not reveal such a log.
  */
 export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
   for (const { file, dataLogDir } of configsOf(dataDir)) {
@@ -107,9 +114,9 @@ export function expectNoLogElsewhere(dataDir: string, lastZxid: Zxid): void {
     if (later === undefined) continue;
     throw new ApacheDataMissingError(
       'log',
-      `${file} says that the log of this server is in ${dataLogDir}, and ${later} there is later ` +
-        'than everything here',
-      'Import that zoo.cfg, or name the directory with --log-dir',
+      `${file} sets this server's dataLogDir to ${dataLogDir}, where ${later} is newer than ` +
+        'all data here',
+      'Import that zoo.cfg, or specify the directory with --log-dir',
     );
   }
 }
@@ -119,7 +126,7 @@ interface Config {
   readonly dataLogDir: string;
 }
 
-/** Every zoo.cfg near `dataDir`, or in a usual place, that names `dataDir` and a log elsewhere. */
+/** Finds each zoo.cfg near `dataDir` or at a default path that pairs it with a separate log. */
 function configsOf(dataDir: string): Config[] {
   const home = realPath(dataDir);
   const near = [home, path.dirname(home)].flatMap((directory) =>
@@ -134,7 +141,7 @@ function configsOf(dataDir: string): Config[] {
         if (realPath(named.dataDir) === home && isOther) found.push({ file, ...named });
       }
     } catch {
-      // The file is no configuration, or this user may not read it: it gives no hint.
+      // Skip files that are unreadable or are not configurations.
     }
   }
   return found;
@@ -148,23 +155,15 @@ function realPath(name: string): string {
   }
 }
 
-/** The directories in and beside `dataDir`. */
+/** The subdirectories and siblings of `dataDir`. */
 function neighboursOf(dataDir: string): string[] {
   const home = realPath(dataDir);
   return [home, path.dirname(home)]
-    .flatMap((parent) => listed(parent).map((name) => path.join(parent, name)))
+    .flatMap((parent) => listOrEmpty(parent).map((name) => path.join(parent, name)))
     .filter((directory) => directory !== home && path.basename(directory) !== VERSION_DIRECTORY);
 }
 
-/** The files of ZooKeeper in `directory`. */
+/** The ZooKeeper files in `directory`. */
 function filesOf(directory: string): string[] {
-  return listed(path.join(directory, VERSION_DIRECTORY));
-}
-
-function listed(directory: string): string[] {
-  try {
-    return fs.readdirSync(directory);
-  } catch {
-    return [];
-  }
+  return listOrEmpty(path.join(directory, VERSION_DIRECTORY));
 }

@@ -1,18 +1,17 @@
 /** The parts of the client that need no connection: paths, errors, rotation, watches, create. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode, ZooKeeperError } from '../../../node/client/client-error.ts';
+import { hasCode, MultiError, ZooKeeperError } from '../../../node/client/client-error.ts';
 import { shuffled } from '../../../node/client/client-options.ts';
 import { pathProblem, prependChroot, stripChroot } from '../../../node/client/client-path.ts';
 import { createRequest } from '../../../node/client/create-request.ts';
 import { HostRotation } from '../../../node/client/host-rotation.ts';
-import { MultiError } from '../../../node/client/multi-error.ts';
 import { type WatchEvent, WatchRegistry } from '../../../node/client/watch-registry.ts';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { validatePath } from '../../../node/core/tree/path.ts';
 
-test('a path is refused in the words of ZooKeeper', () => {
+test('invalid paths get the same messages as in ZooKeeper', () => {
   const invalid = (path: string, cause: string) =>
     assert.equal(pathProblem(path), `Invalid path string "${path}" caused by ${cause}`);
   assert.equal(pathProblem(''), 'Path length must be > 0');
@@ -44,7 +43,7 @@ test('client and server agree on every kind of path', () => {
   }
 });
 
-test('a chroot is put on and taken off again', () => {
+test('prepending and stripping a chroot round-trips', () => {
   for (const path of ['/', '/a', '/a/b']) {
     assert.equal(stripChroot('/app', prependChroot('/app', path)), path);
     assert.equal(stripChroot('', prependChroot('', path)), path);
@@ -71,7 +70,7 @@ test('errors carry code, name, path and the message of the Java client', () => {
   assert.equal(new ZooKeeperError(ErrorCode.notEmpty).name, 'NotEmpty');
 });
 
-test('a failed multi names the operation that failed, not those that were not tried', () => {
+test('a failed multi identifies the failed operation, not the skipped ones', () => {
   const result = (err: number) => ({ type: -1, err, path: null, stat: null, results: null });
   const ops = ['/a', '/b', '/c'].map(
     (path) => ({ type: OpCode.delete, path, version: -1 }) as const,
@@ -82,7 +81,7 @@ test('a failed multi names the operation that failed, not those that were not tr
   assert.equal(MultiError.of(ops, [-2, -2, -2].map(result))?.code, -2);
 });
 
-test('each server is tried without a pause, then pauses double up to a second', () => {
+test('each server is tried without delay, then the backoff doubles up to a second', () => {
   const hosts = ['a', 'b'].map((host) => ({ host, port: 1 }));
   const rotation = new HostRotation(hosts, () => 1);
   const tried = Array.from({ length: 14 }, () => rotation.next());
@@ -106,7 +105,7 @@ test('each server is tried without a pause, then pauses double up to a second', 
   );
 });
 
-test('an event takes the watchers of its kinds, each once', () => {
+test('an event fires each matching one-shot watcher once', () => {
   const registry = new WatchRegistry();
   const calls: string[] = [];
   const [a, b] = [() => calls.push('a'), () => calls.push('b')];
@@ -127,7 +126,7 @@ test('an event takes the watchers of its kinds, each once', () => {
   assert.deepEqual(registry.batches(100), []);
 });
 
-test('watches that stay are fired again and again, the recursive ones from below', () => {
+test('persistent watches fire repeatedly, and recursive ones also for descendants', () => {
   const registry = new WatchRegistry();
   const [here, below] = [() => undefined, () => undefined];
   registry.add('persistent', '/x', here);
@@ -143,7 +142,7 @@ test('watches that stay are fired again and again, the recursive ones from below
   assert.deepEqual(take('NodeCreated', '/xa'), [below]);
 });
 
-test('a removal takes the watches of its group and says what each was', () => {
+test('removing a group of watches returns the event for each watcher', () => {
   const registry = new WatchRegistry();
   const [a, b] = [() => undefined, () => undefined];
   for (const kind of ['data', 'exist', 'child', 'persistent', 'recursive'] as const) {
@@ -182,7 +181,7 @@ test('watches are sent again in batches of bounded size', () => {
   ]);
 });
 
-test('a create goes out under the op code that its mode needs', () => {
+test('a create uses the op code for its mode', () => {
   const types = [0, 1, 2, 3, 4, 5, 6].map(
     (flags) => createRequest(OpCode.create2, '/a', 'x', { flags }).type,
   );
