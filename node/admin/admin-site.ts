@@ -1,6 +1,6 @@
 /**
- * Who sees what on the admin port. Commands and page share it, but each is opened to the network
- * by a key of its own: `admin.serverAddress` and `picket.page`.
+ * Routing and access control for the admin port. The AdminServer commands and the web UI share the
+ * port, but separate keys expose them to the network: `admin.serverAddress` and `picket.page`.
  */
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import { errorCode } from '../core/system-error.ts';
@@ -16,7 +16,7 @@ export class AdminSite implements Site {
   private opening: Promise<Site> | null = null;
   private page: Site | null = null;
 
-  /** `openPage` is called at the first request for the page: health checks do not load it. */
+  /** `openPage` runs on the first web UI request, so health checks never load the web UI. */
   constructor(config: AdminConfig, commands: Site, openPage: () => Promise<Site>) {
     this.config = config;
     this.commands = commands;
@@ -42,31 +42,37 @@ export class AdminSite implements Site {
     this.page?.close?.();
   }
 
-  /** Only an open page brings callers to the port for whom the commands are not meant. */
+  /** Exposing the web UI to the network must not also expose the commands. */
   private expectCommandsOpen({ source }: Exchange): void {
     const { address, page } = this.config;
     const areOpen = address !== undefined && address !== 'localhost' && !isLoopback(address);
     if (source.isLoopback || areOpen || !isOnNetwork(page)) return;
-    const remedy = 'admin.serverAddress=0.0.0.0 in zoo.cfg opens them to the network';
-    throw new HttpError(403, `The commands answer only on the board itself; ${remedy}.`);
+    const remedy = 'set admin.serverAddress=0.0.0.0 in zoo.cfg to allow remote access';
+    throw new HttpError(403, `The commands are available only on localhost; ${remedy}.`);
   }
 
   private expectPageOpen({ source, method }: Exchange): void {
     const { page, commandUrl } = this.config;
     if (page === 'off') {
-      throw new HttpError(404, `The page is off (picket.page); the commands are at ${commandUrl}.`);
+      throw new HttpError(
+        404,
+        `The web UI is disabled (picket.page); the commands are at ${commandUrl}.`,
+      );
     }
     if (page === 'local' && !source.isLoopback) {
-      const remedy = 'picket.page=read or write in zoo.cfg opens it to the network and to proxies';
-      throw new HttpError(404, `The page is shown only on the board itself; ${remedy}.`);
+      const remedy = 'set picket.page=read or write in zoo.cfg to allow remote and proxied access';
+      throw new HttpError(404, `The web UI is available only on localhost; ${remedy}.`);
     }
     if (page === 'read' && method !== 'GET') {
-      throw new HttpError(403, 'The page only reads; picket.page=write in zoo.cfg allows changes.');
+      throw new HttpError(
+        403,
+        'The web UI is read-only; set picket.page=write in zoo.cfg to allow changes.',
+      );
     }
   }
 }
 
 function explainUpgrade(error: unknown): never {
   if (errorCode(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
-  throw new HttpError(503, 'Picket was upgraded while this peer ran; restart it to see the page.');
+  throw new HttpError(503, 'Picket was upgraded; restart this server to use the web UI.');
 }

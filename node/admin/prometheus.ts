@@ -1,7 +1,7 @@
 /**
- * Metrics for Prometheus on a port of their own, under the names and in the shape of ZooKeeper's
- * PrometheusMetricsProvider, so that dashboards made for it work. All values are read at the
- * scrape: between two scrapes Prometheus costs nothing.
+ * The Prometheus endpoint, on a separate port. Names and formats match ZooKeeper's
+ * PrometheusMetricsProvider, so existing dashboards work. All values are read at scrape time, so
+ * there is no cost between scrapes.
  */
 import http from 'node:http';
 import {
@@ -27,11 +27,11 @@ export interface PrometheusOptions extends ListenPolicy {
   readonly log: Log;
 }
 
-/** Scrapers are few; a port that anybody can reach must not eat the board's descriptors. */
+/** There are few scrapers, and a public port must not exhaust the file descriptors. */
 const CONNECTIONS_MAX = 16;
 /**
- * How often the delay of the event loop is sampled. Every sample wakes the processor, so the
- * default of ten milliseconds would cost a board on a battery too much power.
+ * Sampling interval for event-loop delay. Every sample wakes the CPU, so the default of 10 ms would
+ * use too much power on a battery-powered board.
  */
 const DELAY_SAMPLE_MS = 100;
 
@@ -99,13 +99,13 @@ export class PrometheusPort {
     );
   }
 
-  /** Async, so that an error while reading the view becomes a rejection too. */
+  /** Async, so that an error while reading the view also becomes a rejection. */
   private async collect(): Promise<string> {
     return await Registry.merge([registryOf(this.options.view()), this.ofProcess]).metrics();
   }
 
   private trouble(error: unknown): void {
-    this.options.log.error('the metrics port has trouble', { error: String(error) });
+    this.options.log.error('cannot collect the metrics', { error: String(error) });
   }
 }
 
@@ -138,7 +138,7 @@ function addSummaries(registry: Registry, metrics: MetricsView): void {
   for (const [name, byKey] of metrics.detailedSets) addSummary(registry, name, byKey, DETAILED);
 }
 
-/** Adds a summary that reads its samples from the view: they have been counted there already. */
+/** Adds a summary that exports the already aggregated values from the view. */
 function addSummary(
   registry: Registry,
   name: string,

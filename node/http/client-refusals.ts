@@ -1,4 +1,4 @@
-/** The errors of the inner client as HTTP refusals, for sites that have nothing better to say. */
+/** Default mapping from in-process client errors to HTTP errors. */
 import type { ZooKeeperError } from '../client/client-error.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { HttpError } from './http-error.ts';
@@ -10,11 +10,11 @@ export function refusalOf(error: ZooKeeperError): HttpError {
     case ErrorCode.noNode:
       return new HttpError(404, `Cannot find ${znode} or its parent.`);
     case ErrorCode.noAuth:
-      return new HttpError(403, `An ACL forbids this for ${znode}; log in as somebody who may.`);
+      return new HttpError(403, `Permission denied for ${znode}; log in as a user with access.`);
     case ErrorCode.badVersion:
-      return new HttpError(409, `Somebody has changed ${znode} meanwhile; read it again.`);
+      return new HttpError(409, `Another client has changed ${znode}; read it again.`);
     case ErrorCode.nodeExists:
-      return new HttpError(409, `Cannot create ${znode}: it exists already.`);
+      return new HttpError(409, `Cannot create ${znode}: it already exists.`);
     case ErrorCode.notEmpty:
       return new HttpError(409, `Cannot delete ${znode}: delete its children first.`);
     case ErrorCode.noChildrenForEphemerals:
@@ -22,15 +22,15 @@ export function refusalOf(error: ZooKeeperError): HttpError {
     case ErrorCode.invalidAcl:
       return new HttpError(400, 'An ACL needs entries for world:anyone, an ip or a digest id.');
     case ErrorCode.badArguments:
-      return new HttpError(400, `The request is not valid: ${reason}.`);
+      return new HttpError(400, `Invalid request: ${reason}.`);
     case ErrorCode.marshallingError:
-      return new HttpError(413, 'The request or its answer is too large; ask for less at a time.');
+      return new HttpError(413, 'The request or response is too large; use smaller requests.');
     case ErrorCode.quotaExceeded:
-      return new HttpError(507, `A quota or the size of the tree leaves no room for ${znode}.`);
+      return new HttpError(507, `Writing ${znode} would exceed a quota or the tree size limit.`);
     case ErrorCode.throttledOp:
-      return new HttpError(503, `This peer is busy: ${reason}.`, { 'Retry-After': '1' });
+      return new HttpError(503, `This server is busy: ${reason}.`, { 'Retry-After': '1' });
     case ErrorCode.notReadOnly:
-      return new HttpError(503, 'This peer has no quorum and only serves reads; try another one.');
+      return new HttpError(503, 'This server has no quorum and is read-only; try another server.');
     case ErrorCode.connectionLoss:
     case ErrorCode.operationTimeout:
     case ErrorCode.requestTimeout:
@@ -38,9 +38,10 @@ export function refusalOf(error: ZooKeeperError): HttpError {
     case ErrorCode.sessionMoved:
       return new HttpError(
         503,
-        'This peer has lost its quorum, so a change may or may not have happened; try another one.',
+        'This server lost its quorum, so a change may or may not have been applied; try ' +
+          'another server.',
       );
     default:
-      return new HttpError(500, `The request has failed: ${reason}.`);
+      return new HttpError(500, `The request failed: ${reason}.`);
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Server-sent events to one reader. A reader that falls too far behind loses its stream, and begins
- * afresh when it connects again: nothing waits for it.
+ * Server-sent events to one subscriber. Senders never block: a subscriber that falls too far behind
+ * is disconnected and starts over when it reconnects.
  */
 import type { ServerResponse } from 'node:http';
 import type { HttpLimits } from './limits.ts';
 
-/** What a stream needs of its `Exchange`. */
+/** The subset of `Exchange` that a stream uses. */
 interface Carrier {
   readonly response: ServerResponse;
   hold(bytes: number): boolean;
@@ -13,11 +13,11 @@ interface Carrier {
   onClose(action: () => void): void;
 }
 
-/** A comment, which readers skip. It keeps proxies from closing a quiet stream. */
+/** An SSE comment, which clients ignore. It stops proxies from closing an idle stream. */
 const HEARTBEAT = Buffer.from(':\n\n');
 const HEARTBEAT_MS = 15_000;
 
-/** One event on the wire, to encode once for many readers. `name` is never a user's text. */
+/** Encodes an event once for many subscribers. `name` must not be user input. */
 export function encodeEvent(name: string, value: unknown): Buffer {
   return Buffer.from(`event: ${name}\ndata: ${JSON.stringify(value)}\n\n`);
 }
@@ -36,7 +36,7 @@ export class EventStream {
     else this.write(HEARTBEAT);
   }
 
-  /** Whether earlier events still wait for the reader: a sender may gather its news meanwhile. */
+  /** Whether earlier events are still unsent. A sender can coalesce updates in the meantime. */
   get isBehind(): boolean {
     return this.carrier.response.writableNeedDrain;
   }
@@ -45,7 +45,7 @@ export class EventStream {
     this.write(encodeEvent(name, value));
   }
 
-  /** Sends what `encodeEvent` made. Does nothing on a closed stream. */
+  /** Sends the output of `encodeEvent`. Does nothing on a closed stream. */
   write(event: Buffer): void {
     const { carrier } = this;
     const { response } = carrier;

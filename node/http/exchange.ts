@@ -1,6 +1,6 @@
 /**
- * One request and its answer, as a site sees them. Every answer gets the security headers here, and
- * what a request holds in memory counts against the limit of its port.
+ * One HTTP request and its response. Adds the security headers to every response and counts
+ * buffered bytes against the port's memory limit.
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
@@ -28,21 +28,21 @@ const HEADERS = {
   'X-Content-Type-Options': 'nosniff',
   'Cache-Control': 'no-store',
 };
-/** Home Assistant shows the page in a frame of its own origin. */
+/** Home Assistant shows the web UI in a same-origin frame. */
 const INGRESS_HEADERS = { ...HEADERS, 'Content-Security-Policy': `${POLICY} 'self'` };
-/** Smaller answers fit into the kernel's buffer, so they are sent however full the port is. */
+/** Smaller responses fit in the kernel's buffer, so they are exempt from the memory limit. */
 const SMALL_BYTES = 16 * 1024;
 const RETRY = { 'Retry-After': '1' };
 
 export class Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** GET also for HEAD, whose body Node leaves out. */
+  /** HEAD is reported as GET; Node omits the body. */
   readonly method: string;
-  /** As it was sent: percent-encoded, without the query. */
+  /** Still percent-encoded, without the query. */
   readonly path: string;
   readonly source: Source;
-  /** The answer is complete, or the caller has gone. */
+  /** True once the response is complete or the client has disconnected. */
   isClosed = false;
   private readonly port: PortState;
   private readonly closers = new Set<() => void>();
@@ -62,7 +62,7 @@ export class Exchange {
     return new URLSearchParams(this.request.url?.slice(this.path.length));
   }
 
-  /** Who asks. Throws 401 for a login that does not count, and 429 after too many of those. */
+  /** Authenticates the caller. Throws 401 for bad credentials, and 429 after too many failures. */
   caller(): Caller {
     this.knownCaller ??= this.port.logins.callerOf(this.source, this.request.headers.authorization);
     return this.knownCaller;
@@ -72,17 +72,17 @@ export class Exchange {
   allow(...methods: string[]): void {
     if (methods.includes(this.method)) return;
     const Allow = methods.join(', ');
-    throw new HttpError(405, `This address takes ${Allow}, not ${this.method}.`, { Allow });
+    throw new HttpError(405, `Method ${this.method} is not allowed; use ${Allow}.`, { Allow });
   }
 
-  /** The whole body. Rejects with 413 as soon as it is known to be larger than `bytesMax`. */
+  /** Reads the whole body. Rejects with 413 as soon as it is known to exceed `bytesMax`. */
   body(bytesMax: number): Promise<Buffer> {
     const { request } = this;
     return new Promise((resolve, reject) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
       const refuse = (error: HttpError): void => {
-        // The rest is read and dropped: many clients read the answer only when they have sent all.
+        // Drain the rest: many clients read the response only after sending the whole body.
         request.off('data', take).resume();
         chunks.length = 0;
         reject(error);
@@ -102,16 +102,16 @@ export class Exchange {
     });
   }
 
-  /** The body as JSON, whatever its Content-Type says; undefined for an empty body. */
+  /** Parses the body as JSON regardless of Content-Type; undefined for an empty body. */
   async jsonBody(bytesMax: number): Promise<unknown> {
     const body = await this.body(bytesMax);
     if (!isUtf8(body)) throw new HttpError(400, 'The body must be encoded as UTF-8.');
-    // TextDecoder drops the byte order mark that Windows puts before a file.
+    // TextDecoder strips the byte order mark that Windows tools add.
     const text = new TextDecoder().decode(body);
     try {
       return body.length === 0 ? undefined : JSON.parse(text);
     } catch {
-      throw new HttpError(400, `The body is not JSON at ${jsonMistake(text)}.`);
+      throw new HttpError(400, `The body has invalid JSON at ${jsonMistake(text)}.`);
     }
   }
 
@@ -131,24 +131,24 @@ export class Exchange {
     this.response.end(body);
   }
 
-  /** An answer without a body, such as 204. */
+  /** Sends a response without a body, such as 204. */
   empty(status: number, headers: OutgoingHttpHeaders = {}): void {
     this.begin(status, headers);
     this.response.end();
   }
 
-  /** Begins a long answer: `write` its pieces, then call `response.end()`. */
+  /** Starts a streamed response: `write` the chunks, then call `response.end()`. */
   begin(status: number, headers: OutgoingHttpHeaders): void {
     const common = this.source.isIngress ? INGRESS_HEADERS : HEADERS;
     this.response.writeHead(status, { ...common, ...headers });
   }
 
-  /** Resolves in a later turn, when the caller can take more; rejects if the caller has gone. */
+  /** Resolves on a later tick, once the chunk is flushed. Rejects if the client disconnects. */
   write(piece: string | Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       const bytes = Buffer.byteLength(piece);
       if (!this.hold(bytes)) return reject(busy());
-      const forget = this.onClose(() => reject(new HttpError(400, 'The caller has gone.')));
+      const forget = this.onClose(() => reject(new HttpError(400, 'The client disconnected.')));
       this.response.write(piece, () => {
         forget();
         this.release(bytes);
@@ -157,30 +157,30 @@ export class Exchange {
     });
   }
 
-  /** Answers with server-sent events. Throws 503 if the port has too many streams. */
+  /** Responds with server-sent events. Throws 503 if the port has too many streams. */
   events(): EventStream {
     const { port } = this;
     if (port.streams >= port.limits.streamsMax) {
-      const message = `This peer serves ${port.streams} live streams already; try another one.`;
+      const message = `This server already has ${port.streams} live streams; try another server.`;
       throw new HttpError(503, message, RETRY);
     }
     port.streams += 1;
     this.onClose(() => {
       port.streams -= 1;
     });
-    // The second header tells nginx to pass each event on at once.
+    // X-Accel-Buffering disables nginx's response buffering.
     this.begin(200, { 'Content-Type': 'text/event-stream', 'X-Accel-Buffering': 'no' });
     return new EventStream(this, port.limits);
   }
 
-  /** Calls `action` when this exchange closes, or has closed. The result takes that back. */
+  /** Calls `action` on close, even if already closed. Returns a function that unregisters it. */
   onClose(action: () => void): () => void {
     if (this.isClosed) queueMicrotask(action);
     else this.closers.add(action);
     return () => this.closers.delete(action);
   }
 
-  /** Counts bytes against the port's limit, until `release` or the close; false without room. */
+  /** Reserves bytes against the port's limit until `release` or close. False if over the limit. */
   hold(bytes: number): boolean {
     if (this.isClosed || this.port.heldBytes + bytes > this.port.limits.heldBytesMax) return false;
     this.port.heldBytes += bytes;
@@ -194,7 +194,7 @@ export class Exchange {
     this.heldBytes -= bytes;
   }
 
-  /** For `HttpService`: the response or its connection has closed. */
+  /** Called by `HttpService` when the response or its connection closes. */
   finish(): void {
     this.release(this.heldBytes);
     this.isClosed = true;
@@ -203,7 +203,7 @@ export class Exchange {
   }
 }
 
-/** Headers that make a browser save the answer as a file and never show it. */
+/** Headers that make a browser download the response instead of rendering it. */
 export function asDownload(name: string): OutgoingHttpHeaders {
   return {
     'Content-Type': 'application/octet-stream',
@@ -212,9 +212,9 @@ export function asDownload(name: string): OutgoingHttpHeaders {
 }
 
 function tooLarge(bytesMax: number): HttpError {
-  return new HttpError(413, `The body is too large; send at most ${bytesMax} bytes.`);
+  return new HttpError(413, `The body is too large; the limit is ${bytesMax} bytes.`);
 }
 
 function busy(): HttpError {
-  return new HttpError(503, 'This peer holds too much for other callers; try again.', RETRY);
+  return new HttpError(503, "This server's HTTP buffers are full; try again.", RETRY);
 }

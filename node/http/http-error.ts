@@ -1,4 +1,4 @@
-/** A refusal that a site throws. The caller gets its status and `{"error":"its message"}`. */
+/** An error that a site throws. The client receives its status and `{"error":"its message"}`. */
 export class HttpError extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;

@@ -1,10 +1,9 @@
 /**
- * Entry of the room `http`, what the peer's HTTP ports share. Connections come in; requests
- * go out to a `Site`, within limits and with a checked caller. Must never let a bad request cost
- * more than its connection, nor let a page of another site act through its visitor's browser.
- *
- * This file only accepts connections. What speaks HTTP is loaded at the first of them, so a peer
- * that nobody asks does not spend memory on it.
+ * Entry point of the `http` module, which all HTTP ports share. It enforces limits, checks the
+ * caller and passes requests to a `Site`. A bad request must never affect more than its own
+ * connection, and cross-site request forgery must be impossible.
+ * This file only accepts connections. The HTTP server is loaded on the first one, so an unused port
+ * costs no memory.
  */
 import net from 'node:net';
 import type { Log } from '../core/log-sink.ts';
@@ -13,14 +12,14 @@ import type { HttpService } from './http-service.ts';
 
 export interface HttpPortOptions {
   readonly connectionsMax: number;
-  /** Called at the first connection. */
+  /** Called on the first connection. */
   readonly open: () => Promise<HttpService>;
   readonly log: Log;
 }
 
 const NOT_LOADED =
-  'This peer cannot load its HTTP server. If Picket was upgraded while the peer ran, restart it.';
-/** How long a refused caller has to read why. */
+  'Cannot load the HTTP server. If Picket was upgraded while this server was running, restart it.';
+/** Time that a rejected client gets to read the error. */
 const REFUSAL_MS = 1000;
 
 export class HttpPort {
@@ -28,14 +27,14 @@ export class HttpPort {
   private readonly listeners: Listener[] = [];
   private readonly sockets = new Set<net.Socket>();
   private readonly perAddress = new Map<string, number>();
-  /** Resolves to null if loading has failed. */
+  /** Resolves to null if loading failed. */
   private service: Promise<HttpService | null> | null = null;
 
   constructor(options: HttpPortOptions) {
     this.options = options;
   }
 
-  /** Listens on one more address; see `Listener.start`. */
+  /** Listens on an additional address; see `Listener.start`. */
   async listen(at: ListenerOptions): Promise<Listener> {
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true };
     const server = net.createServer(options, (socket) => this.accept(socket));
@@ -45,7 +44,7 @@ export class HttpPort {
     return listener;
   }
 
-  /** Ends every connection at once; resolves when the port is free. */
+  /** Closes all connections immediately. Resolves when the port is free. */
   async close(): Promise<void> {
     const closed = this.listeners.map((listener) => listener.close());
     for (const socket of this.sockets) socket.destroy();
@@ -65,7 +64,7 @@ export class HttpPort {
     this.perAddress.set(address, ofAddress + 1);
     socket.on('error', () => undefined);
     socket.on('close', () => this.forget(socket, address));
-    // Callers that keep their connections must leave room for the others.
+    // Limit keep-alive so that idle connections do not crowd out other clients.
     const mayStay = this.sockets.size <= connectionsMax / 4;
     this.service ??= this.load();
     void this.service.then((service) => {

@@ -1,6 +1,6 @@
 /**
- * Speaks HTTP on the connections of one port: refuses forged requests, hands the others to the
- * site, and turns what the site throws into a status and a sentence.
+ * The HTTP server of one port. Rejects forged requests, passes the rest to the site, and turns the
+ * site's errors into a status and a message.
  */
 import http from 'node:http';
 import type net from 'node:net';
@@ -17,13 +17,13 @@ import type { Logins } from './logins.ts';
 import type { OwnNames } from './own-names.ts';
 
 /**
- * What a port serves. A site changes the tree only on PUT and DELETE: a browser sends these to
- * another origin only after a preflight, which is never granted.
+ * The request handler of a port. A site may modify the tree only on PUT and DELETE: browsers send
+ * these cross-origin only after a CORS preflight, which is never granted.
  */
 export interface Site {
   /** May throw HttpError or ZooKeeperError. */
   answer(exchange: Exchange): void | Promise<void>;
-  /** Whether programs call this path, by any host name: only browsers need a known name there. */
+  /** Whether this is an API path. On those, only browsers must use a known host name. */
   isForPrograms?(path: string): boolean;
   close?(): void;
 }
@@ -37,7 +37,7 @@ export interface HttpServiceOptions {
 }
 
 interface Connection {
-  /** Whether it is kept open for further requests. */
+  /** Whether keep-alive is allowed. */
   readonly mayStay: boolean;
   readonly open: Set<Exchange>;
 }
@@ -64,14 +64,14 @@ export class HttpService {
       (request, response) => this.begin(request, response),
     );
     this.server.timeout = limits.idleTimeoutMs;
-    // This server never listens by itself, and Node enforces its timeouts only after this event.
+    // This server never calls `listen`, and Node enforces timeouts only after this event.
     this.server.emit('listening');
   }
 
   take(socket: net.Socket, mayStay: boolean): void {
     const open = new Set<Exchange>();
     this.connections.set(socket, { mayStay, open });
-    // Node does not close a response that still waits behind another one.
+    // Node does not close a pipelined response that is queued behind another.
     socket.on('close', () => {
       for (const exchange of open) exchange.finish();
     });
@@ -97,7 +97,7 @@ export class HttpService {
       connection.open.delete(exchange);
       exchange.finish();
     });
-    // A caller that waits for a slow board to begin its answer is not idle.
+    // A client that is waiting for a slow server to start responding is not idle.
     response.on('timeout', () => {
       if (response.headersSent || !request.complete) request.socket.destroy();
     });
@@ -113,7 +113,7 @@ export class HttpService {
       if (error instanceof InvariantError) throw error;
       if (exchange.isClosed) return;
       const refusal = this.refusalFor(error);
-      // A cut connection is the only way to say that an answer that has begun is incomplete.
+      // Once the headers are sent, only closing the connection can signal a failure.
       if (exchange.response.headersSent) exchange.response.destroy();
       else refuse(exchange, refusal);
     }
@@ -124,15 +124,15 @@ export class HttpService {
     if (error instanceof ZooKeeperError) return refusalOf(error);
     const hidden = this.bursts.open('failed');
     const stack = error instanceof Error ? error.stack : String(error);
-    if (hidden !== null) this.options.log.error('an HTTP request has failed', { stack, hidden });
-    return new HttpError(500, 'The request has failed; the log of this peer says why.');
+    if (hidden !== null) this.options.log.error('HTTP request failed', { stack, hidden });
+    return new HttpError(500, "The request failed; see this server's log.");
   }
 }
 
-/** A person who has typed the address gets the bare sentence; programs get it as JSON. */
+/** Sends the error as plain text to a browser and as JSON to programs. */
 function refuse(exchange: Exchange, { status, message, headers }: HttpError): void {
   const { accept = '', 'accept-language': language } = exchange.request.headers;
-  // Java asks for HTML too, but names no language.
+  // Java also accepts HTML, but sends no Accept-Language.
   const isPerson = accept.startsWith('text/html') && language !== undefined;
   if (isPerson) exchange.send(status, 'text/plain; charset=utf-8', `${message}\n`, headers);
   else exchange.json(status, { error: message }, headers);

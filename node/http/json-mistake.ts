@@ -11,7 +11,7 @@ const SCALAR = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 const QUOTES = 'names and strings need straight double quotes';
 
-/** The first mistake, as in "line 1, column 8: remove the trailing comma". Null for valid JSON. */
+/** The first error, such as "line 1, column 8: remove the trailing comma". Null if valid. */
 export function jsonMistake(text: string): string | null {
   const found = (at: number, problem: string): string => {
     const lines = text.slice(0, at).split('\n');
@@ -86,7 +86,9 @@ function tokenProblem(token: string, expected: Expected, closer: string | undefi
   if (/^[\s\p{C}]/u.test(token)) return 'remove the invisible character';
   if (expected === 'colon') return 'expected a colon after the name';
   if (expected === 'separator') {
-    return closer === undefined ? 'remove what follows the value' : `expected a comma or ${closer}`;
+    return closer === undefined
+      ? 'remove the text after the value'
+      : `expected a comma or ${closer}`;
   }
   if (token.startsWith('\\"')) return 'remove the backslash before the quote';
   if (/^[,:{}[\]]/.test(token)) return `expected a ${expected}`;

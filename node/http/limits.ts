@@ -1,30 +1,29 @@
 /**
- * The limits of one HTTP port. What is past a limit is refused at once, so that HTTP callers cannot
- * take the memory or the descriptors that the peer needs to vote.
+ * Limits of one HTTP port. Anything over a limit is rejected immediately, so that HTTP clients
+ * cannot exhaust the memory or file descriptors that the server needs for consensus.
  */
 const MIB = 1024 * 1024;
 
 export const HTTP_LIMITS = {
-  /** One address may have half of them. */
+  /** A single address may use half of them. */
   connectionsMax: 1024,
-  /** Requests of one connection that wait for their answer, where a caller pipelines them. */
+  /** Outstanding pipelined requests per connection. */
   pipelinedMax: 16,
   /** The request line and all headers. */
   headerBytesMax: 32 * 1024,
   headersTimeoutMs: 10_000,
-  /** For the whole request to arrive, with its body. */
+  /** For receiving the whole request, including its body. */
   requestTimeoutMs: 60_000,
-  /** A connection on which nothing moves is closed after this long. */
   idleTimeoutMs: 30_000,
-  /** Bodies of open requests, and answers that their callers have not read yet, all together. */
+  /** Total size of buffered request bodies and unsent responses. */
   heldBytesMax: 64 * MIB,
   streamsMax: 256,
-  /** Events that one reader has not read yet; with more, the next event closes its stream. */
+  /** Unsent bytes per event stream. Above this, the next event closes the stream. */
   streamBytesMax: MIB,
-  /** Different refused logins from one address within `guessWindowMs`. */
+  /** Distinct failed logins per address within `guessWindowMs`. */
   guessesMax: 10,
   guessWindowMs: 60_000,
-  /** Addresses whose refused logins are remembered. */
+  /** Addresses whose failed logins are tracked. */
   guessersMax: 4096,
 };
 

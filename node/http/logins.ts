@@ -1,7 +1,7 @@
 /**
- * Who an HTTP caller is, in the identities of the client port. That port takes any `user:password`
- * as somebody new; here a login counts only if it is the super user's or an ACL names it, so that a
- * mistyped password is refused. All ports of a peer share one count of guesses.
+ * Maps HTTP credentials to client port identities. The client port accepts any `user:password` as a
+ * new identity. Here a login is valid only for the super user or a user named in an ACL, so a
+ * mistyped password is rejected. All ports of a server share one rate limit for failed logins.
  */
 import { createHash } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
@@ -12,11 +12,11 @@ import { HttpError } from './http-error.ts';
 import { HTTP_LIMITS } from './limits.ts';
 import type { Source } from './source.ts';
 
-/** As an `Identity` it is what `InnerClients.clientFor` takes. */
+/** Can be passed to `InnerClients.clientFor`. */
 export interface Caller extends Identity {
-  /** For `checkAcl`: the ids that the caller's inner client has. */
+  /** The ids of the caller's in-process client, for `checkAcl`. */
   readonly ids: Ids;
-  /** Null without a login. */
+  /** Null if not logged in. */
   readonly user: string | null;
   readonly isSuper: boolean;
 }
@@ -29,17 +29,17 @@ export interface LoginsOptions {
 }
 
 interface Guesses {
-  /** Of refused logins. A service that repeats one mistyped password must not lock others out. */
+  /** Distinct failed logins. A service that retries one wrong password must not lock others out. */
   readonly hashes: Set<string>;
   readonly untilMs: number;
 }
 
-/** Stands for a caller behind a proxy: only an ACL for all addresses matches it. */
+/** The address used for a proxied caller. Only an ACL for all addresses matches it. */
 const UNKNOWN_ADDRESS = '0.0.0.0';
-/** The same for every refused login, so that it does not confirm the super user's password. */
+/** The same for every failed login, so that it cannot confirm the super user's password. */
 const REFUSED =
-  'Wrong user or password: a login needs an ACL that names it, ' +
-  'and the super user logs in only on the board itself.';
+  'Wrong user or password. The user must appear in an ACL, and the super user can log in only ' +
+  'from localhost.';
 
 export class Logins {
   private readonly options: LoginsOptions;
@@ -51,8 +51,8 @@ export class Logins {
   }
 
   /**
-   * Throws 401 or 429. A 401 has no `WWW-Authenticate`: a browser would then remember the password
-   * and add it to forged requests, too.
+   * Throws 401 or 429. A 401 omits `WWW-Authenticate`, because a browser would then cache the
+   * password and attach it to forged requests too.
    */
   callerOf(source: Source, authorization: string | undefined): Caller {
     const address = source.isProxied ? UNKNOWN_ADDRESS : source.remote;
@@ -61,9 +61,9 @@ export class Logins {
     if (login === null) return { address, auth: [], ids, user: null, isSuper: false };
     const { digestAlgorithm, superDigest } = this.options.config;
     if (digestAlgorithm === null) {
-      throw new HttpError(401, 'Nobody can log in: DigestAuthenticationProvider.enabled is off.');
+      throw new HttpError(401, 'Login is disabled: DigestAuthenticationProvider.enabled is off.');
     }
-    // Guesses through a proxy on this board must not lock out the people on the board.
+    // Failed logins through a local proxy must not lock out local users.
     const guesser = source.isLoopback ? 'loopback' : source.remote;
     this.expectGuessLeft(guesser, source.isProxied ? 'through this proxy' : 'from your address');
     const digest = digestOf(login, digestAlgorithm);
@@ -87,7 +87,7 @@ export class Logins {
     const known = this.guesses.get(guesser);
     if (known === undefined || known.hashes.size < HTTP_LIMITS.guessesMax) return;
     const seconds = String(Math.ceil((known.untilMs - nowMs) / 1000));
-    const message = `Too many wrong logins came ${whence}; try again in ${seconds} s.`;
+    const message = `Too many failed logins ${whence}; try again in ${seconds} s.`;
     throw new HttpError(429, message, { 'Retry-After': seconds });
   }
 
@@ -99,15 +99,15 @@ export class Logins {
   }
 }
 
-/** `user:password`; null if the caller goes by its address alone. */
+/** Returns `user:password`, or null if the caller authenticates by address only. */
 function loginIn(authorization: string | undefined): string | null {
   if (authorization === undefined) return null;
   const [word = ''] = authorization.split(' ', 1);
   const scheme = word.toLowerCase();
   if (scheme === 'ip') return null;
-  // Node reads the bytes of a header as Latin-1.
+  // Node decodes headers as Latin-1.
   const encoding = scheme === 'basic' ? 'base64' : 'latin1';
   const login = Buffer.from(authorization.slice(word.length + 1), encoding).toString('utf8');
   if ((scheme === 'basic' || scheme === 'digest') && login.includes(':')) return login;
-  throw new HttpError(401, 'Authorization must be "digest user:password" or Basic, as by curl -u.');
+  throw new HttpError(401, 'Authorization must be "digest user:password" or Basic (curl -u).');
 }

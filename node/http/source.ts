@@ -1,18 +1,18 @@
 /**
- * Where a request comes from. Behind a proxy the connection has the proxy's address, and any caller
- * can forge the headers that name another one. So such headers only ever take rights away.
+ * The origin of a request. Behind a proxy the connection has the proxy's address, and any caller
+ * can forge forwarding headers. Those headers can therefore only reduce privileges.
  */
 import type { IncomingMessage } from 'node:http';
 import { plainAddress } from '../net/java-address.ts';
 import { isLoopback } from '../net/names.ts';
 
 export interface Source {
-  /** The address at the other end of the connection, which may be a proxy's. */
+  /** The remote address of the connection, which may be a proxy. */
   readonly remote: string;
   readonly isProxied: boolean;
-  /** The caller is on this board: over loopback, and not through a proxy. */
+  /** True for a direct loopback connection with no proxy. */
   readonly isLoopback: boolean;
-  /** Through the ingress of Home Assistant. */
+  /** True if the request came through Home Assistant's ingress. */
   readonly isIngress: boolean;
 }
 
@@ -30,7 +30,7 @@ const INGRESS_ADDRESS = '172.30.32.2';
 
 export function sourceOf({ socket, headers, httpVersion }: IncomingMessage): Source {
   const remote = plainAddress(socket.remoteAddress ?? '');
-  // A bare `proxy_pass` of nginx adds no header, but speaks HTTP/1.0, which no browser does.
+  // A plain nginx `proxy_pass` adds no header, but uses HTTP/1.0, which no browser does.
   const isProxied = httpVersion === '1.0' || PROXY_HEADERS.some((name) => name in headers);
   return {
     remote,

@@ -1,6 +1,6 @@
-/** What the registry answers, as JSON. The page reads the same types. */
+/** JSON response types of the service registry, shared with the web UI. */
 
-/** /ISoS, an ISystem, a CES or a service. Below the depth that was asked for it has only a path. */
+/** /ISoS, an ISystem, a CES or a service. Beyond the requested depth, only `path` is set. */
 export interface RegistryElement {
   readonly path: string;
   readonly data?: unknown;
@@ -8,17 +8,17 @@ export interface RegistryElement {
   readonly instances?: Instance[];
   /** An ISystem without a CES, or a CES without a service. */
   readonly incomplete?: true;
-  /** An ACL keeps the caller from reading it. */
+  /** An ACL denies the caller read access. */
   readonly hidden?: true;
 }
 
 export interface Instance {
   readonly id: string;
-  /** Null if the znode is hidden or holds no ServiceInstance. */
+  /** Null if the znode is hidden or does not contain a ServiceInstance. */
   readonly endpoint: string | null;
-  /** Curator or Spring has taken it out of service. */
+  /** Set if Curator or Spring marked it out of service. */
   readonly enabled?: false;
-  /** The further fields of its registration, and Curator's `payload`. */
+  /** The extra fields of its registration, and Curator's `payload`. */
   readonly data?: unknown;
   readonly hidden?: true;
 }

@@ -1,9 +1,9 @@
 /**
- * Declares, registers, renews and removes. A write is planned on this peer's tree, so that an
- * unchanged or forbidden request reaches no journal, and is then made by the caller's inner client.
- *
- * A lease is a session without a connection, which owns the instance's znode. Any peer can tell the
- * leader that it has heard of a session, so a renewal writes nothing and needs no particular board.
+ * Registry writes: declare, register, renew and remove. Each write is first checked against the
+ * local tree, so that a no-op or forbidden request never reaches the journal, and is then executed
+ * by the caller's in-process client.
+ * A lease is a session without a connection that owns the instance's znode. Any server can report
+ * session activity to the leader, so a renewal writes nothing and works on any server.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ZooKeeperError } from '../client/client-error.ts';
@@ -47,7 +47,7 @@ export class Entries {
     this.inner = inner;
   }
 
-  /** Without `data`, an element that exists keeps what it has. */
+  /** Without `data`, an existing element keeps its data. */
   async declare(caller: Caller, path: string, data: JsonObject | undefined): Promise<Outcome> {
     const node = this.tree.get(path);
     const text = JSON.stringify(data ?? {});
@@ -64,7 +64,7 @@ export class Entries {
     return 'replaced';
   }
 
-  /** False if there is no such lease. No client operation touches, so the ACL is checked here. */
+  /** False if the lease does not exist. Bypasses the client, so it checks the ACL itself. */
   renew(caller: Caller, lease: Lease): boolean {
     const { path, ttlMs } = lease;
     const node = this.tree.get(path);
@@ -73,8 +73,8 @@ export class Entries {
     this.expectRight(caller, node, Perms.write);
     const owner = node.ephemeralOwner;
     const value = valueIn(node.dataView);
-    // At version 0 the owner itself has written the mark. Later, anybody may have put one on the
-    // entry of a dead client, whose locks would then never go.
+    // Only at version 0 is the lease marker known to come from the owner. Otherwise anyone could
+    // add one to a dead client's znode and keep its session, and its locks, alive forever.
     if (node.version !== 0 || leaseIn(value) !== String(owner)) return false;
     if (!isStored(value, lease, this.payloadClassFor(lease))) return false;
     if (this.tree.sessions.get(owner) !== ttlMs) return false;
@@ -82,9 +82,7 @@ export class Entries {
     return true;
   }
 
-  /**
-   * `isWanted` is asked when it is this lease's turn: the caller may have gone elsewhere by then.
-   */
+  /** `isWanted` is checked after queuing, because the caller may have moved to another server. */
   async register(caller: Caller, lease: Lease, isWanted: () => boolean): Promise<Outcome> {
     if (this.renew(caller, lease)) return 'unchanged';
     return await this.opening.pass(async () => {
@@ -95,15 +93,15 @@ export class Entries {
 
   async remove(caller: Caller, path: string): Promise<void> {
     const node = this.tree.get(path);
-    if (node === undefined) throw new HttpError(404, `There is no ${path} to delete.`);
+    if (node === undefined) throw new HttpError(404, `Cannot delete ${path}: it does not exist.`);
     this.expectRight(caller, node.parent, Perms.delete);
     if (node.numChildren > 0) throw new ZooKeeperError(ErrorCode.notEmpty, path);
     await this.inner.clientFor(caller).delete(path);
   }
 
-  /** The payload class that the service is declared with; by default Spring's. */
+  /** The payload class in the service's declaration. Defaults to Spring's. */
   payloadClassFor({ path, data }: Lease): string {
-    // Most renewals have no payload, and need not parse the declaration.
+    // Most renewals have no payload and can skip parsing the declaration.
     const service = 'payload' in data ? this.tree.get(parentOf(path)) : undefined;
     const { payloadClass } = fieldsOf(valueIn(service?.dataView ?? null));
     return typeof payloadClass === 'string' ? payloadClass : SPRING_PAYLOAD;
@@ -117,17 +115,20 @@ export class Entries {
     const { path } = lease;
     const { sessionsMax } = REGISTRY_LIMITS;
     if (this.tree.sessions.size >= sessionsMax) {
-      throw new HttpError(507, `The ensemble has ${sessionsMax} sessions; wait until some end.`);
+      throw new HttpError(
+        507,
+        `The ensemble is at its limit of ${sessionsMax} sessions; try again later.`,
+      );
     }
     const client = this.inner.separateClient(caller, lease.ttlMs);
     try {
       await client.connect();
-      // An equal request may have been faster, such as the caller's own at a slow board.
+      // An identical request may have won the race, such as the caller's own on a slow server.
       if (this.renew(caller, lease)) return 'unchanged';
       const session = String(SessionId.fromBigInt(client.sessionId));
       const text = encodeInstance(path, lease, session, this.payloadClassFor(lease));
       const removal = this.removalOfLease(caller, path);
-      // One transaction, so that no look-up finds the instance missing.
+      // Use one transaction, so that no lookup sees the instance missing.
       const ops = [...removal, ...this.creation(caller, path, text, CreateMode.ephemeral)];
       await this.full.grow(() => client.multi(ops));
       client.detach();
@@ -144,16 +145,19 @@ export class Entries {
     this.expectRight(caller, node.parent, Perms.delete);
     if (leaseIn(valueIn(node.dataView)) !== String(node.ephemeralOwner)) {
       const remedy = 'choose another id, or DELETE it first';
-      throw new HttpError(409, `A ZooKeeper client has written ${path}; ${remedy}.`);
+      throw new HttpError(409, `A ZooKeeper client created ${path}; ${remedy}.`);
     }
     return [{ type: OpCode.delete, path, version: node.version }];
   }
 
-  /** With the missing parents. All get the ACL of the znode above, so that it protects them too. */
+  /** Also creates missing parents. All new znodes inherit the ACL of the nearest ancestor. */
   private creation(caller: Caller, path: string, text: string, flags: number): MultiOp[] {
     const { entriesMax } = REGISTRY_LIMITS;
     if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
-      throw new HttpError(507, `The registry has ${entriesMax} entries; delete unused ones.`);
+      throw new HttpError(
+        507,
+        `The registry is at its limit of ${entriesMax} entries; delete unused ones.`,
+      );
     }
     const missing: string[] = [];
     for (let above = parentOf(path); ; above = parentOf(above)) {
@@ -171,7 +175,7 @@ export class Entries {
     }
   }
 
-  /** A refusal by the leader costs every card transactions, and a service keeps asking. */
+  /** Checks locally: a rejection by the leader writes to every disk, and services keep retrying. */
   private expectRoom(path: string, text: string): void {
     if (!this.runtime.config.enforceQuota) return;
     if (this.tree.quotas.check(path, Buffer.byteLength(text), 1) !== 'hardExceeded') return;

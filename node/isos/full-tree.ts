@@ -1,6 +1,6 @@
 /**
- * Remembers that the leader has found the tree full. Only the leader's limit counts, so a learner
- * cannot know beforehand; but each refusal costs every card transactions, and services keep asking.
+ * Caches the leader's "tree is full" result. Only the leader's limit applies, so a learner cannot
+ * check in advance. But every rejection writes to all disks, and services keep retrying.
  */
 import { performance } from 'node:perf_hooks';
 import { hasCode } from '../client/client-error.ts';
@@ -17,7 +17,7 @@ export class FullTree {
     this.treeBytes = treeBytes;
   }
 
-  /** Runs a write that adds to the tree, unless a tree of this size has lately been found full. */
+  /** Runs a write that grows the tree, unless the tree was recently full at this size. */
   async grow(write: () => Promise<unknown>): Promise<void> {
     const bytes = this.treeBytes();
     if (performance.now() < this.refusedUntilMs && bytes >= this.refusedAtBytes) throw refusal();

@@ -1,9 +1,9 @@
-/** Lets a number of tasks run at a time; the others wait in order. */
+/** A FIFO semaphore that limits the number of concurrent tasks. */
 import { PendingQueue } from '../core/pending-queue.ts';
 
 export class Gate {
   private free: number;
-  /** At most one for each open request, which the port limits. */
+  /** Bounded by the port's limit on open requests. */
   private readonly waiting = new PendingQueue<() => void>();
 
   constructor(atOnce: number) {

@@ -1,11 +1,11 @@
-/** The field `hint` of an answer: the request was valid, but probably not what the caller meant. */
+/** The `hint` field of a response, for valid requests that are probably a mistake. */
 import { parentOf } from '../core/tree/path.ts';
 import type { Lease } from './entries.ts';
 import { classOf } from './java-readers.ts';
 import type { JsonObject } from './json.ts';
 import { FORM, levelOf } from './paths.ts';
 
-/** A declaration takes any object, so one that looks like a registration is not refused. */
+/** A declaration accepts any object, even one that looks like a registration. */
 export function missingIdHint(path: string, body: JsonObject = {}): string | undefined {
   if (!('endpoint' in body || ('address' in body && 'port' in body))) return undefined;
   const missing = FORM.split('/').slice(levelOf(path) + 2);

@@ -1,6 +1,6 @@
 /**
- * What Curator and Spring Cloud can read. They list a service in one call, which throws if a single
- * instance is unreadable, so one careless registration would hide all the others.
+ * Keeps registrations readable by Curator and Spring Cloud. Their listing call throws if a single
+ * instance is unreadable, so one bad registration would hide all the others.
  */
 import { HttpError } from '../http/http-error.ts';
 import { fieldsOf, isObject, type JsonObject } from './json.ts';
@@ -12,7 +12,7 @@ const FIELD_NAME_BYTES_MAX = 50_000;
 const URL_PARTS = /^([^:]*:\/\/)(?:([^/?#]*)@)?([^/?#]*)([^?#]*)([^#]*)(?:#(.*))?$/;
 const ILLEGAL = /["<>\\^`{|}#]|%(?![\da-f]{2})/gi;
 
-/** The endpoint with every character percent-encoded that `java.net.URI` rejects at its place. */
+/** Percent-encodes every character that `java.net.URI` would reject in its position. */
 export function javaUri(endpoint: string): string {
   const [, scheme = '', user, host = '', path = '', query = '', fragment] =
     URL_PARTS.exec(endpoint) ?? [];
@@ -27,13 +27,13 @@ export function javaUri(endpoint: string): string {
   ].join('');
 }
 
-/** Throws 400 for what would break a Java reader and cannot be encoded. */
+/** Throws 400 for input that would break a Java reader and cannot be escaped. */
 export function expectReadable(endpoint: string, data: JsonObject): void {
   const [, , user = '', host = ''] = URL_PARTS.exec(endpoint) ?? [];
   // URL parsers disagree on whether a backslash ends the host.
   const [character] = /["\\`{}]/.exec(host) ?? /\\/.exec(user) ?? [];
   if (character !== undefined) {
-    const remedy = 'write a host name or an IP address';
+    const remedy = 'use a host name or an IP address';
     throw new HttpError(400, `The host of the endpoint cannot contain ${character}; ${remedy}.`);
   }
   expectFieldNames(data);
@@ -47,7 +47,7 @@ export function expectReadable(endpoint: string, data: JsonObject): void {
   for (const [key, value] of Object.entries(metadata)) strings.push([`metadata.${key}`, value]);
   const [field] = strings.find(([, value]) => typeof value === 'object' && value !== null) ?? [];
   if (field === undefined) return;
-  throw new HttpError(400, `Spring needs a string in payload.${field.slice(0, 60)}; send one.`);
+  throw new HttpError(400, `Spring needs a string in payload.${field.slice(0, 60)}.`);
 }
 
 export function classOf(payload: unknown): unknown {

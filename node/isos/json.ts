@@ -1,4 +1,4 @@
-/** JSON that callers send, and JSON that any client may have put into a znode. */
+/** Parses untrusted JSON from request bodies and znodes. */
 import type { Data } from '../core/tree/txn.ts';
 import { HttpError } from '../http/http-error.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
@@ -13,7 +13,7 @@ export function fieldsOf(value: unknown): JsonObject {
   return isObject(value) ? value : {};
 }
 
-/** The body as it will be read back from its znode. Throws 400 if it would not survive that. */
+/** Normalizes a body to what its znode will return. Throws 400 if it would not round-trip. */
 export function checkedBody(body: unknown): JsonObject {
   if (!isObject(body)) throw new HttpError(400, 'The body must be a JSON object, such as {}.');
   if (isTooDeep(body)) {
@@ -22,13 +22,13 @@ export function checkedBody(body: unknown): JsonObject {
   return JSON.parse(JSON.stringify(body, refuseInexact));
 }
 
-/** Data that is no JSON is given as text. */
+/** Returns non-JSON data as a string. */
 export function valueIn(data: Data): unknown {
   if (data === null || data.length === 0) return {};
   const text = Buffer.from(data.buffer, data.byteOffset, data.length).toString('utf8');
   try {
     const value: unknown = JSON.parse(text);
-    // A ServiceInstance holds the body of its registration a few levels down.
+    // A ServiceInstance nests the registration body a few levels deep.
     return isTooDeep(value, 2 * REGISTRY_LIMITS.nestingMax) ? text : value;
   } catch {
     return text;
@@ -43,5 +43,5 @@ function isTooDeep(value: unknown, levels: number = REGISTRY_LIMITS.nestingMax):
 function refuseInexact(name: string, value: unknown): unknown {
   if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
   const field = name.slice(0, 40);
-  throw new HttpError(400, `The number in "${field}" would be rounded; send it as a text.`);
+  throw new HttpError(400, `The number in "${field}" would be rounded; send it as a string.`);
 }

@@ -1,25 +1,25 @@
 /**
- * Whether this peer may answer for the ensemble. A learner that is cut off does not notice for some
- * seconds; a renewal that it confirmed in that time would never reach the leader. So requests wait
- * for a `sync`, which many of them share and which writes nothing.
+ * Checks that this server is in contact with the leader. A partitioned learner takes seconds to
+ * notice, and a renewal that it confirmed in that time would never reach the leader. Requests
+ * therefore wait for a shared `sync`, which writes nothing.
  */
 import type { ZooKeeperClient } from '../client/zookeeper-client.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
 
-/** An election takes less; requests wait that long for its result. */
+/** How long requests wait for an election. Elections normally take less. */
 const ELECTION_MS = 3000;
 const LOOK_MS = 100;
-/** A `sync` that began this recently is proof enough for a renewal. */
+/** A renewal can rely on a successful `sync` that started within this time. */
 const RECENT_MS = 500;
-/** A look-up waits no longer for the leader: the tree of a moment ago is better than none. */
+/** The longest that a lookup waits for the leader: slightly stale data is better than none. */
 const CATCH_UP_MS = 250;
 
 export class LeaderContact {
   private readonly runtime: PeerRuntime;
   private readonly inner: InnerClients;
-  /** A session of its own, because reads wait behind a `sync` of theirs. */
+  /** A separate session, because a `sync` delays later reads in the same session. */
   private client: ZooKeeperClient | null = null;
   private running: Promise<unknown> = Promise.resolve();
   private next: Promise<void> | null = null;
@@ -34,7 +34,7 @@ export class LeaderContact {
     return this.runtime.role !== 'looking' && performance.now() - this.confirmedAtMs < RECENT_MS;
   }
 
-  /** Runs `work`, and rejects with 503 as soon as this peer is without a quorum. */
+  /** Runs `work`. Rejects with 503 as soon as this server loses its quorum. */
   whileServing<T>(work: () => Promise<T>): Promise<T> {
     if (this.isLost) return Promise.reject(noQuorum());
     return new Promise((resolve, reject) => {
@@ -44,7 +44,7 @@ export class LeaderContact {
     });
   }
 
-  /** Resolves when this peer's tree holds all that was committed before the call. */
+  /** Resolves when the local tree contains everything committed before the call. */
   sync(): Promise<void> {
     if (this.next !== null) return this.next;
     const next = this.running.then(() => {
@@ -56,7 +56,7 @@ export class LeaderContact {
     return next;
   }
 
-  /** As `sync`, but it resolves soon in any case. */
+  /** Like `sync`, but always resolves within CATCH_UP_MS. */
   catchUp(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, CATCH_UP_MS);
@@ -84,5 +84,5 @@ export class LeaderContact {
 }
 
 function noQuorum(): HttpError {
-  return new HttpError(503, 'This board has no quorum; ask the next board.');
+  return new HttpError(503, 'This server has no quorum; try another server.');
 }

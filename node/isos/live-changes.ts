@@ -1,6 +1,6 @@
 /**
- * Which entries have changed since one live reader was last told. It hears the commits, without a
- * watch, and notes only paths that the reader may list.
+ * Tracks the entries that changed since each subscriber's last update. It uses the commit stream
+ * instead of watches, and records only paths that the subscriber may list.
  */
 import type { Ids } from '../core/request/requests.ts';
 import { checkAcl } from '../core/tree/acl/access.ts';
@@ -15,7 +15,7 @@ import { isWithin, Level, levelOf, ROOT } from './paths.ts';
 export interface LiveReader {
   readonly top: string;
   readonly ids: Ids;
-  /** Null when the reader needs the whole tree. */
+  /** Null if the subscriber needs the whole tree. */
   changed: Set<string> | null;
 }
 
@@ -28,7 +28,7 @@ export class LiveChanges implements ChangeRecorder {
     runtime.replica.recorders.push(this);
   }
 
-  /** The result takes the reader away again. */
+  /** Returns a function that removes the subscriber. */
   add(reader: LiveReader): () => void {
     this.readers.add(reader);
     return () => this.readers.delete(reader);
@@ -42,7 +42,7 @@ export class LiveChanges implements ChangeRecorder {
     for (const reader of this.readers) {
       const { top, changed } = reader;
       if (changed === null || !isWithin(path, top) || !this.mayList(reader, above)) continue;
-      // A new ACL may hide or reveal everything below its znode.
+      // A new ACL can hide or reveal the whole subtree.
       if (kind === 'acl' || changed.size >= REGISTRY_LIMITS.liveChangesMax) reader.changed = null;
       else changed.add(path);
     }

@@ -1,6 +1,6 @@
 /**
- * Reads the registry for one caller, through that caller's inner client. It reads a portion of
- * znodes at a time, so that a large answer holds nobody up.
+ * Reads the registry through one caller's in-process client. It reads in batches, so that a large
+ * response does not block other clients.
  */
 import { hasCode, ZooKeeperError } from '../client/client-error.ts';
 import { shuffled } from '../client/client-options.ts';
@@ -34,7 +34,7 @@ export class LookUp {
     this.exchange = exchange;
   }
 
-  /** `depth` levels of elements in full, from `top` down; null if `top` does not exist. */
+  /** Reads `depth` levels of elements starting at `top`; null if `top` does not exist. */
   async element(top: string, depth: number): Promise<RegistryElement | null> {
     const found = new Map<string, RegistryElement>();
     let paths = [top];
@@ -66,7 +66,7 @@ export class LookUp {
     return instance;
   }
 
-  /** The endpoint of one instance that is in service, at random. */
+  /** The endpoint of a random instance that is in service. */
   async any(service: string): Promise<string> {
     const { state, below } = await this.readOne(service, true);
     if (state.gone) throw notFound(service);
@@ -79,12 +79,12 @@ export class LookUp {
     }
     if (unusable !== undefined) {
       const why = `${unusable.id} ${whyUnusable(unusable)}`;
-      throw new HttpError(503, `No instance of ${service} can be called: ${why}.`);
+      throw new HttpError(503, `No instance of ${service} is usable: ${why}.`);
     }
     const remedy =
       'endpoint' in fieldsOf(state.data)
-        ? `an endpoint was sent without an id, so register it with PUT ${service}/ID`
-        : 'start one, or ask again later';
+        ? `an endpoint was sent without an id; register it with PUT ${service}/ID`
+        : 'start one, or try again later';
     throw new HttpError(503, `No instance of ${service} is alive; ${remedy}.`);
   }
 
@@ -94,7 +94,7 @@ export class LookUp {
     return states;
   }
 
-  /** What was read no longer counts against the memory of the port. */
+  /** Releases the bytes reserved against the port's memory limit. */
   release(): void {
     this.exchange.release(this.bytes);
     this.bytes = 0;
@@ -110,7 +110,7 @@ export class LookUp {
     }
   }
 
-  /** It waits its turn too, because callers may outnumber the peer's inner clients. */
+  /** Also queues, because there can be more callers than in-process clients. */
   private readOne(path: string, withChildren: boolean): Promise<Reading> {
     return this.portions.pass(() => this.read(path, withChildren));
   }
@@ -138,19 +138,20 @@ export class LookUp {
 
   private count(bytes: number): void {
     if (this.bytes + bytes > REGISTRY_LIMITS.answerBytesMax) {
-      throw new HttpError(413, 'The answer is too large; ask for one system, or add ?depth=1.');
+      throw new HttpError(413, 'The response is too large; request one system, or add ?depth=1.');
     }
-    if (!this.exchange.hold(bytes)) throw new HttpError(503, 'This board is busy; ask the next.');
+    if (!this.exchange.hold(bytes))
+      throw new HttpError(503, 'This server is busy; try another server.');
     this.bytes += bytes;
   }
 }
 
 export function notFound(path: string): HttpError {
-  return new HttpError(404, `There is no ${path}; GET ${ROOT} lists what is declared and alive.`);
+  return new HttpError(404, `${path} does not exist; GET ${ROOT} lists all entries.`);
 }
 
 function whyUnusable({ hidden, endpoint }: Instance): string {
-  if (hidden) return 'is closed by an ACL; log in as somebody who may read it';
+  if (hidden) return 'is protected by an ACL; log in as a user with read access';
   return endpoint === null ? 'has no URL; register it with one' : 'is out of service';
 }
 

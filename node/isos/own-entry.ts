@@ -1,6 +1,6 @@
 /**
- * ISystem0 is the registry itself: each peer registers its own I0 there as any service would, and
- * so makes whatever is missing of /ISoS/ISystem0/CES0/Service0.
+ * ISystem0 is the registry itself. Each server registers its I0 endpoint there like any other
+ * service, which also creates any missing part of /ISoS/ISystem0/CES0/Service0.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ZooKeeperError } from '../client/client-error.ts';
@@ -15,7 +15,7 @@ import { registrationOf } from './service-instance.ts';
 
 export interface OwnEntry {
   readonly sid: number;
-  /** Asked each time, because an address may change; null while the port cannot answer. */
+  /** Called on every renewal, because the address can change. Null while the port is not ready. */
   readonly endpoint: () => string | null;
   readonly isWanted: () => boolean;
   readonly log: Log;
@@ -30,7 +30,7 @@ const THIS_BOARD: Caller = {
   isSuper: false,
 };
 const WAITING_MS = 100;
-/** A write that fails at the leader still costs every card a transaction. */
+/** Retry slowly: even a write that the leader rejects is journaled on every disk. */
 const REFUSED_MS = 60_000;
 
 export async function keepOwnEntry(registry: Registry, own: OwnEntry): Promise<void> {
@@ -48,8 +48,9 @@ export async function keepOwnEntry(registry: Registry, own: OwnEntry): Promise<v
       if (!(refusal instanceof HttpError)) throw error;
       const { status, message } = refusal;
       if (status !== 503) {
-        const why = status === 403 ? `the ACL above it must allow ip:${LOOPBACK}:cdrw` : message;
-        if (why !== said) own.log.warn(`the registry cannot list itself as ${path}: ${why}`);
+        const why = status === 403 ? `the parent's ACL must allow ip:${LOOPBACK}:cdrw` : message;
+        if (why !== said)
+          own.log.warn(`the service registry cannot register itself as ${path}: ${why}`);
         said = why;
         if (status !== 403) pauseMs = REFUSED_MS;
       }

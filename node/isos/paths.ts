@@ -4,7 +4,7 @@ import { HttpError } from '../http/http-error.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 
 export const ROOT = '/ISoS';
-/** Where the peers list their own registries. */
+/** The service under which servers register their own registry endpoints. */
 export const OWN_SERVICE = `${ROOT}/ISystem0/CES0/Service0`;
 export const Level = { root: 0, system: 1, ces: 2, service: 3, instance: 4 } as const;
 export const FORM = `${ROOT}/SYSTEM/CES/SERVICE/ID`;
@@ -17,17 +17,20 @@ export function isWithin(path: string, top: string): boolean {
   return path === top || path.startsWith(`${top}/`);
 }
 
-/** Throws 404 outside /ISoS, and 400 for a name that no znode can have. */
+/** Throws 404 outside /ISoS, and 400 for an invalid znode name. */
 export function znodePathOf(urlPath: string): string {
   if (!isWithin(urlPath, ROOT)) {
     throw new HttpError(
       404,
-      `This is the registry; its addresses begin with ${ROOT}, spelt exactly so.`,
+      `Not found; service registry paths start with ${ROOT} (case-sensitive).`,
     );
   }
   const names = urlPath.replace(/\/$/, '').split('/').slice(2);
   if (names.length > Level.instance) {
-    throw new HttpError(400, `The longest address is ${FORM}, and a name cannot hold a slash.`);
+    throw new HttpError(
+      400,
+      `The longest valid path is ${FORM}, and a name cannot contain a slash.`,
+    );
   }
   return [ROOT, ...names.map(decodedName)].join('/');
 }
@@ -37,7 +40,7 @@ function decodedName(encoded: string): string {
   try {
     name = decodeURIComponent(encoded);
   } catch {
-    throw new HttpError(400, 'A name is not percent-encoded UTF-8; write a % itself as %25.');
+    throw new HttpError(400, 'A name is not percent-encoded UTF-8; encode a literal % as %25.');
   }
   const problem = problemOf(name);
   if (problem === null) return name;
@@ -47,8 +50,8 @@ function decodedName(encoded: string): string {
 function problemOf(name: string): string | null {
   const { nameLengthMax } = REGISTRY_LIMITS;
   if (name === '') return 'is empty; remove the second slash';
-  if (name.includes('/')) return 'holds a slash; use a dash or a dot in its place';
+  if (name.includes('/')) return 'contains a slash; use a dash or a dot instead';
   if (name.length > nameLengthMax) return `is too long; use at most ${nameLengthMax} characters`;
   if (validatePath(`/${name}`, false) === null) return null;
-  return 'cannot name a znode; use no control characters or emoji, and not only one or two dots';
+  return 'is not a valid znode name; avoid control characters, emoji, and the names . and ..';
 }

@@ -1,21 +1,21 @@
-/** The options behind the question mark of an address. One that would do nothing is refused. */
+/** Parses query parameters. A parameter that would have no effect is rejected. */
 import { HttpError } from '../http/http-error.ts';
 import { FORM, Level } from './paths.ts';
 
 const USES = new Map([
-  ['any', 'goes alone with GET of a service, /ISoS/SYSTEM/CES/SERVICE'],
-  ['depth', 'goes alone with GET of /ISoS, a system, a CES or a service'],
-  ['live', 'goes alone with GET of /ISoS, a system, a CES or a service'],
-  ['ttl', `goes with PUT of an instance, whose address ends in its id: ${FORM}`],
+  ['any', 'must be used alone, with GET on a service, /ISoS/SYSTEM/CES/SERVICE'],
+  ['depth', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
+  ['live', 'must be used alone, with GET on /ISoS, a system, a CES or a service'],
+  ['ttl', `applies only to PUT on an instance, whose path ends with its id: ${FORM}`],
 ]);
 export const TTL_MS_DEFAULT = 15_000;
 export const DEPTH_MAX = Level.instance;
 
-/** Throws 400 for any option but `allowed`. */
+/** Throws 400 for any parameter other than `allowed`. */
 export function allowOnly(query: URLSearchParams, allowed?: string): void {
   for (const name of query.keys()) {
     if (name === allowed) continue;
-    const use = USES.get(name) ?? `is unknown; there are ${[...USES.keys()].join(', ')}`;
+    const use = USES.get(name) ?? `is unknown; valid options are ${[...USES.keys()].join(', ')}`;
     throw new HttpError(400, `The option ?${encodeURIComponent(name).slice(0, 40)} ${use}.`);
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Entry of the room `isos`, the registry I0: systems declare themselves, services say that they are
- * alive, and anybody looks them up. HTTP requests come in; znodes below /ISoS are read and written.
- *
- * Must never reach a znode outside /ISoS, write for a renewal, or keep alive a session that a
- * ZooKeeper client has opened.
+ * Entry point of the `isos` module, the service registry (ISoS I0). Over HTTP, systems declare
+ * themselves, services register and renew leases, and clients look them up. Entries are znodes
+ * under /ISoS.
+ * Must never access a znode outside /ISoS, write for a renewal, or keep alive a session that a
+ * ZooKeeper client opened.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../client/client-error.ts';
@@ -26,7 +26,7 @@ import { Level, levelOf, ROOT, znodePathOf } from './paths.ts';
 import { allowOnly, DEPTH_MAX, depthIn, ttlMsIn } from './query.ts';
 import { registrationOf } from './service-instance.ts';
 
-/** Another caller was faster, or an election came between: the request is planned anew. */
+/** Errors caused by a concurrent write or an election. The request is retried. */
 const PASSING = [
   ...[ErrorCode.nodeExists, ErrorCode.noNode, ErrorCode.badVersion],
   ...[ErrorCode.connectionLoss, ErrorCode.sessionExpired],
@@ -79,7 +79,7 @@ export class Registry implements Site {
     exchange.json(statusOf(result), { path, result, ttl: lease.ttlMs / 1000, hint });
   }
 
-  /** A lease is a session, so its time is held to the limits of sessions. */
+  /** A lease is a session, so its TTL is clamped to the session timeout limits. */
   granted(ttlMs: number): number {
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.runtime.config;
     return Math.min(Math.max(ttlMs, minSessionTimeoutMs), maxSessionTimeoutMs);
@@ -90,7 +90,7 @@ export class Registry implements Site {
     return await this.write(() => this.entries.register(caller, lease, isWanted), isWanted);
   }
 
-  /** Sends the tree below `top`, then its changes, until the reader goes or the quorum is lost. */
+  /** Streams the subtree at `top`, then its changes, until disconnect or loss of quorum. */
   async live(exchange: Exchange, top = ROOT): Promise<void> {
     const reader: LiveReader = { top, ids: exchange.caller().ids, changed: null };
     exchange.onClose(this.changes.add(reader));
@@ -99,7 +99,7 @@ export class Registry implements Site {
       reader.changed = new Set();
       return this.read(exchange, async (lookUp) => {
         if (changed === null) return ['tree', await lookUp.element(top, DEPTH_MAX)];
-        // Sorted, a parent comes before its children.
+        // Sorting puts parents before their children.
         return changed.size === 0 ? null : ['changes', await lookUp.states([...changed].sort())];
       });
     };
@@ -146,8 +146,8 @@ export class Registry implements Site {
   private write<T>(work: () => Promise<T>, isWanted: () => boolean): Promise<T> {
     return this.attempt(async () => {
       await this.leader.sync();
-      // A caller that has given up may have written something newer through another board.
-      if (!isWanted()) throw new HttpError(503, 'The caller has gone.');
+      // A caller that gave up may since have written a newer value through another server.
+      if (!isWanted()) throw new HttpError(503, 'The client disconnected.');
       return await work();
     });
   }

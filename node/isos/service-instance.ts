@@ -1,6 +1,6 @@
 /**
- * An instance as Curator's `ServiceInstance`, so that Curator, Spring and callers over HTTP find
- * each other's. What only the registry needs stands in the field `isos`, which Curator ignores.
+ * Stores instances in Curator's `ServiceInstance` format, so that Curator, Spring and HTTP clients
+ * discover each other. Registry-specific values go in the `isos` field, which Curator ignores.
  */
 import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
@@ -31,25 +31,28 @@ export function registrationOf({ endpoint, ...data }: JsonObject): Registration 
   if (endpoint === undefined) throw new HttpError(400, `The endpoint is missing; send ${EXAMPLE}.`);
   if (typeof endpoint !== 'string' || !isEndpoint(endpoint)) {
     const form = 'a URL of the form scheme://host:port/path, with a port up to 65535';
-    const limits = `no blanks and at most ${REGISTRY_LIMITS.endpointLengthMax} characters`;
+    const limits = `no whitespace and at most ${REGISTRY_LIMITS.endpointLengthMax} characters`;
     throw new HttpError(400, `The endpoint must be ${form}, ${limits}, as in ${EXAMPLE}.`);
   }
-  // Spring cannot list a service of which one instance has no port.
+  // Spring cannot list a service if any of its instances has no port.
   if (portOf(new URL(endpoint)) === undefined) {
     throw new HttpError(400, 'The endpoint needs a port, as in tcp://pi3.local:2060.');
   }
   const { payload = null, ttl, enabled } = data;
-  // Both would be kept as data, and the caller would believe that they count.
+  // Both fields would be stored as plain data and silently have no effect.
   if (ttl !== undefined) {
-    throw new HttpError(400, 'The ttl belongs in the address, as in ?ttl=15, not in the body.');
+    throw new HttpError(400, 'The ttl belongs in the URL, as in ?ttl=15, not in the body.');
   }
   if (enabled === false) {
-    throw new HttpError(400, '"enabled" has no effect; DELETE the instance to take it out.');
+    throw new HttpError(
+      400,
+      '"enabled" has no effect; DELETE the instance to take it out of service.',
+    );
   }
   if (payload !== null && typeof classOf(payload) !== 'string') {
     throw new HttpError(
       400,
-      'A payload is for Curator and needs "@class"; else name it otherwise.',
+      '"payload" is reserved for Curator and needs "@class"; add it or rename the field.',
     );
   }
   expectReadable(endpoint, data);
@@ -57,8 +60,8 @@ export function registrationOf({ endpoint, ...data }: JsonObject): Registration 
 }
 
 /**
- * `lease` is the id of the session that is to own the znode. Curator sees a payload only if it has
- * `payloadClass`, the class that the readers of this service can load.
+ * `lease` is the id of the session that will own the znode. Curator sees a payload only if its
+ * class is `payloadClass`, the class that this service's readers can load.
  */
 export function encodeInstance(
   path: string,
@@ -80,7 +83,7 @@ export function encodeInstance(
     registrationTimeUTC: Date.now(),
     serviceType: 'DYNAMIC',
     uriSpec,
-    // What Curator does not get unchanged stays here, so the registration reads back as it was sent.
+    // Keep the originals of values altered for Curator, so that the registration round-trips.
     isos: {
       lease,
       data: payload === null ? registration.data : data,
@@ -89,7 +92,7 @@ export function encodeInstance(
   });
 }
 
-/** False also if Curator would see it differently, as when 0.2.0 stored it without encoding. */
+/** Also false if Curator's view would differ, as for endpoints that 0.2.0 stored unescaped. */
 export function isStored(
   value: unknown,
   registration: Registration,
@@ -114,7 +117,7 @@ function sharedFields(
   };
 }
 
-/** The session that the entry says it was registered in; undefined for Curator's own. */
+/** The lease's session id stored in the entry; undefined for entries written by Curator. */
 export function leaseIn(value: unknown): unknown {
   const { isos } = fieldsOf(value);
   const { lease } = fieldsOf(isos);
@@ -139,7 +142,7 @@ export function decodeInstance(id: string, value: unknown): Instance {
   };
 }
 
-/** As Curator's `buildUriSpec`; without a `uriSpec`, of address and port. */
+/** Like Curator's `buildUriSpec`. Falls back to address and port if there is no `uriSpec`. */
 function endpointIn(fields: JsonObject): string {
   const { name, id, address, port, sslPort = null, uriSpec } = fields;
   const { registrationTimeUTC, serviceType } = fields;
@@ -166,7 +169,7 @@ function endpointIn(fields: JsonObject): string {
 function isEndpoint(text: string): boolean {
   if (text.length > REGISTRY_LIMITS.endpointLengthMax || /[\s\p{C}]/u.test(text)) return false;
   if (!/^[a-z][\w+.-]*:\/\/[^/?#]/i.test(text)) return false;
-  // Once it is optimised, `URL.canParse` of Node 20 rejects hosts such as küche.local.
+  // In Node 20, `URL.canParse` rejects hosts such as küche.local once it is JIT-optimized.
   try {
     return new URL(text).protocol !== '';
   } catch {

@@ -1,7 +1,6 @@
 /**
- * When the leader's last proposals were made, so that an ACK, which names only a zxid, can be
- * timed. The times stand in two rings of numbers: nothing is allocated for a proposal. An ACK for a
- * zxid that has left the rings is not timed.
+ * Timestamps of the leader's recent proposals, used to time ACKs, which carry only a zxid. Two ring
+ * buffers avoid allocating per proposal. An ACK for an evicted zxid is not timed.
  */
 import type { Zxid } from '../core/zxid.ts';
 
@@ -17,14 +16,14 @@ export class AckTimes {
     this.timesMs[at] = timeMs;
   }
 
-  /** When the zxid was proposed; null when that is unknown or forgotten. */
+  /** When the zxid was proposed; null if unknown or evicted. */
   timeOf(zxid: Zxid): number | null {
     const at = placeOf(zxid);
     return zxid > 0 && this.zxids[at] === zxid ? (this.timesMs[at] ?? null) : null;
   }
 }
 
-/** `zxid % REACH`, by its low 32 bits, since REACH divides 2^32: several times as fast. */
+/** `zxid % REACH` on the low 32 bits, which is several times faster. REACH divides 2^32. */
 function placeOf(zxid: Zxid): number {
   return (zxid >>> 0) % REACH;
 }

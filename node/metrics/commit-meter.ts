@@ -1,10 +1,10 @@
 /**
- * Times what a peer does with a batch of commits, transaction by transaction, under the names of
- * ZooKeeper's CommitProcessor and FinalRequestProcessor.
+ * Times each transaction in a batch of commits, under the metric names of ZooKeeper's
+ * CommitProcessor and FinalRequestProcessor.
  */
 import type { MetricsRegistry } from './metrics.ts';
 
-/** In a batch of LARGE commits or more, TOGETHER commits share one reading of the clock. */
+/** In a batch of at least `LARGE` commits, the clock is read once per `TOGETHER` commits. */
 const LARGE = 32;
 const TOGETHER = 8;
 
@@ -13,11 +13,11 @@ export class CommitMeter {
   private readonly nowMs: () => number;
   private total = 0;
   private left = 0;
-  /** When the commits came, when the batch began, and when the clock was read last. */
+  /** When the commits arrived, when the batch started, and when the clock was last read. */
   private cameMs = 0;
   private beganMs = 0;
   private turnMs = 0;
-  /** Commits applied since the clock was read, and how many of them are of this peer's clients. */
+  /** Commits applied since the last clock reading, and how many came from local clients. */
   private unread = 0;
   private locals = 0;
 
@@ -26,7 +26,7 @@ export class CommitMeter {
     this.nowMs = nowMs;
   }
 
-  /** A batch of commits that came at `cameMs` is about to be applied. */
+  /** Call before applying a batch of commits that arrived at `cameMs`. */
   begin(commits: number, cameMs: number): void {
     const { summaries, queues } = this.metrics;
     this.total = commits;
@@ -40,7 +40,7 @@ export class CommitMeter {
     this.metrics.counters.request_commit_queued += commits;
   }
 
-  /** The next commit is applied, and the client that waits for it here has been answered. */
+  /** Call after applying a commit and replying to its local client, if any. */
   applied(isLocal: boolean): void {
     if (isLocal) this.locals += 1;
     this.unread += 1;

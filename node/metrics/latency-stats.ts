@@ -1,4 +1,4 @@
-/** How long requests took, whole milliseconds, as `srvr` and `mntr` report it. */
+/** Request latency in whole milliseconds, as `srvr` and `mntr` report it. */
 export class LatencyStats {
   private count = 0;
   private sum = 0;

@@ -1,4 +1,4 @@
-/** The longest of several times since it was last asked for. */
+/** Tracks the maximum duration since the last `take`. */
 export class Longest {
   private ms = 0;
 

@@ -1,72 +1,71 @@
 /**
- * Entry of the room `metrics`, what a running peer counts. The other rooms add to the counters and
- * summaries here; `mntr` and the port for Prometheus read them when they are asked. The keys are
- * ZooKeeper's names (ServerMetrics.java), so that its dashboards find them.
- *
- * Must never cost a request more than adding to plain numbers, nor influence what a peer does.
+ * Entry point of the `metrics` module. Other modules update these counters and summaries; `mntr`
+ * and the Prometheus endpoint read them on demand. The keys are ZooKeeper's metric names
+ * (ServerMetrics.java), so existing dashboards work.
+ * Must never cost a request more than a few additions, or affect the server's behavior.
  */
 import { Longest } from './longest.ts';
 import { QueueTotals } from './queue-totals.ts';
 import { Summary, SummarySet } from './summary.ts';
 
-/** The bytes that ZooKeeper counts for the Stat of a read. */
+/** The size that ZooKeeper counts for the Stat in a read. */
 const STAT_BYTES = 68;
 
 export class MetricsRegistry {
-  /** For what this board says of itself. */
+  /** Inputs for this board's health report. */
   readonly longest = { pause: new Longest(), flush: new Longest() };
   readonly counters = zeroCounters();
 
-  /** Milliseconds, unless said otherwise. */
+  /** In milliseconds unless noted otherwise. */
   readonly summaries = {
     fsynctime: new Summary(),
-    /** Records that one flush of the journal covered. */
+    /** Records per journal flush. */
     sync_processor_batch_size: new Summary(),
-    /** The time to write and flush these records, and how many records waited at its beginning. */
+    /** Time to write and flush a batch, and the number of records queued when it started. */
     sync_process_time: new Summary(),
     sync_processor_queue_size: new Summary(),
-    /** On a leader: the time to make a transaction, to hand it out, and the requests before it. */
+    /** On the leader: time to prepare a transaction, time to propose it, and the queue length. */
     prep_process_time: new Summary(),
     proposal_process_time: new Summary(),
     prep_processor_queue_size: new Summary(),
-    /** Learners that are being brought up to date when one more begins. */
+    /** Learner synchronizations in progress when a new one starts. */
     inflight_snap_count: new Summary(),
     inflight_diff_count: new Summary(),
-    /** The time to close a connection between peers. */
+    /** Time to close a peer connection. */
     socket_closing_time: new Summary(),
-    /** The reads, writes and commits that waited when a batch of commits began. */
+    /** Reads, writes and commits queued when a batch of commits started. */
     read_commit_proc_req_queued: new Summary(),
     write_commit_proc_req_queued: new Summary(),
     commit_commit_proc_req_queued: new Summary(),
-    /** A batch: its writes, the time it took, the queues of sessions it opened and their reads. */
+    /** Per batch: writes, duration, session queues drained, and reads issued from them. */
     write_commit_proc_issued: new Summary(),
     write_batch_time_in_commit_processor: new Summary(),
     commit_process_time: new Summary(),
     session_queues_drained: new Summary(),
     reads_issued_from_session_queue: new Summary(),
-    /** Reads that need not wait for a write. */
+    /** Reads that did not have to wait for a write. */
     read_commit_proc_issued: new Summary(),
-    /** The queue of a session with a write in it, and how many sessions have one. */
+    /** Length of a session queue that contains a write, and the number of such queues. */
     requests_in_session_queue: new Summary(),
     pending_session_queue_size: new Summary(),
-    /** Reads right behind a write that has been committed. */
+    /** Reads queued directly behind a committed write. */
     reads_after_write_in_session_queue: new Summary(),
     snapshottime: new Summary(),
-    /** The time for all of the start, the snapshot, the transactions after it, and their number. */
+    /** Startup: total time, snapshot load time, replay time, and transactions replayed. */
     dbinittime: new Summary(),
     startup_snap_load_time: new Summary(),
     startup_txns_load_time: new Summary(),
     startup_txns_loaded: new Summary(),
     election_time: new Summary(),
-    /** From the beginning of an election until this peer serves, in all cases and as leader. */
+    /** From the start of an election until this server serves: in any role, and as leader. */
     unavailable_time: new Summary(),
     leader_unavailable_time: new Summary(),
     /** From the end of the election until this learner serves. */
     follower_sync_time: new Summary(),
     observer_sync_time: new Summary(),
-    /** The tokens that the connection throttle lacks, at each handshake that it lets through. */
+    /** The connection throttle's token deficit at each handshake that it admits. */
     connection_token_deficit: new Summary(),
-    /** Watchers that heard of one change. */
+    /** Watchers notified per change. */
     node_created_watch_count: new Summary(),
     node_deleted_watch_count: new Summary(),
     node_changed_watch_count: new Summary(),
@@ -80,48 +79,48 @@ export class MetricsRegistry {
     updatelatency: new Summary(),
     /** From the leader's timestamp of a transaction until it was applied here. */
     propagation_latency: new Summary(),
-    /** The same on the leader: until a quorum had acknowledged it. */
+    /** On the leader: from the same timestamp until a quorum acknowledged it. */
     quorum_ack_latency: new Summary(),
-    /** From the same moment until a learner had the proposal, and its commit. */
+    /** From the same timestamp until a learner received the proposal, and the commit. */
     proposal_latency: new Summary(),
     commit_propagation_latency: new Summary(),
-    /** From the same moment until a voter had the proposal on its medium. */
+    /** From the same timestamp until the proposal was durable on a voter. */
     proposal_ack_creation_latency: new Summary(),
-    /** The wait before a transaction is made, and the time to make one that ends a session. */
+    /** Queue time before a transaction is prepared, and time to prepare a closeSession. */
     prep_processor_queue_time_ms: new Summary(),
     close_session_prep_time: new Summary(),
-    /** From an append until its batch began, and until that was flushed; and the flush alone. */
+    /** From an append until its batch started, and until it was flushed; and the flush time. */
     sync_processor_queue_time_ms: new Summary(),
     sync_processor_queue_and_flush_time_ms: new Summary(),
     sync_processor_queue_flush_time_ms: new Summary(),
-    /** How long a request waited before it began. */
+    /** Time that a request waited before processing started. */
     request_throttle_queue_time_ms: new Summary(),
-    /** From the request until its turn came: for a write, until it was committed. */
+    /** From the request until its execution; for a write, until its commit. */
     read_commitproc_time_ms: new Summary(),
     write_commitproc_time_ms: new Summary(),
-    /** From the commit until its turn in the batch: of this peer's clients, and of others. */
+    /** From the commit until it is applied: for local clients, and for other servers' clients. */
     local_write_committed_time_ms: new Summary(),
     server_write_committed_time_ms: new Summary(),
-    /** The time to answer a read, and to apply a transaction and answer its client. */
+    /** Time to serve a read, and time to apply a transaction and reply. */
     read_final_proc_time_ms: new Summary(),
     write_final_proc_time_ms: new Summary(),
-    /** How much later than asked the event loop came back to a timer. */
+    /** Event-loop delay: how late a timer fired. */
     jvm_pause_time_ms: new Summary(),
   };
 
-  /** By the first segment of the path, in bytes. */
+  /** Bytes, keyed by the first path segment. */
   readonly namespaces = {
     read_per_namespace: new SummarySet(),
     write_per_namespace: new SummarySet(),
   };
 
-  /** By sid, and with percentiles: from a leader's proposal until that peer's ACK was here. */
+  /** Keyed by sid, with percentiles: from the leader's proposal until that peer's ACK arrived. */
   readonly peers = { ack_latency: new SummarySet() };
 
-  /** The requests that wait in the queues of all sessions now; `srst` does not set them back. */
+  /** Requests currently in all session queues. Not reset by `srst`. */
   readonly queues = new QueueTotals();
 
-  /** Written for transactions since the start; `srst` does not set it back. */
+  /** Journal writes for transactions since startup. Not reset by `srst`. */
   readonly journal = { txns: 0, txnBytes: 0, flushes: 0, journalBytes: 0 };
 
   reset(): void {
@@ -132,7 +131,7 @@ export class MetricsRegistry {
     for (const set of Object.values(this.peers)) set.reset();
   }
 
-  /** A read of `path`, which gave so many bytes of data or names. */
+  /** Records a read of `path` that returned `bytes` of data or names. */
   noteRead(path: string, bytes: number): void {
     const namespace = namespaceOf(path);
     if (namespace === null) return;
@@ -154,47 +153,47 @@ function namespaceOf(path: string): string | null {
   return end === -1 ? path.slice(1) : path.slice(1, end);
 }
 
-/** Counters only grow, until `srst` sets all of them back. */
+/** Counters only increase, until `srst` resets them all. */
 function zeroCounters() {
   return {
-    /** Times this peer began to look for a leader. */
+    /** Times that this server started looking for a leader. */
     looking_count: 0,
-    /** Learners brought up to date by a snapshot, and by a part of the history. */
+    /** Learners synchronized by SNAP, and by DIFF or TRUNC. */
     snap_count: 0,
     diff_count: 0,
-    /** Comparisons of digests, as leader, that found a difference. */
+    /** Digest mismatches that this server found as leader. */
     digest_mismatches_count: 0,
-    /** Proposals of this peer as leader. */
+    /** Proposals that this server made as leader. */
     proposal_count: 0,
     commit_count: 0,
-    /** Requests that were to become transactions, and the changes on their way to the tree. */
+    /** Requests submitted for preparation, and changes proposed but not yet applied. */
     prep_processor_request_queued: 0,
     outstanding_changes_queued: 0,
     outstanding_changes_removed: 0,
-    /** Records for the journal, and commits to apply. */
+    /** Records queued for the journal, and commits queued to apply. */
     sync_processor_request_queued: 0,
     request_commit_queued: 0,
     /** Received from the leader; INFORM counts as a commit. */
     learner_proposal_received_count: 0,
     learner_commit_received_count: 0,
-    /** Handshakes of clients, and how many of them resumed a session. */
+    /** Client handshakes, and those that resumed a session. */
     connection_request_count: 0,
     connection_revalidate_count: 0,
-    /** Sessions that learners asked this leader about. */
+    /** Session revalidations that learners requested from this leader. */
     revalidate_count: 0,
-    /** Sessions that this leader let expire. */
+    /** Sessions that this leader expired. */
     stale_sessions_expired: 0,
-    /** Writes whose client had gone when they were done. */
+    /** Writes whose client disconnected before they completed. */
     stale_replies: 0,
-    /** Of the request throttler: waits, requests answered ThrottledOp, and stale ones. */
+    /** Request throttler: waits, ThrottledOp responses, and stale requests. */
     request_throttle_wait_count: 0,
     throttled_ops: 0,
     stale_requests: 0,
     stale_requests_dropped: 0,
-    /** Large requests refused because of largeRequestMaxBytes. */
+    /** Requests rejected because of largeRequestMaxBytes. */
     large_requests_rejected: 0,
     cnxn_closed_without_zk_server_running: 0,
-    /** Replies and watch events, without the lengths in front. */
+    /** Replies and watch events, excluding the length prefix. */
     response_bytes: 0,
     watch_bytes: 0,
   };

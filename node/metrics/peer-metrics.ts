@@ -1,7 +1,7 @@
 /**
- * Counts what the Zab core does: elections and how long they took, synchronisations, what a learner
- * received, and how long after the leader's timestamp. It sees each input before the core does, and
- * each output before it is carried out, and changes nothing.
+ * Metrics for the Zab core: elections, synchronizations, and the count and latency of messages that
+ * a learner receives. Sees each input before the core does and each output before it is executed,
+ * and modifies neither.
  */
 import { type Clock, WallTime } from '../core/clock.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -25,14 +25,14 @@ export class PeerMetrics {
   private readonly commits: CommitMeter;
   private readonly syncs: SyncCount;
   private readonly acks = new AckTimes();
-  /** The learners behind the links of this leader. */
+  /** On the leader: the sid of the learner on each link. */
   private readonly sids = new Map<number, string>();
-  /** The appends on their way to the medium, oldest first. */
+  /** Appends that are not yet durable, oldest first. */
   private readonly appends = new PendingQueue<Append>();
   private role: Role = 'looking';
   private sid = '';
   private isElecting = false;
-  /** Monotonic milliseconds of the present or the last election. */
+  /** Monotonic timestamps of the current or last election. */
   private lookingSinceMs = 0;
   private electedAtMs = 0;
 
@@ -63,13 +63,13 @@ export class PeerMetrics {
       case 'sendSnapshot':
         return this.syncs.begun(output.link, true);
       case 'send':
-        // A TRUNC is the beginning of a part of the history too.
+        // A TRUNC also starts an incremental synchronization.
         if (output.message.type === 'diff' || output.message.type === 'trunc') {
           this.syncs.begun(output.link, false);
         }
         return;
       case 'append':
-        // Transactions of a synchronisation are older than this peer's role.
+        // Skip transactions received during synchronization, which predate the current role.
         if (this.role === 'leading' || this.role === 'following') this.appends.push(output);
         return;
       case 'apply':
@@ -84,7 +84,7 @@ export class PeerMetrics {
     }
   }
 
-  /** After the outputs of a step. */
+  /** Call after the outputs of each step. */
   stepped(state: PeerState, nowMs: number): void {
     if (!this.isElecting || state === PeerState.looking) return;
     this.isElecting = false;
@@ -93,17 +93,17 @@ export class PeerMetrics {
   }
 
   /**
-   * A transaction has been applied, `delayMs` after the leader's timestamp; `isLocal` when it was
-   * the write of a client of this peer, which has its answer now.
+   * A transaction was applied `delayMs` after the leader's timestamp. `isLocal` is true if it came
+   * from a local client, which has now received its reply.
    */
   applied(delayMs: number, isLeader: boolean, isLocal: boolean): void {
-    // The clocks of two boards differ, so the delay may be negative.
+    // Clock skew between boards can make the delay negative.
     const propagationMs = Math.max(0, delayMs);
     const { counters, detailed } = this.metrics;
     detailed.propagation_latency.note(propagationMs);
     this.commits.applied(isLocal);
     if (!isLeader) {
-      // A learner applies a transaction in the step that brings its commit.
+      // A learner applies a transaction in the same step that receives its commit.
       detailed.commit_propagation_latency.note(propagationMs);
       return;
     }
@@ -183,7 +183,7 @@ export class PeerMetrics {
   }
 }
 
-/** How long ago the leader put its time on the transaction, as far as the clocks agree. */
+/** Records the time since the leader's timestamp, subject to clock skew. */
 function noteSince(txn: Uint8Array, wallMs: number, summary: Summary): void {
   const timeMs = txnTimeMs(txn);
   if (timeMs !== null) summary.note(Math.max(0, wallMs - timeMs));

@@ -1,11 +1,11 @@
-/** The requests in the queues of all sessions, as ZooKeeper's CommitProcessor counts them. */
+/** Totals over all session queues, as ZooKeeper's CommitProcessor counts them. */
 export class QueueTotals {
-  /** Writes and syncs that wait for their commit, and reads that wait behind them. */
+  /** Writes and syncs waiting for their commit, and reads queued behind them. */
   writes = 0;
   reads = 0;
-  /** Sessions with a waiting request. */
+  /** Sessions with a queued request. */
   sessions = 0;
-  /** Queues that a commit has opened, and the reads that came out, since the last batch ended. */
+  /** Queues drained by a commit, and the reads released, since the last batch ended. */
   drained = 0;
   drainedReads = 0;
 }

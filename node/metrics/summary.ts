@@ -1,15 +1,17 @@
 /**
- * Numbers about many values: how many, their sum, the least and the most, and quantiles of the
- * recent ones. Noting a value adds to a handful of plain numbers; nothing is allocated for it.
+ * Summary statistics: count, sum, minimum, maximum, and quantiles of recent values. Recording a
+ * value updates a few numbers and does not allocate.
  */
 import { LIMITS } from '../core/limits.ts';
 
-/** Values below this have a bucket each; above, an octave has STEPS buckets (6 % wide or less). */
+/**
+ * Values below EXACT get a bucket each. Above it, each octave has STEPS buckets (6% wide or less).
+ */
 const EXACT = 32;
 const STEPS = 16;
 const BUCKETS = EXACT + (31 - 5) * STEPS;
 const VALUE_MAX = 2 ** 31 - 1;
-/** Quantiles cover the last RECENT_MAX values or more: at twice that, every bucket is halved. */
+/** Quantiles cover at least the last RECENT_MAX values. At twice that, all buckets are halved. */
 const RECENT_MAX = 16_384;
 
 export class Summary {
@@ -17,11 +19,11 @@ export class Summary {
   sum = 0;
   max = 0;
   private least = Number.POSITIVE_INFINITY;
-  /** Made at the first value, because many summaries never get any. */
+  /** Allocated lazily, because many summaries never receive a value. */
   private buckets: Uint32Array | null = null;
   private recent = 0;
 
-  /** `value`: 0 or more, so many times. Fractions count in the sum, not in the quantiles. */
+  /** Records a non-negative `value`, `times` times. Quantiles ignore the fractional part. */
   note(value: number, times = 1): void {
     this.count += times;
     this.sum += value * times;
@@ -34,7 +36,7 @@ export class Summary {
     if (this.recent >= 2 * RECENT_MAX) this.halve(this.buckets);
   }
 
-  /** 0 before the first value, like the other numbers, as in ZooKeeper. */
+  /** 0 before the first value, as in ZooKeeper. */
   get min(): number {
     return this.count === 0 ? 0 : this.least;
   }
@@ -43,7 +45,7 @@ export class Summary {
     return this.count === 0 ? 0 : this.sum / this.count;
   }
 
-  /** The recent value that the part `q` of them (above 0, at most 1) does not exceed. */
+  /** The `q` quantile of the recent values, for 0 < q <= 1. */
   quantile(q: number): number {
     if (this.buckets === null || this.recent === 0) return 0;
     let left = Math.max(1, Math.ceil(q * this.recent));
@@ -72,7 +74,7 @@ export class Summary {
   }
 }
 
-/** A summary for each of a number of keys; past the limit the rest share one, `_others`. */
+/** One summary per key. Keys beyond the limit share `_others`. */
 export class SummarySet {
   readonly byKey = new Map<string, Summary>();
 
@@ -93,7 +95,7 @@ export class SummarySet {
   }
 }
 
-/** The last, the least and the largest of some sizes in bytes; -1 before the first. */
+/** The last, minimum and maximum size in bytes; -1 before the first sample. */
 export class SizeStats {
   last = -1;
   min = -1;
@@ -119,7 +121,7 @@ function bucketOf(value: number): number {
   return EXACT + (octave - 5) * STEPS + ((whole >>> (octave - 4)) & (STEPS - 1));
 }
 
-/** The middle of the values that share a bucket. */
+/** The midpoint of a bucket. */
 function middleOf(index: number): number {
   if (index < EXACT) return index;
   const shift = 1 + Math.floor((index - EXACT) / STEPS);

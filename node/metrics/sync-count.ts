@@ -1,6 +1,6 @@
 /**
- * The learners that a leader is bringing up to date, from the first packet of it until they
- * acknowledge NEWLEADER, as ZooKeeper counts them.
+ * Counts learner synchronizations in progress as ZooKeeper does: from the first packet until the
+ * learner acknowledges NEWLEADER.
  */
 import type { MetricsRegistry } from './metrics.ts';
 
@@ -26,7 +26,7 @@ export class SyncCount {
     }
   }
 
-  /** The learner of this link is up to date, or gone. */
+  /** The learner on this link has finished synchronizing or has disconnected. */
   over(link: number): void {
     if (this.isSnapshot.size > 0) this.isSnapshot.delete(link);
   }

@@ -1,8 +1,8 @@
 /**
- * How each board is, retained at the broker. Every peer speaks for its own board. The leader speaks
- * for a board that is silent. An Apache server never says how it is, so the leader clears that
- * word when the server is back. A peer that hears somebody else speak for its board says again how
- * it is, so the last word on a board that works is its own.
+ * Publishes each board's health as a retained message. Every server publishes its own board, and
+ * the leader publishes for offline boards. An Apache ZooKeeper server never reports its health, so
+ * the leader clears its message when it returns. If another server publishes on a server's board
+ * topic, that server republishes, so a running board always overwrites reports by others.
  */
 import type { BoardView, EnsembleView } from '../core/boards/board-report.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
@@ -10,15 +10,15 @@ import { encodeBoard, isOwnBoardWord } from './envelope.ts';
 import type { Outbox } from './outbox.ts';
 import { peerBoardTopic } from './topics.ts';
 
-/** For so long a board may be missing before the leader says so: after an election all are. */
+/** Grace period before the leader reports a board offline. All appear offline after an election. */
 const PATIENCE_MS = 3000;
-/** A smaller change of temperature is sensor noise. */
+/** Smaller temperature changes are sensor noise. */
 const NOTABLE_CELSIUS = 2;
 
-/** What this peer has to say of a board. */
+/** A status message for one board. */
 interface Word {
   readonly payload: string;
-  /** The same as long as nothing has happened that people want to hear of. */
+  /** Changes only when there is something worth republishing. */
   readonly gist: string;
   readonly delayMs: number;
 }
@@ -30,7 +30,7 @@ export class BoardTopics {
   private readonly clock: Clock;
   private maySpeak = false;
   private view: EnsembleView | null = null;
-  /** By sid: what is to be said, since when, and whether it has been said on this connection. */
+  /** By sid: the current status, when it began, and whether it was sent on this connection. */
   private readonly words = new Map<number, { gist: string; sinceMs: number; isSaid: boolean }>();
   private notedCelsius: number | null = null;
   private cancel: Cancel | null = null;
@@ -42,7 +42,7 @@ export class BoardTopics {
     this.clock = clock;
   }
 
-  /** Where others may speak for this board. */
+  /** This board's topic, on which the leader may also publish. */
   get ownTopic(): string {
     return peerBoardTopic(this.base, this.sid);
   }
@@ -54,7 +54,7 @@ export class BoardTopics {
     else this.speak();
   }
 
-  /** The link is up, and the topic is this ensemble's. */
+  /** Call when the link is up and this ensemble owns the topic. */
   resume(): void {
     this.maySpeak = true;
     if (this.view === null) return;
@@ -62,13 +62,13 @@ export class BoardTopics {
     this.repeat();
   }
 
-  /** The broker may have lost what was published. */
+  /** Republishes everything, in case the broker lost it. */
   repeat(): void {
     for (const word of this.words.values()) word.isSaid = false;
     this.speak();
   }
 
-  /** Something was published on `ownTopic`. */
+  /** Handles a message on `ownTopic`. */
   heard(payload: Uint8Array): void {
     const own = this.words.get(this.sid);
     if (own === undefined || isOwnBoardWord(payload)) return;
@@ -95,7 +95,7 @@ export class BoardTopics {
     this.cancel = this.clock.after(Math.max(0, dueMs - nowMs), () => this.speak());
   }
 
-  /** Null: the board speaks for itself, or another peer for it. */
+  /** Null if this server is not responsible for publishing the board's status. */
   private wordOn(board: BoardView, { leaderSid }: EnsembleView): Word | null {
     const { sid, role, health, reason } = board;
     const isOwn = sid === this.sid;
@@ -109,11 +109,11 @@ export class BoardTopics {
       const delayMs = health === 'failed' ? 0 : PATIENCE_MS;
       return { payload: encodeBoard(board, this.sid), gist, delayMs };
     }
-    // An empty payload clears what a leader has said.
+    // An empty payload clears the message that a leader published.
     return health === null ? { payload: '', gist, delayMs: PATIENCE_MS } : null;
   }
 
-  /** Changes when the retained figures of this server's own board have gone stale. */
+  /** Changes when the retained readings of this server's own board are stale. */
   private figuresOf({ celsius, card, rejoinsAtMs }: BoardView): string {
     const change = Math.abs((celsius ?? Infinity) - (this.notedCelsius ?? -Infinity));
     if (change >= NOTABLE_CELSIUS) this.notedCelsius = celsius;
@@ -125,7 +125,7 @@ export class BoardTopics {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Publishes a word that is new and has been true for long enough. Returns when that will be. */
+  /** Publishes a new status once its delay has passed. Returns when it is due, or Infinity. */
   private say(sid: number, { payload, gist, delayMs }: Word, nowMs: number): number {
     const before = this.words.get(sid);
     const word = before?.gist === gist ? before : { gist, sinceMs: nowMs, isSaid: false };

@@ -1,6 +1,6 @@
 /**
- * Works out the state and lag of the bridge. A follower judges its leader by the cursor at the
- * broker, so it also notices a leader that has no bridge or cannot reach the broker.
+ * Computes the state and lag of the bridge. A follower monitors its leader through the cursor at
+ * the broker, so it also detects a leader that has no bridge or cannot reach the broker.
  */
 import type { BridgeReport } from '../core/bridge-report.ts';
 import type { Clock } from '../core/clock.ts';
@@ -14,8 +14,8 @@ import type { Ownership } from './topic-owner.ts';
 const FOREIGN = 'the topic belongs to another ensemble; see picket mqtt status';
 const NO_LEADER = 'this server has no leader';
 const LEADER_SILENT =
-  'the leader does not publish: it is an Apache ZooKeeper server, has other picket.mqtt keys, ' +
-  'or cannot reach the broker';
+  'the leader is not publishing: it is an Apache ZooKeeper server, has different picket.mqtt ' +
+  'settings, or cannot reach the broker';
 const LEADER_LEAKS =
   'the leader publishes data that ACLs protect: it runs a version before 0.3.0, or has ' +
   'picket.mqtt.publish=all';
@@ -36,11 +36,11 @@ export class BridgeHealth {
   private readonly appliesAcls: boolean;
   private role: PeerRole = 'looking';
   private epoch = 0;
-  /** Why the last connection failed. It stands until a new one has read the cursor. */
+  /** Why the last connection failed. Cleared once a new connection has read the cursor. */
   private failure = '';
-  /** Of the last cursor heard, also on an earlier connection. */
+  /** The zxid of the last cursor received, on any connection. */
   private cursorZxid: Zxid = 0;
-  /** When the wait for the leader's first cursor began, and that for its next one. */
+  /** When the waits for the leader's first cursor and for its next cursor started. */
   private claimDueSinceMs = 0;
   private progressDueSinceMs = 0;
 
@@ -61,7 +61,7 @@ export class BridgeHealth {
     this.claimDueSinceMs = this.clock.monotonicMs();
   }
 
-  /** The connection has got as far as reading the cursor, or finding none. */
+  /** Call once the connection has read the cursor or found none. */
   working(): void {
     this.failure = '';
   }
@@ -77,7 +77,7 @@ export class BridgeHealth {
     else this.cursorZxid = cursor.zxid;
   }
 
-  /** Call it before a change goes into the ring. */
+  /** Call before pushing a change to the ring. */
   changing(): void {
     const newest = this.ring.at(this.ring.end - 1)?.zxid ?? 0;
     if (newest <= this.cursorZxid) this.progressDueSinceMs = this.clock.monotonicMs();
@@ -114,7 +114,7 @@ export class BridgeHealth {
       return [isResyncing ? 'resyncing' : 'publishing', problem];
     }
     if (this.role === 'looking') return ['paused', NO_LEADER];
-    // The leader waits for the id of its ensemble.
+    // The leader is waiting for the ensemble id.
     if (this.role === 'leading') return ['connecting', ''];
     const nowMs = this.clock.monotonicMs();
     const { claimWaitMs, ackTimeoutMs } = this.limits;

@@ -1,15 +1,13 @@
 /**
- * Entry of the room `mqtt`, the bridge. Committed changes come in (`observe`); the peer that leads
- * publishes them to the broker, at least once and in zxid order. The bridge hears the commit
- * stream, not watches, so it misses no change; every peer remembers the last changes, so that a new
- * leader resumes where the broker's cursor stands. After an outage of the broker that lasted longer
- * than the ring of changes reaches back, the whole tree is published afresh.
- *
- * Must never hold up or end a peer because of the broker: all calls return at once, do not throw
- * because of it, and keep a bounded number of changes. Must never publish under a topic that
- * belongs to another ensemble, nor data that an ACL protects unless it is configured to.
- *
- * Call `observe` for all changes of a transaction in one turn of the event loop.
+ * Entry point of the `mqtt` module. The bridge receives committed changes through `observe`, and
+ * the leader publishes them at least once, in zxid order. It uses the commit stream instead of
+ * watches, so it misses no change. Every server keeps recent changes in a ring buffer, so a new
+ * leader can resume from the cursor at the broker. If a broker outage outlasts the ring, the whole
+ * tree is republished.
+ * Must never block or crash the server because of the broker: all calls return immediately, do not
+ * throw on broker errors, and keep a bounded number of changes. Must never publish under a topic
+ * that another ensemble owns, or publish ACL-protected data unless configured to.
+ * Call `observe` for all changes of a transaction in the same event-loop iteration.
  */
 
 import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
@@ -49,30 +47,29 @@ export interface MqttBridgeOptions {
   readonly base?: string | undefined;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** Tried where the broker refuses `password`. */
+  /** Tried if the broker rejects `password`. */
   readonly verbatimPassword?: string | undefined;
-  /** Also the data of znodes that `world:anyone` may not read. */
+  /** Also publish the data of znodes that `world:anyone` may not read. */
   readonly publishesAll?: boolean;
   readonly sid: number;
   readonly log: Log;
   readonly source: TreeSource;
   readonly limits?: Partial<BridgeLimits> | undefined;
-  /** The system's unless given, as the link: the simulator has its own. */
+  /** The simulator overrides `clock` and `newLink`. */
   readonly clock?: Clock;
   readonly newLink?: (events: LinkEvents) => BrokerLink;
 }
 
-/** What it does at this moment. */
 export interface BridgeStatus {
   readonly isConnected: boolean;
   readonly ownership: Ownership;
   readonly isPublishing: boolean;
-  /** Everything up to here has been acknowledged; 0 while this peer has published nothing. */
+  /** The broker has acknowledged everything up to here; 0 if nothing was published yet. */
   readonly publishedTo: Zxid;
   readonly ringCount: number;
   readonly ringBytes: number;
   readonly resyncs: number;
-  /** Messages shortened or given up because the broker has closed connections on them. */
+  /** Messages shortened or dropped because they made the broker disconnect. */
   readonly refused: number;
 }
 
@@ -94,16 +91,16 @@ export class MqttBridge {
   private readonly boardTopics: BoardTopics;
   private readonly health: BridgeHealth;
   private readonly appliesAcls: boolean;
-  /** Its own goodbye is the last word. */
+  /** Nothing may be published after the final `offline` message. */
   private hasStopped = false;
   private role: PeerRole = 'looking';
   private leadership: Leadership | undefined;
   private publisher: Publisher | undefined;
-  /** The publisher of the last leadership: its packets may arrive after those of its successor. */
+  /** The previous leadership's publisher, whose packets may arrive after the new leader's. */
   private former: Publisher | undefined;
   private publishedTo: Zxid = 0;
   private resyncs = 0;
-  /** What was known of the topic when client id and last will were chosen. */
+  /** The topic ownership that the client id and last will were chosen for. */
   private connectsAs: Ownership = 'own';
 
   /** Throws an Error that names the configuration key and the remedy. */
@@ -149,20 +146,20 @@ export class MqttBridge {
     this.boardTopics = new BoardTopics(base, sid, this.outbox, clock);
   }
 
-  /** Begins to connect, in the background. */
+  /** Starts connecting in the background. */
   start(): void {
     const other = enclosingBase(this.base);
     if (other !== undefined) {
       this.log.warn(
-        'MQTT bridge: picket.mqtt.topic has a level "state". If an ensemble uses the topic above ' +
-          'it, znodes of both can meet in one topic',
+        'MQTT bridge: picket.mqtt.topic contains the level "state". If another ensemble uses ' +
+          'the parent topic, their znode topics can collide',
         { topic: this.base, above: other },
       );
     }
     this.link.start();
   }
 
-  /** A change was committed and applied to this peer's tree; in zxid order, on every peer. */
+  /** Called on every server, in zxid order, after a committed change is applied. */
   observe(change: CommittedChange): void {
     if (change.path === ENSEMBLE_ID_PATH) this.clock.afterTurn(() => this.idMayHaveChanged());
     if (!isPublishedPath(change.path) || (change.kind === 'acl' && !this.appliesAcls)) return;
@@ -173,15 +170,15 @@ export class MqttBridge {
   }
 
   /**
-   * The tree stands at `zxid` without the changes before it having been observed: after the
-   * recovery at start, and after a snapshot from the leader.
+   * The tree jumped to `zxid` without its changes being observed: after recovery at startup, or
+   * after a snapshot from the leader.
    */
   restart(zxid: Zxid): void {
     this.ring.reset(zxid);
     this.idMayHaveChanged();
   }
 
-  /** This peer leads `epoch` from now on; `zxid` is the last transaction in its tree. */
+  /** This server now leads `epoch`. `zxid` is the last transaction in its tree. */
   lead(epoch: number, zxid: Zxid): void {
     this.unlead();
     if (this.ring.coveredAfter === undefined) this.ring.reset(zxid);
@@ -197,7 +194,7 @@ export class MqttBridge {
     this.publisher = undefined;
   }
 
-  /** What this peer does, for its retained status topic, and the epoch of its leader. */
+  /** Sets the role for the retained status topic, and the current leader's epoch. */
   setRole(role: PeerRole, epoch = 0): void {
     this.health.entered(role, epoch);
     if (role === this.role) return;
@@ -205,7 +202,7 @@ export class MqttBridge {
     this.publishRole();
   }
 
-  /** Something has changed in what this peer knows of the boards. */
+  /** Call when this server's view of the boards changes. */
   boards(view: EnsembleView): void {
     this.boardTopics.show(view);
   }
@@ -228,7 +225,7 @@ export class MqttBridge {
     return this.health.report(this.status(), this.owner.cursor, this.publisher);
   }
 
-  /** Says `offline` with a reason and disconnects, within a few seconds at most. */
+  /** Publishes `offline` with a reason and disconnects. Takes at most a few seconds. */
   async stop(reason = 'stopped'): Promise<void> {
     const last = this.mayPublish ? this.offline(reason) : undefined;
     this.hasStopped = true;
@@ -255,7 +252,7 @@ export class MqttBridge {
     this.health.working();
     if (ownership !== this.connectsAs) this.reconnectAs(ownership);
     else if (this.mayPublish) {
-      // Hears its own state, because the last will of an earlier connection may still overwrite it.
+      // Watch this topic, because the last will of an earlier connection can still overwrite it.
       this.outbox.subscribe(this.stateTopic, 1);
       this.publishRole();
       this.boardTopics.resume();
@@ -263,7 +260,7 @@ export class MqttBridge {
     }
   }
 
-  /** Under a foreign topic, the usual client id and the last will's topic are another peer's. */
+  /** Under a foreign topic, the default client id and last will topic belong to another server. */
   private reconnectAs(ownership: Ownership): void {
     this.connectsAs = ownership;
     this.outbox.clear();
@@ -290,7 +287,7 @@ export class MqttBridge {
     if (isExplained) this.link.reconnect();
   }
 
-  /** The broker may admit only the usual client id, or be restarting with other limits. */
+  /** The broker may accept only the default client id, or be restarting with different limits. */
   private unreachable(reason: string): void {
     this.health.failed(reason);
     this.chooseClientId();
@@ -352,7 +349,7 @@ export class MqttBridge {
     this.publisher.start();
   }
 
-  /** The change as the ring may keep it: not too long, and not pinning a larger buffer. */
+  /** Prepares a change for the ring: drops oversized data and avoids pinning a larger buffer. */
   private kept(change: CommittedChange): CommittedChange {
     const { data } = change;
     if (data === null) return change;
@@ -363,9 +360,7 @@ export class MqttBridge {
   }
 }
 
-/**
- * The configuration has been checked already; this guards other callers, and never echoes a secret.
- */
+/** Guards callers that bypass configuration validation. Never echoes the URL's secrets. */
 function checkUrl(text: string): void {
   if (isBrokerUrl(text)) return;
   throw new Error(

@@ -1,23 +1,23 @@
 /**
- * A connection to a broker as the bridge sees it: it comes up and goes down by itself, and packets
- * in flight when it goes down are forgotten. `link.ts` implements it.
+ * The bridge's connection to a broker. It reconnects automatically, and discards in-flight packets
+ * on disconnect. Implemented by `link.ts`.
  */
 export interface BrokerLink {
   readonly isUp: boolean;
-  /** True when one more PUBLISH fits into the window. */
+  /** True if another PUBLISH fits in the in-flight window. */
   readonly hasRoom: boolean;
-  /** Begins to connect, and goes on until `stop`. */
+  /** Connects, and keeps reconnecting until `stop`. */
   start(): void;
-  /** QoS 1. `onAck` runs at the PUBACK, and never once the connection is gone. */
+  /** Publishes with QoS 1. `onAck` runs on PUBACK, and never after a disconnect. */
   publish(topic: string, payload: string, isRetained: boolean, onAck: () => void): void;
-  /** `onDone` runs when the broker has answered, whatever it says. */
+  /** `onDone` runs when the broker responds, even with a refusal. */
   subscribe(filter: string, qos: 0 | 1, onDone?: () => void): void;
   unsubscribe(filter: string, onDone?: () => void): void;
-  /** Gives the present connection up; another attempt follows. */
+  /** Drops the current connection and retries after the backoff. */
   drop(why: string): void;
-  /** Connects anew without the backoff. A connection that is up ends without its last will. */
+  /** Reconnects without backoff. An open connection is closed without triggering its last will. */
   reconnect(): void;
-  /** Says goodbye after a last retained message, if there is one. */
+  /** Publishes the retained message `last`, if given, then disconnects cleanly. */
   stop(last?: Retained): Promise<void>;
 }
 
@@ -28,20 +28,20 @@ export interface Retained {
 
 export interface Loss {
   readonly reason: string;
-  /** The broker has stopped answering, and has not closed the connection. */
+  /** The broker stopped responding without closing the connection. */
   readonly isSilence: boolean;
 }
 
 export interface LinkEvents {
   readonly onUp: () => void;
-  /** Without a `loss`, the connection was closed on request. */
+  /** `loss` is undefined if the connection was closed on request. */
   readonly onDown: (loss?: Loss) => void;
-  /** An attempt to connect has failed. */
+  /** A connection attempt failed. */
   readonly onUnreachable: (reason: string) => void;
   readonly onMessage: (topic: string, payload: Uint8Array, isRetained: boolean) => void;
 }
 
-/** A protocol of MQTT and a host, without credentials. */
+/** True for a URL with an MQTT scheme, a host and no credentials. */
 export function isBrokerUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname, username, password } = new URL(text);

@@ -1,14 +1,14 @@
 /**
- * The last committed changes, on every peer, so that a new leader can go on where the old one
- * stopped publishing, and so that a broker may be away for a while. Bounded by count and by bytes:
- * the oldest transactions fall out, and `coveredAfter` says after which zxid every change is here.
+ * A ring buffer of recent committed changes. Every server keeps one, so that a new leader can
+ * resume publishing and broker outages can be bridged. It is bounded by count and bytes, and evicts
+ * the oldest transactions. It contains every change after `coveredAfter`.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { CommittedChange } from './committed-change.ts';
 
-/** What an entry costs besides its data and its path, roughly. */
+/** Approximate overhead per entry, excluding its data and path. */
 const ENTRY_BYTES = 256;
-/** A transaction that closes a session always lists its ephemerals if their paths are this short. */
+/** A closeSession transaction always lists its ephemerals if their paths total at most this. */
 const LISTED_CHARS_MAX = 4096;
 
 export type Place = Pick<CommittedChange, 'path' | 'zxid' | 'index'>;
@@ -17,7 +17,7 @@ export class ChangeRing {
   private readonly countMax: number;
   private readonly bytesMax: number;
   private readonly slots: (CommittedChange | undefined)[];
-  /** By path, the newest change here that left its znode private. */
+  /** By path, the newest change in the ring that left its znode private. */
   private readonly lastPrivate = new Map<string, CommittedChange>();
   private firstSeq = 0;
   private endSeq = 0;
@@ -31,7 +31,7 @@ export class ChangeRing {
     this.slots = new Array<CommittedChange | undefined>(countMax);
   }
 
-  /** The sequence number of the oldest change kept; they ascend for the life of the ring. */
+  /** The sequence number of the oldest change. Sequence numbers never reset. */
   get first(): number {
     return this.firstSeq;
   }
@@ -45,22 +45,22 @@ export class ChangeRing {
     return this.bytes;
   }
 
-  /** Every change above this zxid is here; undefined before anything is known. */
+  /** The ring contains every change after this zxid. Undefined before the first push or reset. */
   get coveredAfter(): Zxid | undefined {
     return this.covered;
   }
 
-  /** Half of what is kept is newer; undefined when nothing is kept. */
+  /** The zxid of the middle entry; undefined if the ring is empty. */
   get middleZxid(): Zxid | undefined {
     return this.at(Math.floor((this.firstSeq + this.endSeq) / 2))?.zxid;
   }
 
-  /** The newest zxid that the ring knows the tree to have reached. */
+  /** The newest zxid that the tree is known to have reached. */
   get lastZxid(): Zxid | undefined {
     return this.last;
   }
 
-  /** The tree has come to `zxid` without the changes being pushed here: forgets all changes. */
+  /** Clears the ring, because the tree reached `zxid` without its changes being pushed. */
   reset(zxid: Zxid): void {
     while (this.firstSeq < this.endSeq) this.dropFirst();
     this.covered = zxid;
@@ -68,8 +68,8 @@ export class ChangeRing {
   }
 
   /**
-   * Appends. A change that is not above `coveredAfter` is ignored: it is in the tree, or belongs to
-   * a transaction too big for the ring. A change below the newest one empties the ring first.
+   * Appends a change. A change at or before `coveredAfter` is ignored: it is already in the tree,
+   * or belongs to a transaction too large for the ring. An out-of-order change clears the ring.
    */
   push(change: CommittedChange): void {
     if (this.covered === undefined) this.reset(change.zxid - 1);
@@ -93,7 +93,7 @@ export class ChangeRing {
     return seq >= this.firstSeq && seq < this.endSeq ? this.slots[seq % this.countMax] : undefined;
   }
 
-  /** The sequence number of the first change above `zxid`; `end` when there is none. */
+  /** The sequence number of the first change after `zxid`; `end` if there is none. */
   seqAfter(zxid: Zxid): number {
     let low = this.firstSeq;
     let high = this.endSeq;
@@ -106,8 +106,8 @@ export class ChangeRing {
   }
 
   /**
-   * Whether the path has been private at any time since `change`, which the ring must cover. The
-   * tree cannot tell, because the znode may have been deleted after its ACL was closed.
+   * Whether the path was private at any time since `change`, which the ring must cover. The tree is
+   * not enough, because the znode may have been deleted after its ACL was restricted.
    */
   wasPrivateSince(change: Place): boolean {
     const last = this.lastPrivate.get(change.path);
@@ -115,9 +115,9 @@ export class ChangeRing {
   }
 
   /**
-   * Gives the complete transaction that starts at `seq` the same order on every server. When a
-   * session with many ephemerals ends, each server deletes them in an order of its own, and a
-   * subscriber that compares indexes would lose events at a change of leader.
+   * Sorts the complete transaction that starts at `seq` into the same order on every server. When a
+   * session with many ephemerals closes, each server deletes them in a different order, and a
+   * subscriber that deduplicates by index would lose events after a leader change.
    */
   orderTransaction(seq: number): void {
     const changes: CommittedChange[] = [];
@@ -135,7 +135,7 @@ export class ChangeRing {
     }
   }
 
-  /** Drops all of it, because a successor resumes after whole transactions only. */
+  /** Evicts a whole transaction, because a new leader resumes only at transaction boundaries. */
   private dropFirstTransaction(): void {
     const zxid = this.at(this.firstSeq)?.zxid;
     while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid) this.dropFirst();

@@ -1,7 +1,7 @@
 /**
- * The MQTT client id of a peer: topic and sid, which a broker's ACL may rely on. A broker closes a
- * connection when another arrives with the same id, and MQTT 3.1.1 gives no reason. So the id gets
- * a random suffix when connections keep being closed although the broker accepts each new one.
+ * A server's MQTT client id. It is built from the topic and sid, which broker ACLs may rely on. A
+ * broker closes a connection when another client uses the same id, and MQTT 3.1.1 gives no reason.
+ * So if the broker repeatedly accepts and then closes connections, the id gets a random suffix.
  */
 import { randomBytes } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
@@ -39,18 +39,21 @@ export class ClientId {
     this.losses = 0;
   }
 
-  /** A connection has ended; `isExplained` when another client is not the likely cause. */
+  /** Call on disconnect. `isExplained` is true if an id conflict is not the likely cause. */
   lost(isExplained: boolean): void {
     const nowMs = this.timers.nowMs();
-    // Another peer with this id would have been back sooner.
+    // A competing client with this id would have reconnected sooner.
     if (nowMs - this.lostAtMs > 2 * this.limits.backoffMaxMs) this.losses = 0;
     this.lostAtMs = nowMs;
     this.losses = isExplained ? 0 : this.losses + 1;
     if (this.losses < LOSSES_MAX || this.suffix !== '') return;
     this.makeUnique();
-    this.log.warn('MQTT bridge: another client seems to use the client id; it is changed', {
-      from: this.usual,
-      to: this.text,
-    });
+    this.log.warn(
+      'MQTT bridge: another client seems to use this client id; switching to a new one',
+      {
+        from: this.usual,
+        to: this.text,
+      },
+    );
   }
 }

@@ -1,7 +1,6 @@
 /**
- * One change that the ensemble has committed, as the bridge hears it from the apply path. A
- * transaction yields one for each znode it touches (a multi, or the end of a session with
- * ephemerals, yields several); a transaction that touches no znode yields none.
+ * A committed change, as the apply path reports it to the bridge. A transaction yields one change
+ * per znode that it touches: none, one, or several for a multi or a session with ephemerals.
  */
 import type { SessionId } from '../core/session-id.ts';
 import type { Stat } from '../core/tree/stat.ts';
@@ -18,9 +17,9 @@ export interface CommittedChange {
   readonly data: Uint8Array | null;
   /** The Stat after the change; null when deleted. */
   readonly stat: Stat | null;
-  /** The leader's wall clock in the transaction header, milliseconds since 1970. */
+  /** The leader's timestamp from the transaction header, in Unix milliseconds. */
   readonly timeMs: number;
-  /** The session that asked for it. */
+  /** The session that requested the change. */
   readonly session: SessionId;
   /** After the change, `world:anyone` has no READ permission on the znode. */
   readonly isPrivate?: boolean;
@@ -28,7 +27,7 @@ export interface CommittedChange {
   readonly isOwnEphemeral?: boolean;
 }
 
-/** A znode as it stands now. */
+/** The current state of a znode. */
 export interface ZnodeState {
   readonly path: string;
   readonly data: Uint8Array | null;
@@ -38,20 +37,20 @@ export interface ZnodeState {
 }
 
 /**
- * The committed tree, read when retained state must be published afresh. `nodes` is pulled a few
- * znodes at a time while the tree goes on changing: it must yield every znode that exists during
- * the whole walk, each as it stands when yielded, and must not fail because of a change.
+ * The committed tree, read during a resync. `nodes` is consumed a few znodes at a time while the
+ * tree changes. It must yield every znode that exists for the whole walk, each in its current
+ * state, and must tolerate concurrent changes.
  */
 export interface TreeSource {
   nodes(): Iterable<ZnodeState>;
   has(path: string): boolean;
-  /** How many znodes are published, at most. */
+  /** An upper bound on the number of published znodes. */
   count(): number;
-  /** Undefined until a leader has given the ensemble an id. */
+  /** Undefined until a leader has assigned the ensemble an id. */
   ensembleId(): string | undefined;
 }
 
-/** /zookeeper holds the service's own znodes (config, quota); they are not published. */
+/** The internal znodes under /zookeeper (config, quota) are not published. */
 export function isPublishedPath(path: string): boolean {
   return path !== '/zookeeper' && !path.startsWith('/zookeeper/');
 }

@@ -1,4 +1,4 @@
-/** A short connection to a broker, with which a command reads or changes who has a topic. */
+/** A short-lived broker connection that CLI commands use to read or change the topic's owner. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MqttConfig } from '../config/peer-config.ts';
@@ -14,13 +14,13 @@ const RESYNC_ATTEMPTS = 5;
 const RESYNC_WAIT_MS = 30_000;
 const NO_LOG: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
-/** Names the broker and the remedy. */
+/** The message names the broker and the remedy. */
 export class BrokerError extends Error {
   override readonly name = 'BrokerError';
 }
 
 export class CursorClient {
-  /** The last cursor heard. */
+  /** The last cursor received. */
   cursor: Cursor | undefined;
   private readonly url: string;
   private readonly topic: string;
@@ -29,13 +29,13 @@ export class CursorClient {
   private isSubscribed = false;
   private failure: string | undefined;
 
-  /** Resolves when the retained cursor has been read. Rejects with a BrokerError, as all here. */
+  /** Resolves once the retained cursor is read. All methods reject with a BrokerError. */
   static async open(config: MqttConfig, password: string | undefined): Promise<CursorClient> {
     const client = new CursorClient(config, password);
     try {
       client.link.start();
       if (!(await client.until(() => client.isSubscribed, BRIDGE_LIMITS.connectTimeoutMs))) {
-        throw client.error('no answer');
+        throw client.error('no response');
       }
       await client.until(() => client.cursor !== undefined, BRIDGE_LIMITS.cursorWaitMs);
       return client;
@@ -73,7 +73,7 @@ export class CursorClient {
     });
   }
 
-  /** Repeats it where a cursor of the former owner was still on its way. */
+  /** Retries if an in-flight cursor of the previous owner overwrites the new one. */
   async giveTo(ensemble: string): Promise<void> {
     const { cursorWaitMs } = BRIDGE_LIMITS;
     const isGiven = (): boolean => this.cursor?.ensemble === ensemble;
@@ -83,14 +83,14 @@ export class CursorClient {
       if (!(await this.until(() => !isGiven(), cursorWaitMs))) return;
     }
     throw new BrokerError(
-      `${this.topic} at ${this.url} does not keep the new owner; let this user write to it, and ` +
-        'stop an ensemble of version 0.1.0 that publishes there',
+      `${this.topic} at ${this.url} did not keep the new owner; give this user write access, ` +
+        'and stop any 0.1.0 ensemble that publishes there',
     );
   }
 
   /**
-   * Asks the leader to publish all state again, and resolves to false if that takes long. The
-   * request is not retained: the cursor still tells a later leader which events are due.
+   * Requests a resync from the leader. Resolves to false if it does not finish in time. The request
+   * is not retained, so the retained cursor still shows a later leader where to resume.
    */
   async resync(ensemble: string): Promise<boolean> {
     let isRequested = false;
@@ -107,8 +107,9 @@ export class CursorClient {
     }
     throw new BrokerError(
       isRequested
-        ? `no leader answers on ${this.topic} at ${this.url}; picket status shows why`
-        : `${this.url} does not deliver the request; let this user read and write ${this.topic}`,
+        ? `no leader responded on ${this.topic} at ${this.url}; picket status shows why`
+        : `${this.url} did not deliver the request; give this user read and write access to ` +
+            `${this.topic}`,
     );
   }
 
@@ -116,7 +117,7 @@ export class CursorClient {
     return this.link.stop();
   }
 
-  /** False when the time is up. */
+  /** Resolves to false on timeout. */
   private async until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < timeoutMs; waitedMs += POLL_MS) {
       if (this.failure !== undefined) throw this.error(this.failure);
@@ -127,7 +128,7 @@ export class CursorClient {
   }
 
   private error(reason: string): BrokerError {
-    const remedy = 'see whether it runs, and check user name and password';
-    return new BrokerError(`the broker ${this.url} cannot be used (${reason}); ${remedy}`);
+    const remedy = 'check that it is running, and check the user name and password';
+    return new BrokerError(`cannot use the broker ${this.url} (${reason}); ${remedy}`);
   }
 }

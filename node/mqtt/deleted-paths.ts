@@ -1,9 +1,9 @@
 /**
- * The paths of the last deletions, remembered for longer than the ring keeps their changes. The
- * sweep clears them where a broker cannot list all that it retains.
+ * Recently deleted paths, kept for longer than their changes stay in the ring. The sweep clears
+ * them if a broker cannot list all of its retained messages.
  */
 const BYTES_MAX = 1024 * 1024;
-/** What an entry costs besides its path, roughly. */
+/** Approximate overhead per entry, excluding its path. */
 const ENTRY_BYTES = 64;
 
 export class DeletedPaths {

@@ -1,7 +1,8 @@
 /**
- * The id that names an ensemble in the cursor: random, and kept as the data of `/zookeeper`. Being
- * in the tree, it is replicated, exported and imported by every server, Apache's too, and does not
- * depend on members or addresses. That znode always exists, so no listing or count changes.
+ * The random id that identifies an ensemble in the cursor, stored as the data of `/zookeeper`.
+ * Because it is in the tree, every server, including Apache ZooKeeper, replicates, exports and
+ * imports it, and it does not depend on members or addresses. That znode always exists, so listings
+ * and counts are unaffected.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
@@ -17,8 +18,8 @@ export function newEnsembleIdData(): Uint8Array {
 }
 
 /**
- * Undefined while the znode is empty. Data that a client has put there are not overwritten: the id
- * is then derived from them and their time.
+ * Undefined while the znode is empty. Data that a client wrote there is not overwritten: the id is
+ * then derived from that data and its mtime.
  */
 export function ensembleIdOf(data: Uint8Array | null, mtime: number): string | undefined {
   if (data === null || data.length === 0) return undefined;

@@ -1,11 +1,10 @@
 /**
- * The payloads of the bridge: one JSON object each, so that `mosquitto_sub -v -t '#'` shows what
- * happens to a person and any MQTT consumer can parse it. Data that is text (UTF-8 without control
- * characters) stands as text; other data is base64 with `"encoding":"base64"`. An envelope is never
- * empty, because an empty retained payload means "deleted" to a broker.
- *
- * Zxids and session ids are hexadecimal text, as ZooKeeper prints them: they may exceed what a JSON
- * number holds. Times are milliseconds since 1970.
+ * MQTT payloads. Each is one JSON object, readable with `mosquitto_sub -v -t '#'` and easy to
+ * parse. Text data (UTF-8 without control characters) is sent as text, and other data as base64
+ * with `"encoding":"base64"`. An envelope is never empty, because an empty retained payload deletes
+ * the retained message.
+ * Zxids and session ids are hex strings, as ZooKeeper prints them, because they can exceed the
+ * precision of a JSON number. Times are Unix milliseconds.
  */
 import { isUtf8 } from 'node:buffer';
 import type { BoardView } from '../core/boards/board-report.ts';
@@ -14,16 +13,16 @@ import type { CommittedChange, ZnodeState } from './committed-change.ts';
 import { isEnsembleId } from './ensemble-id.ts';
 
 export interface Cursor {
-  /** Every event up to this transaction has been published, or can no longer be. */
+  /** Every event up to this transaction has been published or is no longer available. */
   readonly zxid: Zxid;
-  /** The state of the whole tree is being published: the retained state is not complete yet. */
+  /** A resync is in progress, so the retained state is incomplete. */
   readonly isResyncing: boolean;
   /** The epoch of the leader that wrote the cursor. */
   readonly epoch: number;
   readonly sid: number;
-  /** The id of the ensemble that has the topic; version 0.1.0 wrote none. */
+  /** The id of the ensemble that owns the topic. Version 0.1.0 did not write one. */
   readonly ensemble?: string | undefined;
-  /** Its leader leaves private data out. Versions before 0.3.0 published all data. */
+  /** The leader omits private data. Versions before 0.3.0 published all data. */
   readonly appliesAcls?: boolean;
 }
 
@@ -37,10 +36,10 @@ interface DataFields {
   readonly dataLength?: number;
 }
 
-/** Without the length, which says much about a password. */
+/** Omits the length too, which would leak information about a password. */
 const PRIVATE: DataFields = { data: null, dataOmitted: true, reason: 'acl' };
 
-/** What is retained for a znode. `zxid` is that of its last change, as in its events. */
+/** A znode's retained state. `zxid` is that of its last change, matching its events. */
 export function encodeState(node: ZnodeState, dataBytesMax: number): string {
   const { path, stat } = node;
   return JSON.stringify({
@@ -72,8 +71,8 @@ export function encodeEvent(change: CommittedChange, dataBytesMax: number): stri
 }
 
 /**
- * Says that retained state was published afresh as of `zxid`, because the changes between `from`
- * (the cursor that was found, if any) and `zxid` could not be replayed as events.
+ * Announces that the retained state was republished as of `zxid`, because the changes between
+ * `from` (the previous cursor, if any) and `zxid` could not be replayed as events.
  */
 export function encodeResync(reason: string, from: Zxid | undefined, zxid: Zxid): string {
   return JSON.stringify({
@@ -88,7 +87,7 @@ export function encodePeerState(state: PeerRole, sid: number, reason?: string): 
   return JSON.stringify(reason === undefined ? { state, sid } : { state, sid, reason });
 }
 
-/** `by` is the peer that speaks for a board which cannot. */
+/** `by` is the server that reports on behalf of an offline board. */
 export function encodeBoard(board: BoardView, by?: number): string {
   const { sid, health, reason, sinceMs, rejoinsAtMs = null, celsius, card } = board;
   return JSON.stringify({
@@ -103,7 +102,7 @@ export function encodeBoard(board: BoardView, by?: number): string {
   });
 }
 
-/** Whether a board's own peer has said this. */
+/** Whether a board status was published by the board's own server. */
 export function isOwnBoardWord(payload: Uint8Array): boolean {
   const { state, by } = parseObject(payload) ?? {};
   return typeof state === 'string' && by === undefined;
@@ -120,7 +119,7 @@ export function encodeCursor(cursor: Cursor): string {
   });
 }
 
-/** The cursor that gives a topic to `ensemble`. No leader has the epoch 0. */
+/** The cursor that assigns a topic to `ensemble`. No leader has epoch 0. */
 export function takeOverCursor(ensemble: string): Cursor {
   return { zxid: 0, epoch: 0, sid: 0, isResyncing: true, ensemble };
 }
@@ -129,7 +128,7 @@ export function isTakeOver({ epoch }: Cursor): boolean {
   return epoch === 0;
 }
 
-/** Undefined when it is not a cursor that a bridge can have written. */
+/** Undefined unless the payload is a valid cursor. */
 export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   const value = parseObject(payload);
   const { zxid: text, epoch, sid, resync = false, ensemble, acl } = value ?? {};
@@ -147,20 +146,22 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   };
 }
 
-/** The `path` of a znode's state; undefined for other payloads, also with a `path` of their own. */
+/**
+ * The `path` of a znode state payload. Undefined for other payloads, even if they have a `path`.
+ */
 export function pathOfEnvelope(payload: Uint8Array): string | undefined {
   const { path, czxid } = parseObject(payload) ?? {};
   return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;
 }
 
-/** The `state` that a peer's status names; undefined when the payload is none. */
+/** The `state` of a server status payload; undefined for other payloads. */
 export function stateOfPeer(payload: Uint8Array): string | undefined {
   const { state } = parseObject(payload) ?? {};
   return typeof state === 'string' ? state : undefined;
 }
 
 function dataFields(data: Uint8Array | null, length: number, bytesMax: number): DataFields {
-  // The ring keeps null in place of data that is too long; the Stat still knows the length.
+  // The ring stores null for oversized data, but the Stat still has the length.
   if (data === null ? length > 0 : data.length > bytesMax) {
     return { data: null, dataOmitted: true, dataLength: data?.length ?? length, reason: 'size' };
   }
@@ -171,8 +172,8 @@ function dataFields(data: Uint8Array | null, length: number, bytesMax: number): 
 }
 
 /**
- * Control characters other than tab, line feed and carriage return make it binary: JSON would
- * write six bytes for each of them.
+ * Data with control characters other than tab, LF and CR counts as binary, because JSON would need
+ * six bytes for each.
  */
 function isText(bytes: Buffer): boolean {
   for (const byte of bytes) {

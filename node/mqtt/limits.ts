@@ -1,41 +1,41 @@
 /**
- * The limits of the bridge. A broker that is away, slow or hostile costs a peer this much memory
- * and this much time, never more.
+ * Limits of the MQTT bridge. They bound the memory and time that an unreachable, slow or hostile
+ * broker can cost a server.
  */
 export interface BridgeLimits {
-  /** Committed changes remembered for a successor or for a broker that is away. */
+  /** Committed changes buffered for a leader change or a broker outage. */
   readonly ringCountMax: number;
   readonly ringBytesMax: number;
-  /** Longer data is left out of the payloads and named by its length. */
+  /** Larger data is omitted from payloads, which report only its length. */
   readonly dataBytesMax: number;
   /** PUBLISH packets waiting for their PUBACK. Brokers commonly accept 20. */
   readonly inFlightMax: number;
   readonly inFlightBytesMax: number;
-  /** While the stream never pauses, the cursor is published once in so many changes. */
+  /** Under continuous load, the number of changes between cursor updates. */
   readonly cursorEveryChanges: number;
-  /** How long a peer waits for the retained cursor before it takes it as absent. */
+  /** How long to wait for the retained cursor before assuming that there is none. */
   readonly cursorWaitMs: number;
-  /** A leader that finds a later leader's cursor publishes nothing for at least this long. */
+  /** Minimum pause after a leader sees a cursor from a later epoch. */
   readonly reclaimWaitMs: number;
-  /** A follower reports the bridge as paused when its leader has written no cursor for so long. */
+  /** A follower reports the bridge as paused if its leader writes no cursor within this time. */
   readonly claimWaitMs: number;
-  /** The sweep for orphans ends when the broker has sent no retained state for so long. */
+  /** The orphan sweep ends after this long without a retained message. */
   readonly sweepQuietMs: number;
-  /** Orphans remembered at a time; with more, the sweep runs again. */
+  /** Orphans collected per pass. If there are more, the sweep repeats. */
   readonly sweepOrphansMax: number;
-  /** A listing of so many retained messages may have been cut short, as by mosquitto's queue. */
+  /** A listing of this many retained messages may be truncated, as by mosquitto's queue limit. */
   readonly sweepPortionMax: number;
   readonly connectTimeoutMs: number;
-  /** The connection is given up when publishing or a subscription gets no answer for so long. */
+  /** The connection is dropped if a publish or subscribe gets no response within this time. */
   readonly ackTimeoutMs: number;
-  /** An idle connection is pinged after so long, and given up after half as long again. */
+  /** An idle connection is pinged after this long, and dropped after 1.5 times as long. */
   readonly keepaliveS: number;
-  /** Bounds of the delay between connection attempts; it doubles, with jitter. */
+  /** Bounds of the exponential reconnect backoff, which has jitter. */
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
-  /** A connection that lasted so long starts the backoff afresh. */
+  /** A connection that lasts this long resets the backoff. */
   readonly stableAfterMs: number;
-  /** How long each step of an orderly goodbye may take. */
+  /** Timeout for each step of a clean disconnect. */
   readonly closeTimeoutMs: number;
 }
 

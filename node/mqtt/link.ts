@@ -1,12 +1,11 @@
 /**
- * The connection to the broker. Each attempt is a fresh MQTT.js client that never reconnects by
- * itself: its own reconnection keeps un-acknowledged packets and replays them (a packet the broker
- * refuses would be replayed for ever), does not retry after a refused CONNACK, and knows neither
- * backoff nor jitter. Here a dead connection is forgotten with all that was in flight; the
- * publisher learns of it from `onDown` and starts again from what the broker retains.
- *
- * Nothing is queued: what is published while the link is down is dropped. Whatever the library
- * throws, or the bridge in one of its callbacks, costs the connection and never the peer.
+ * The connection to the broker. Each attempt uses a new MQTT.js client with automatic reconnection
+ * disabled. The library's reconnection replays unacknowledged packets (forever, if the broker
+ * refuses one), does not retry after a refused CONNACK, and has no backoff or jitter. Here, a dead
+ * connection is discarded with its in-flight packets. `onDown` notifies the publisher, which
+ * restarts from the broker's retained state.
+ * Nothing is queued: messages published while the link is down are dropped. An exception in the
+ * library or in a bridge callback closes the connection and never crashes the server.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../core/broker-url.ts';
@@ -15,27 +14,27 @@ import { errorMessage } from '../core/system-error.ts';
 import type { BrokerLink, LinkEvents, Loss, Retained } from './broker-link.ts';
 import type { BridgeLimits } from './limits.ts';
 
-/** The pause before a connection that is wanted at once. */
+/** Delay before a requested reconnect. */
 const RECONNECT_MS = 20;
-/** Return codes of CONNACK: bad user name or password, not authorised. */
+/** CONNACK return codes: bad user name or password, not authorized. */
 const LOGIN_REFUSED: readonly unknown[] = [4, 5];
-/** The deadline for an answer is counted in so many steps, so a pause of this process counts once. */
+/** The ack timeout is counted in timer ticks, so that a process pause counts as only one. */
 const WATCH_STEPS = 15;
-/** Distinct reasons that are logged during one outage. */
+/** Distinct reasons logged per outage. */
 const REASONS_MAX = 16;
 const CLOSED_EARLY =
-  'connection closed before the login was answered; check the protocol and port in picket.mqtt.url';
+  'connection closed during login; check the protocol and port in picket.mqtt.url';
 
 export interface LinkOptions extends LinkEvents {
   /** mqtt://, mqtts://, ws:// or wss://; without credentials. */
   readonly url: string;
-  /** Asked for each connection, as is the will. */
+  /** Called for each connection, as is `will`. */
   readonly clientId: () => string;
   readonly username?: string | undefined;
   readonly password?: string | undefined;
-  /** The password with the blanks that its file has around it: they may belong to it. */
+  /** The untrimmed password from its file, in case the surrounding whitespace is part of it. */
   readonly verbatimPassword?: string | undefined;
-  /** What the broker publishes, retained, when this peer vanishes. */
+  /** The last will: the broker publishes it, retained, if this server disconnects uncleanly. */
   readonly will: () => Retained | undefined;
   readonly limits: BridgeLimits;
   readonly log: Log;
@@ -53,9 +52,9 @@ export class MqttLink implements BrokerLink {
   private bytes = 0;
   private delayMs: number;
   private upSinceMs = 0;
-  /** Steps of the watch since the last PUBACK, while packets are in flight. */
+  /** Watchdog ticks since the last PUBACK, while packets are in flight. */
   private publishWait = 0;
-  /** Unanswered SUBSCRIBE and UNSUBSCRIBE packets, oldest first, with the steps they have waited. */
+  /** Pending SUBSCRIBE and UNSUBSCRIBE packets, oldest first, with their age in ticks. */
   private readonly requests = new Set<{ wait: number }>();
   private retryTimer: NodeJS.Timeout | undefined;
   private watchTimer: NodeJS.Timeout | undefined;
@@ -69,13 +68,12 @@ export class MqttLink implements BrokerLink {
     return this.isConnected;
   }
 
-  /** True when one more PUBLISH fits into the window. */
   get hasRoom(): boolean {
     const { inFlightMax, inFlightBytesMax } = this.options.limits;
     return this.isConnected && this.packets < inFlightMax && this.bytes < inFlightBytesMax;
   }
 
-  /** Begins to connect, and goes on until `stop`. Loads MQTT.js only now. */
+  /** Loads MQTT.js on demand, then connects and keeps reconnecting until `stop`. */
   start(): void {
     import('mqtt').then(
       ({ default: mqtt }) => {
@@ -83,14 +81,13 @@ export class MqttLink implements BrokerLink {
         this.connect();
       },
       (error: unknown) => {
-        this.options.log.error('MQTT bridge: the mqtt package does not load', {
+        this.options.log.error('MQTT bridge: cannot load the mqtt package', {
           reason: String(error),
         });
       },
     );
   }
 
-  /** QoS 1. `onAck` runs at the PUBACK, and never once the connection is gone. */
   publish(topic: string, payload: string, isRetained: boolean, onAck: () => void): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
@@ -109,7 +106,7 @@ export class MqttLink implements BrokerLink {
     });
   }
 
-  /** `onDone` runs when the broker has answered; a refusal is logged and counts as an answer. */
+  /** A refused subscription is logged, and `onDone` still runs. */
   subscribe(filter: string, qos: 0 | 1, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
@@ -117,11 +114,11 @@ export class MqttLink implements BrokerLink {
     this.requests.add(request);
     this.guarded(() => {
       client.subscribe(filter, { qos }, (error) => {
-        // The library fails what is pending before it reports that the connection has closed.
+        // The library fails pending requests before it reports that the connection closed.
         if (this.client !== client || !client.connected) return;
         this.requests.delete(request);
         if (error) {
-          this.options.log.warn('MQTT broker refuses to subscribe', {
+          this.options.log.warn('MQTT broker refused a subscription', {
             filter,
             reason: error.message,
           });
@@ -134,7 +131,7 @@ export class MqttLink implements BrokerLink {
   unsubscribe(filter: string, onDone: () => void = () => {}): void {
     const { client } = this;
     if (client === undefined || !this.isConnected) return;
-    // Its answer also settles the requests before it, whose answers a full broker drops.
+    // The UNSUBACK also settles earlier requests, whose acks a broker with a full queue drops.
     const settled = [...this.requests.add({ wait: 0 })];
     this.guarded(() => {
       client.unsubscribe(filter, () => {
@@ -145,7 +142,6 @@ export class MqttLink implements BrokerLink {
     });
   }
 
-  /** Gives the present connection up; the next attempt follows after the backoff. */
   drop(why: string): void {
     const { client } = this;
     if (client !== undefined) this.lost(client, why);
@@ -161,7 +157,7 @@ export class MqttLink implements BrokerLink {
     }
   }
 
-  /** Ends within twice `closeTimeoutMs`. */
+  /** Finishes within twice `closeTimeoutMs`. */
   async stop(last?: Retained): Promise<void> {
     this.isStopped = true;
     clearTimeout(this.retryTimer);
@@ -173,12 +169,12 @@ export class MqttLink implements BrokerLink {
     await this.close(client);
   }
 
-  /** With a DISCONNECT, on which the broker discards the last will. */
+  /** Sends DISCONNECT, which makes the broker discard the last will. */
   private async close(client: MqttClient): Promise<void> {
     const wasUp = this.isConnected;
     this.forget();
     await this.within((done) => {
-      // The library would first wait for all answers, also for those that the broker has dropped.
+      // Otherwise the library would wait for all acks, including those that the broker dropped.
       for (const id of Object.keys(client.outgoing)) client.removeOutgoingMessage(Number(id));
       client.end(!wasUp, {}, () => done());
     });
@@ -218,7 +214,7 @@ export class MqttLink implements BrokerLink {
       queueQoSZero: false,
     });
     this.client = client;
-    // A listener that stays: an `error` after the end would otherwise end the process.
+    // Never remove this listener: a late unhandled `error` would crash the process.
     client.on('error', (error) => {
       const isLoginRefused = 'code' in error && LOGIN_REFUSED.includes(error.code);
       if (isLoginRefused && verbatimPassword !== undefined) this.usesVerbatim = !this.usesVerbatim;
@@ -233,13 +229,13 @@ export class MqttLink implements BrokerLink {
     client.on('connect', () => this.guarded(() => this.connected(client)));
     client.on('message', (topic, payload, packet) => {
       if (this.client !== client) return;
-      // A SUBACK may follow a long listing.
+      // The SUBACK can arrive after a long listing.
       if (packet.retain) for (const request of this.requests) request.wait = 0;
       this.guarded(() => this.options.onMessage(topic, payload, packet.retain));
     });
-    // In case neither `error` nor `close` ever comes, as when a TLS handshake hangs.
+    // In case neither `error` nor `close` fires, as when a TLS handshake hangs.
     this.watchTimer = setTimeout(
-      () => this.lost(client, 'no answer from the broker'),
+      () => this.lost(client, 'no response from the broker'),
       limits.connectTimeoutMs + limits.closeTimeoutMs,
     );
   }
@@ -256,14 +252,14 @@ export class MqttLink implements BrokerLink {
     this.options.onUp();
   }
 
-  /** The library's keepalive covers an idle connection, but not a broker that answers only pings. */
+  /** The library's keepalive covers idle connections, but not a broker that answers only pings. */
   private watch(client: MqttClient): void {
     if (this.packets > 0) this.publishWait += 1;
     for (const request of this.requests) request.wait += 1;
     const [oldest] = this.requests;
     if (this.publishWait >= WATCH_STEPS) this.lost(client, 'no PUBACK from the broker', true);
     else if (oldest !== undefined && oldest.wait >= WATCH_STEPS) {
-      this.lost(client, 'the broker does not answer a subscription', true);
+      this.lost(client, 'no SUBACK from the broker', true);
     }
   }
 
@@ -285,7 +281,7 @@ export class MqttLink implements BrokerLink {
     if (!this.loggedReasons.has(reason)) {
       if (this.loggedReasons.size === REASONS_MAX) this.loggedReasons.clear();
       this.loggedReasons.add(reason);
-      log.warn('MQTT broker not reachable; the peer goes on without it', { url, reason });
+      log.warn('MQTT broker not reachable; continuing without it', { url, reason });
     }
     this.connectAfter(this.delayMs * (0.5 + Math.random() / 2));
     this.delayMs = Math.min(this.delayMs * 2, limits.backoffMaxMs);

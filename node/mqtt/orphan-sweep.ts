@@ -1,10 +1,9 @@
 /**
- * Retained state of znodes that are gone: a broker keeps a topic for ever unless someone clears it,
- * and a deletion may have happened while nobody could publish it. The sweep lists what the broker
- * retains, compares it with the tree, and yields the topics to clear. A message whose payload does
- * not name the path of its topic is somebody else's, and stays.
- *
- * A broker may cut a long listing short. Then the sweep goes on in portions, subtree by subtree.
+ * Clears the retained state of deleted znodes. A broker retains a message until it is cleared, and
+ * a deletion can happen while no server can publish it. The sweep lists the retained messages,
+ * compares them with the tree, and yields the topics to clear. A message whose payload does not
+ * contain its topic's path belongs to another application and is kept.
+ * If the broker may have truncated a listing, the sweep continues subtree by subtree.
  */
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -25,22 +24,22 @@ export interface OrphanSweepOptions {
   readonly log: Log;
 }
 
-/** What the broker has sent for one filter. */
+/** The listing result for one filter. */
 interface Portion {
   count: number;
-  /** Messages of znodes that exist. */
+  /** Messages for znodes that exist. */
   living: number;
   orphans: number;
   /** The first `sweepOrphansMax` topics. */
   readonly topics: string[];
 }
 
-/** Yields the filters to list, and is given each result. */
+/** Yields each filter to list and receives its result. */
 type Plan<Result = void> = Generator<string, Result, Portion>;
 
-/** With more children, one listing first shows whether they need one each. */
+/** Above this many children, one combined listing is tried before listing each child. */
 const FEW_CHILDREN = 16;
-/** A broker that ignores the clearing would otherwise be asked for ever. */
+/** Bounds the loop if a broker ignores the clearing messages. */
 const REPEATS_MAX = 1000;
 
 export class OrphanSweep {
@@ -50,13 +49,13 @@ export class OrphanSweep {
   private nextFilter: string | undefined;
   private listing: RetainedListing | undefined;
   private portion = emptyPortion();
-  /** Paths whose topics are to be cleared. */
+  /** Paths whose topics need clearing. */
   private orphans: string[] = [];
-  /** A topic with more children than one listing is sure to hold. */
+  /** A topic with more children than one listing is guaranteed to return. */
   private crowded: string | undefined;
   private hasSeenClearing = false;
 
-  /** `onChange` runs when the sweep has work for the publisher, or lets it go on. */
+  /** `onChange` runs when the sweep has work for the publisher or unblocks it. */
   constructor(options: OrphanSweepOptions, onChange: () => void) {
     this.options = options;
     this.onChange = onChange;
@@ -66,17 +65,17 @@ export class OrphanSweep {
     return this.plan !== undefined || this.orphans.length > 0;
   }
 
-  /** `listNext` is due, as soon as nothing is in flight. */
+  /** True if `listNext` should be called once nothing is in flight. */
   get wantsToList(): boolean {
     return this.nextFilter !== undefined && this.orphans.length === 0 && !this.isListing;
   }
 
-  /** Nothing may be published now, because the broker could drop its PUBACK. */
+  /** While true, nothing may be published, because the broker could drop the PUBACK. */
   get isListing(): boolean {
     return this.listing?.isDrained === false;
   }
 
-  /** Another client has cleared state since the sweep began, and has now stopped. */
+  /** Another client cleared retained state during the sweep, and has stopped. */
   get wasDisturbed(): boolean {
     return this.hasSeenClearing && this.listing === undefined;
   }
@@ -132,7 +131,7 @@ export class OrphanSweep {
     this.listing.heard();
     portion.count += 1;
     if (portion.topics.length < limits.sweepOrphansMax) portion.topics.push(topic);
-    // A hashed topic has its path in the payload only.
+    // For a hashed topic, the path is only in the payload.
     const path = topicToPath(base, topic) ?? pathOfEnvelope(payload);
     if (path === undefined) return;
     if (this.exists(path)) portion.living += 1;
@@ -143,7 +142,7 @@ export class OrphanSweep {
     }
   }
 
-  /** A topic to clear, now; its znode does not exist at this moment. */
+  /** The next topic to clear. Publish it immediately: its znode could be recreated. */
   takeOrphan(): string | undefined {
     for (;;) {
       const orphan = this.orphans.pop();
@@ -152,7 +151,7 @@ export class OrphanSweep {
     }
   }
 
-  /** An MQTT browser clears topic after topic, and is still at it when the cursor is gone. */
+  /** An MQTT browser clears topics one by one, and may continue after it has cleared the cursor. */
   private heardClearing(topic: string): void {
     const path = topicToPath(this.options.base, topic);
     if (path === undefined || !this.exists(path) || this.options.deleted.has(path)) return;
@@ -173,11 +172,11 @@ export class OrphanSweep {
     if (!this.mayBeCut(all) || all.living >= znodes) return;
     yield* this.sweepBelow(stateTopic(base, '/'));
     if (this.crowded === undefined) return;
-    // No filter selects a part of the children of one topic.
+    // No filter can select a subset of a topic's children.
     this.orphans = this.orphans.concat(deleted.all());
     log.info(
-      'MQTT bridge: the broker may not have listed all below this topic. If deleted znodes stay ' +
-        'retained there, raise its queue limit (mosquitto: max_queued_messages)',
+      "MQTT bridge: the broker's listing of this topic may be incomplete. If deleted znodes " +
+        'stay retained there, raise its queue limit (mosquitto: max_queued_messages)',
       { topic: this.crowded },
     );
   }
@@ -187,13 +186,13 @@ export class OrphanSweep {
     if (this.mayBeCut(children)) this.crowded = topic;
     if (children.count > FEW_CHILDREN && !this.mayBeCut(yield* this.list(`${topic}/+/+/#`))) return;
     for (const child of children.topics) {
-      // A broker that sends late mixes in the messages of an earlier listing.
+      // A slow broker can deliver messages from an earlier listing.
       if (child.slice(0, child.lastIndexOf('/')) !== topic) continue;
       if (this.mayBeCut(yield* this.list(`${child}/#`))) yield* this.sweepBelow(child);
     }
   }
 
-  /** Lists again as long as clearing the orphans may bring further ones into view. */
+  /** Repeats the listing while clearing orphans may reveal more. */
   private *list(filter: string): Plan<Portion> {
     for (let repeats = 0; ; repeats += 1) {
       const portion = yield filter;

@@ -1,7 +1,7 @@
 /**
- * Passes the packets of the bridge to the link, in order, and applies what is known of the broker's
- * refusals: a suspect travels alone, a message that is too long goes without its data, and a packet
- * that is refused in any form counts as answered. So no packet blocks the others for long.
+ * Sends the bridge's packets to the link in order, and works around packets that make the broker
+ * disconnect. A suspect packet is sent alone, an oversized message is sent without its data, and a
+ * packet refused in every form counts as acknowledged. No packet can block the others for long.
  */
 import type { Timers } from '../core/clock.ts';
 import type { BrokerLink } from './broker-link.ts';
@@ -17,7 +17,7 @@ export class Outbox {
   private readonly link: BrokerLink;
   private readonly refusals: Refusals;
   private readonly timers: Timers;
-  /** Short, because the publisher adds nothing while there is no room. */
+  /** Stays short, because the publisher stops adding packets while `hasRoom` is false. */
   private waiting: Packet[] = [];
   private inFlight = new Set<Packet>();
   private suspect: Packet | undefined;
@@ -39,8 +39,8 @@ export class Outbox {
   }
 
   /**
-   * The state or event of a znode comes with `withoutData`, which makes its shortest payload, and
-   * with `redacted`, which replaces the payload if the znode has become private while it waited.
+   * For a znode's state or event, `withoutData` builds the shortest payload, and `redacted`
+   * replaces the payload if the znode became private while the packet was queued.
    */
   publish(
     topic: string,
@@ -74,7 +74,7 @@ export class Outbox {
     this.add({ kind: 'unsubscribe', topic: '', bytes: 0, canShrink: () => false, send, onDone });
   }
 
-  /** Drops what has not been sent, and blames nothing for the end of this connection. */
+  /** Drops unsent packets without marking any packet as suspect. */
   clear(): void {
     this.waiting = [];
     this.inFlight = new Set();
@@ -82,7 +82,7 @@ export class Outbox {
     this.hasPublished = false;
   }
 
-  /** The connection has ended. Returns true when one packet is the likely cause. */
+  /** Call on disconnect. Returns true if a single packet is the likely cause. */
   linkDown(): boolean {
     const { suspect, inFlight, hasPublished } = this;
     this.clear();
@@ -91,7 +91,7 @@ export class Outbox {
       return false;
     }
     if (suspect.kind === 'znode' && !hasPublished) {
-      // The broker accepts nothing at all. That is an outage, for which no change is given up.
+      // The broker accepts nothing. Treat that as an outage and drop no change.
       this.isOutage = true;
       this.refusals.forget();
       return false;
@@ -131,7 +131,7 @@ export class Outbox {
     });
   }
 
-  /** Its answer also settles the subscriptions before it, whose SUBACK a full broker drops. */
+  /** The UNSUBACK also settles earlier subscriptions, whose SUBACK a full broker drops. */
   private sendUnsubscribe(packet: Packet): void {
     const earlier = [...this.inFlight].filter(({ kind }) => kind === 'subscribe');
     packet.send(() => {
@@ -145,7 +145,7 @@ export class Outbox {
     if (!this.isOutage) return;
     this.isOutage = false;
     this.refusals.forget();
-    // A new connection publishes the status and the cursor that were skipped meanwhile.
+    // Reconnect to publish the status and cursor that were skipped during the outage.
     this.timers.afterTurn(() => this.link.reconnect());
   }
 

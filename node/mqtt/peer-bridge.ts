@@ -1,6 +1,6 @@
 /**
- * Ties the bridge to a peer: turns changes of the tree into committed changes, numbered within
- * their transaction, and reads the tree for the bridge when all of it must be published afresh.
+ * Adapts the server to the bridge: converts tree changes to committed changes, indexed within their
+ * transaction, and exposes the tree for resyncs.
  */
 
 import type { Ids } from '../core/request/requests.ts';
@@ -16,7 +16,7 @@ import type { ChangeKind } from '../replica/replica.ts';
 import type { CommittedChange, TreeSource } from './committed-change.ts';
 import { ENSEMBLE_ID_PATH, ensembleIdOf, newEnsembleIdData } from './ensemble-id.ts';
 
-/** Not even an address: the bridge cannot know who subscribes. */
+/** No identities, not even an address: the bridge cannot know who subscribes. */
 const ANYONE: Ids = [];
 
 export class ChangeNumbering {
@@ -33,7 +33,7 @@ export class ChangeNumbering {
       index: this.index,
       kind,
       path: node.path,
-      // A copy, since a change may wait for long, and the znode's array shares memory with others.
+      // Copy, because a change can be buffered for long and the znode's array shares its memory.
       data: data === null ? null : new Uint8Array(data),
       stat: isDeleted ? null : statOf(node),
       timeMs: header.timeMs,
@@ -44,7 +44,7 @@ export class ChangeNumbering {
   }
 }
 
-/** `tree` is asked anew each time: a snapshot from the leader replaces it. */
+/** `tree` is a getter because a snapshot from the leader replaces the tree. */
 export function treeSource(tree: () => DataTree): TreeSource {
   return {
     *nodes() {
@@ -53,7 +53,7 @@ export function treeSource(tree: () => DataTree): TreeSource {
       }
     },
     has: (path) => tree().get(path) !== undefined,
-    // `nodeCount` has the root twice, and the other special znodes are not published.
+    // `nodeCount` counts the root twice, and the other special znodes are not published.
     count: () => tree().nodeCount - SPECIAL_PATHS.length,
     ensembleId: () => {
       const node = tree().get(ENSEMBLE_ID_PATH);
@@ -62,7 +62,7 @@ export function treeSource(tree: () => DataTree): TreeSource {
   };
 }
 
-/** Gives the ensemble an id unless it has one; `leader` is null on a peer that does not lead. */
+/** Assigns the ensemble an id if it has none. `leader` is null unless this server leads. */
 export function nameEnsemble(leader: LeaderService | null): void {
   leader?.fillIfEmpty(ENSEMBLE_ID_PATH, newEnsembleIdData());
 }

@@ -1,7 +1,6 @@
 /**
- * Turns the ring and the tree into the packets a leader publishes, in order, one at a time as the
- * window opens: for each change its retained state, then its event; during a resync the state of
- * every znode in between.
+ * Generates the leader's messages from the ring and the tree, in order and on demand: for each
+ * change its retained state, then its event. A resync interleaves the state of every znode.
  */
 import type { Zxid } from '../core/zxid.ts';
 import type { ChangeRing, Place } from './change-ring.ts';
@@ -16,15 +15,15 @@ import type { BridgeLimits } from './limits.ts';
 import { cursorTopic, eventTopic, stateTopic } from './topics.ts';
 
 export interface Item {
-  /** Empty in a marker, which is not published and only `completes`. */
+  /** Empty for a marker, which is not published and only carries `completes`. */
   readonly topic: string;
   readonly payload: string;
   readonly isRetained: boolean;
-  /** The shortest payload of a znode's state or event, for a broker that refuses the whole. */
+  /** The payload without data, for a broker that refuses the full message. */
   readonly withoutData?: () => string;
-  /** The payload to send instead, if the znode has become private since the item was made. */
+  /** Returns a replacement payload if the znode became private after the item was created. */
   readonly redacted?: () => string | undefined;
-  /** When this item and all before it are acknowledged, all up to this zxid is published. */
+  /** Once this and all earlier items are acknowledged, everything up to this zxid is published. */
   readonly completes?: Zxid;
 }
 
@@ -33,20 +32,20 @@ export interface PublishItemsOptions {
   readonly ring: ChangeRing;
   readonly source: TreeSource;
   readonly limits: BridgeLimits;
-  /** False: the data of private znodes is published too. */
+  /** If false, the data of private znodes is published too. */
   readonly appliesAcls: boolean;
 }
 
 export class PublishItems {
   private readonly options: PublishItemsOptions;
-  /** The next change to publish, as a sequence number of the ring. */
+  /** The ring sequence number of the next change to publish. */
   private next = 0;
   private isStateTaken = false;
   private resyncEvent: Item | undefined;
   private walk: Iterator<ZnodeState> | undefined;
   private marker: Item | undefined;
   private isWalkTurn = false;
-  /** The walk publishes state at least as new as this; older changes are events only. */
+  /** The walk publishes state at least this new, so older changes need only an event. */
   private walkCoversTo: Zxid = 0;
 
   constructor(options: PublishItemsOptions) {
@@ -63,8 +62,8 @@ export class PublishItems {
   }
 
   /**
-   * The whole tree, and beside it the changes above `zxid`. Returns the marker that follows
-   * the last znode.
+   * Starts a walk of the whole tree, interleaved with the changes after `zxid`. Returns the marker
+   * that follows the last znode.
    */
   walkAndStreamAfter(zxid: Zxid, reason: string, from: Zxid | undefined): Item {
     const { base, ring, source } = this.options;
@@ -81,12 +80,12 @@ export class PublishItems {
     return this.marker;
   }
 
-  /** The next item of the resync or of the stream; undefined when all has been taken. */
+  /** The next item of the resync or the stream; undefined if there is none. */
   take(): Item | undefined {
     const { resyncEvent } = this;
     this.resyncEvent = undefined;
     if (resyncEvent !== undefined) return resyncEvent;
-    // In turns: a long walk must not let the ring overrun the stream.
+    // Alternate, so that the ring does not overrun the stream during a long walk.
     this.isWalkTurn = !this.isWalkTurn;
     if (this.isWalkTurn) return this.takeWalked() ?? this.takeStreamed();
     return this.takeStreamed() ?? this.takeWalked();
@@ -142,7 +141,7 @@ export class PublishItems {
     return this.eventOf(change, ring.at(this.next)?.zxid !== change.zxid);
   }
 
-  /** The walk does not meet a znode that is gone, and the broker's listing may lack it. */
+  /** The walk does not visit a deleted znode, and the broker's listing may omit it. */
   private isCoveredByWalk({ zxid, kind, path }: CommittedChange): boolean {
     return zxid <= this.walkCoversTo && (kind !== 'deleted' || this.options.source.has(path));
   }
@@ -164,7 +163,7 @@ export class PublishItems {
     return isLastOfTransaction ? { ...item, completes: change.zxid } : item;
   }
 
-  /** The only way in which data gets into a message. `at` is where `value` was read. */
+  /** The only place where znode data enters a message. `at` is the position of `value`. */
   private payloadsOf<T extends { readonly isPrivate?: boolean }>(
     value: T,
     at: Place,

@@ -1,12 +1,10 @@
 /**
- * What the leading peer publishes over one connection to the broker: first it finds out where the
- * stream of events stands (the cursor retained at the broker), then it publishes every committed
- * change after that, in zxid order, and moves the cursor as the broker acknowledges. When the
- * changes in between are not in the ring any more, or no cursor is found, it publishes the state
- * of the whole tree afresh as well.
- *
- * It lives as long as this connection and this leadership: a new connection trusts nothing but what
- * the broker retains, because a broker too may have lost its state or gone back in time.
+ * The leader's publisher for one broker connection. It reads the retained cursor, publishes every
+ * later committed change in zxid order, and advances the cursor as the broker acknowledges. If
+ * there is no cursor, or the ring no longer has the changes after it, it also republishes the whole
+ * tree (a resync).
+ * It lives for one connection and one leadership. A new connection trusts only the broker's
+ * retained state, because the broker may have lost or rolled back its state.
  */
 
 import type { Clock } from '../core/clock.ts';
@@ -21,30 +19,30 @@ import { type Item, PublishItems, type PublishItemsOptions } from './publish-ite
 import { cursorTopic } from './topics.ts';
 import { Window } from './window.ts';
 
-/** While the stream never pauses, the sweep gets its turn after so many messages. */
+/** Under continuous load, the sweep runs one listing after this many messages. */
 const ITEMS_BETWEEN_LISTINGS = 1024;
 const TAKEN_OVER = 'the topic was taken over';
 const NO_ECHO =
   'the broker acknowledges the cursor but does not deliver it; check that its ACL lets this ' +
-  'user publish and subscribe below picket.mqtt.topic';
+  'user publish and subscribe under picket.mqtt.topic';
 
-/** The leadership a publisher acts for. */
+/** One term as leader. */
 export interface Leadership {
   readonly epoch: number;
-  /** The last transaction in the tree when this peer began to lead. */
+  /** The last transaction in the tree when this server became leader. */
   readonly zxid: Zxid;
 }
 
 export interface PublisherOptions extends PublishItemsOptions {
   readonly sid: number;
   readonly leadership: Leadership;
-  /** Up to here the broker has acknowledged all changes to this peer, in this leadership. */
+  /** The broker has acknowledged all changes up to here during this leadership. */
   readonly publishedTo: Zxid;
   readonly link: BrokerLink;
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly deleted: DeletedPaths;
-  /** The last cursor heard on this connection. */
+  /** The last cursor received on this connection. */
   readonly lastCursor: () => Cursor | undefined;
   readonly log: Log;
   readonly onPublished: (zxid: Zxid) => void;
@@ -60,28 +58,28 @@ export class Publisher {
   private cancelCursorWait: (() => void) | undefined;
   private isWoken = false;
   private isOver = false;
-  /** False until the cursor has been read, or waited for in vain. */
+  /** False until the cursor is read or the wait for it times out. */
   private isPlaced = false;
-  /** The first listing comes before the walk, which would only make it longer. */
+  /** The first listing runs before the walk, which would only make it longer. */
   private sentSinceListing = ITEMS_BETWEEN_LISTINGS;
   private ackedTo: Zxid = 0;
   private ackedSinceCursor = 0;
   private cursorSent: Zxid = -1;
   private isCursorInFlight = false;
-  /** A cursor is due at once, with this leader's epoch, so that an older leader stops. */
+  /** A cursor with this leader's epoch is due immediately, so that an older leader stops. */
   private hasToClaim = false;
   private isCursorSentComplete = false;
-  /** Packets without a PUBACK, also after the end. */
+  /** Packets without a PUBACK. Still updated after `end`. */
   private unanswered = 0;
   private hasWarned = false;
-  /** Set while it stands back for a later leader's cursor. */
+  /** Set while paused because of a cursor from a later leader. */
   private displaced:
     | { readonly by: Cursor; isWaitOver: boolean; hasCommitted: boolean }
     | undefined;
   private cancelReclaimWait: (() => void) | undefined;
   private cancelEchoWait: (() => void) | undefined;
   private isEchoMissing = false;
-  /** The end of the walk under way; undefined when the broker has the whole tree. */
+  /** The end marker of the running walk; undefined once the broker has the whole tree. */
   private awaitedMarker: Item | undefined;
 
   constructor(options: PublisherOptions) {
@@ -100,7 +98,7 @@ export class Publisher {
     return this.awaitedMarker !== undefined || this.sweep.isActive;
   }
 
-  /** Why changes may not reach subscribers although the connection is up; empty if they do. */
+  /** Why changes may not reach subscribers although the link is up; empty if they do. */
   get problem(): string {
     if (this.displaced === undefined) return this.isEchoMissing ? NO_ECHO : '';
     const { sid, epoch } = this.displaced.by;
@@ -110,7 +108,7 @@ export class Publisher {
 
   start(): void {
     const { link, clock, limits, lastCursor } = this.options;
-    // Subscribing again fetches the retained cursor, which may be newer than the last one heard.
+    // Resubscribing fetches the retained cursor, which may be newer than the last one received.
     link.subscribe(this.cursorTopic, 1, () => {
       if (this.isOver || this.isPlaced) return;
       const waitMs = lastCursor() === undefined ? 0 : limits.cursorWaitMs;
@@ -118,7 +116,7 @@ export class Publisher {
     });
   }
 
-  /** Publishes the cursor again, although it has not moved. */
+  /** Republishes the cursor even though it has not moved. */
   claim(): void {
     this.hasToClaim = true;
     this.wake();
@@ -131,7 +129,7 @@ export class Publisher {
     this.stopPublishing();
   }
 
-  /** A change has been committed and is in the ring. */
+  /** Call after a committed change is added to the ring. */
   committed(zxid: Zxid): void {
     if (this.displaced !== undefined && epochOf(zxid) === this.options.leadership.epoch) {
       this.displaced.hasCommitted = true;
@@ -139,7 +137,7 @@ export class Publisher {
     this.wake();
   }
 
-  /** There may be something to publish. Publishes in a later turn, never in the caller's. */
+  /** Schedules publishing for a later event-loop iteration. */
   wake(): void {
     if (this.isWoken || this.isOver) return;
     this.isWoken = true;
@@ -174,7 +172,7 @@ export class Publisher {
     else if (cursor.sid === sid && cursor.epoch === leadership.epoch) this.heardEcho(cursor);
     else if (cursor.epoch >= leadership.epoch) this.standBack(cursor);
     else if (cursor.sid !== sid && this.displaced === undefined) {
-      // The earlier leader may have overwritten newer state with older state.
+      // The previous leader may have overwritten newer state with older state.
       this.resync('an earlier leader was still publishing', cursor.zxid, this.ackedTo);
     }
   }
@@ -183,23 +181,23 @@ export class Publisher {
     if (this.displaced !== undefined) return;
     this.endEchoWait();
     if (this.isEchoMissing) this.resyncNow('the broker has discarded messages');
-    // Not an echo after all, and a successor would skip the changes up to it.
+    // Not an echo: the next leader would skip the changes up to this cursor.
     else if (cursor.zxid > this.ackedTo) this.claim();
     this.isEchoMissing = false;
   }
 
-  /** A PUBACK proves nothing: mosquitto also acknowledges what its ACL discards. */
+  /** A PUBACK does not prove delivery: mosquitto also acknowledges messages that its ACL drops. */
   private awaitEcho(): void {
     const { clock, limits, log } = this.options;
     const missed = (): void => {
-      // Unless it was answered meanwhile: after a pause, the echo may wait unread in the socket.
+      // The echo may have arrived since: after a process pause, it can sit unread in the socket.
       if (this.cancelEchoWait !== cancel) return;
       this.cancelEchoWait = undefined;
       if (!this.isEchoMissing) log.warn(`MQTT bridge: ${NO_ECHO}`);
       this.isEchoMissing = true;
       this.claim();
     };
-    // Twice the link's limit, so that a silent connection is reported as that.
+    // Twice the link's timeout, so that a dead connection is reported as such.
     const cancel = clock.after(2 * limits.ackTimeoutMs, () => clock.afterTurn(missed));
     this.cancelEchoWait = cancel;
   }
@@ -210,8 +208,9 @@ export class Publisher {
   }
 
   /**
-   * Anybody can write a cursor, so it does not prove that there is a later leader. A deposed leader
-   * steps down within the wait or commits nothing more; one that does neither reclaims the topic.
+   * Anyone can write a cursor, so it does not prove that a later leader exists. A deposed leader
+   * either steps down during the wait or commits nothing more. A leader that does neither reclaims
+   * the topic.
    */
   private standBack(by: Cursor): void {
     if (this.displaced !== undefined) return;
@@ -237,20 +236,19 @@ export class Publisher {
     this.items.end();
   }
 
-  /** All retained state afresh, also while standing back. No event is missing. */
+  /** Republishes all retained state, even while paused. No event is lost. */
   private resyncNow(reason: string): void {
     this.cancelReclaimWait?.();
     this.displaced = undefined;
     this.hasWarned = false;
-    // The listing comes first, so that it hears of any state that is cleared behind the walk.
+    // List first, so that the sweep detects state that is cleared behind the walk.
     this.sentSinceListing = ITEMS_BETWEEN_LISTINGS;
     this.resync(reason, this.ackedTo, this.ackedTo);
   }
 
   /**
-   * A later leader publishes while packets of this peer are on their way, as after a hang: these
-   * may overwrite newer state. A last cursor behind them makes the later leader publish all state
-   * anew.
+   * After a hang, this server's in-flight packets can overwrite the newer state of a later leader.
+   * Sending a final cursor after them makes that leader resync.
    */
   private warnSuccessor(): void {
     if (this.unanswered === 0 || this.hasWarned) return;
@@ -266,16 +264,16 @@ export class Publisher {
     this.isPlaced = true;
     const { ring, leadership, publishedTo, appliesAcls, log } = this.options;
     const covered = ring.coveredAfter ?? leadership.zxid;
-    // No cursor of this history is beyond that; one from before a restore can be.
+    // No cursor of this history can be newer, but one from before a restore can.
     const newest = Math.max(leadership.zxid, publishedTo);
     if (cursor !== undefined && isTakeOver(cursor))
       return this.resync(TAKEN_OVER, undefined, newest);
     const from = cursor?.zxid;
     const isKnown = from !== undefined && from <= newest;
-    // Otherwise the broker may retain private data, or lack data that is now to be published.
+    // If the ACL rule changed, the broker may retain private data or lack data that is now public.
     const isSameRule = (cursor?.appliesAcls ?? false) === appliesAcls;
     if (isKnown && from >= covered && !cursor?.isResyncing && isSameRule) {
-      log.info('MQTT bridge: publishing goes on after the cursor', { zxid: formatZxid(from) });
+      log.info('MQTT bridge: resuming from the cursor', { zxid: formatZxid(from) });
       this.ackedTo = from;
       this.hasToClaim = true;
       this.items.streamAfter(from);
@@ -288,14 +286,14 @@ export class Publisher {
     else if (from < covered) {
       this.resync('the changes after the cursor are no longer kept', from, start);
     } else if (!isSameRule) this.resync('the last leader applied ACLs differently', from, start);
-    else this.resync('the last one was not finished', from, start);
+    else this.resync('the previous resync did not finish', from, start);
   }
 
-  /** All retained state afresh, and the changes above `zxid` that are still kept. */
+  /** Republishes all retained state, and the changes after `zxid` that are still in the ring. */
   private resync(reason: string, from: Zxid | undefined, zxid: Zxid): void {
     const { ring, leadership, log, onResync } = this.options;
     const start = Math.max(zxid, ring.coveredAfter ?? leadership.zxid);
-    log.info('MQTT bridge: publishing the whole tree afresh', {
+    log.info('MQTT bridge: republishing the whole tree', {
       reason,
       from: from === undefined ? 'none' : formatZxid(from),
       zxid: formatZxid(start),
@@ -312,7 +310,7 @@ export class Publisher {
     try {
       this.publishWhileThereIsRoom();
     } catch (error) {
-      // A bug here ends the connection, not the peer; the next connection publishes afresh.
+      // A bug here drops the connection instead of crashing the server. The next one starts over.
       this.options.log.error('MQTT bridge: publishing failed', { reason: String(error) });
       this.options.link.drop('publishing failed');
     }
@@ -364,10 +362,10 @@ export class Publisher {
     }
     const orphan = this.sweep.takeOrphan();
     if (orphan !== undefined) return this.items.clear(orphan);
-    // The last orphans were made again meanwhile, which has ended the sweep.
+    // The remaining orphans were recreated in the meantime, which ended the sweep.
     if (isResyncing && !this.isResyncing) this.wake();
     if (this.items.position < ring.first) {
-      // From the oldest that is kept, the next change would overrun it again.
+      // Skip to the middle: starting from the oldest entry, the next change would overrun it again.
       const start = Math.max(this.ackedTo, ring.middleZxid ?? 0);
       this.resync('changes came faster than the broker took them', this.ackedTo, start);
     }

@@ -1,8 +1,8 @@
 /**
- * Learns which packets a broker answers by closing the connection (too long, not authorised). Each
- * packet in flight when a connection ends is a suspect, and travels alone from then on. When it has
- * ended `STRIKES_MAX` more connections, it is refused. If the same message passes without its data,
- * the size was the cause, and holds for all topics; otherwise the topic is skipped.
+ * Learns which packets make the broker disconnect (too large, not authorized). Every packet in
+ * flight at a disconnect becomes a suspect and is then sent alone. After `STRIKES_MAX` more
+ * disconnects it counts as refused. If the same message succeeds without its data, the cause was a
+ * size limit, which then applies to all topics. Otherwise the topic is skipped.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -10,24 +10,24 @@ import type { Log } from '../core/log-sink.ts';
 const STRIKES_MAX = 3;
 const SUSPECTS_MAX = 256;
 const TOPICS_MAX = 1024;
-/** So long after the last refusal all is tried again: the broker's settings may have changed. */
+/** Everything is retried this long after the last refusal, in case the broker was reconfigured. */
 const REMEMBER_MS = 10 * 60_000;
 
 export interface Attempt {
-  /** The topic of a PUBLISH, or a name for another packet. */
+  /** The topic of a PUBLISH, or a label for another packet type. */
   readonly topic: string;
   readonly bytes: number;
-  /** Whether the message has a shorter form, without its data. */
+  /** Whether omitting the data makes the message shorter. */
   readonly canShrink: () => boolean;
 }
 
 export class Refusals {
-  /** How many packets were found to be refused. */
+  /** The number of packets identified as refused. */
   count = 0;
   private readonly timers: Timers;
   private readonly log: Log;
   private readonly strikes = new Map<string, number>();
-  /** By topic, the smallest size that is refused there; 0 when all are. */
+  /** By topic, the smallest refused size; 0 if every size is refused. */
   private readonly topics = new Map<string, number>();
   private refusedBytes = Number.POSITIVE_INFINITY;
   /** The largest packet acknowledged since a size was first refused. */
@@ -45,7 +45,7 @@ export class Refusals {
     return bytes >= Math.min(this.refusedBytes, this.topics.get(topic) ?? this.refusedBytes);
   }
 
-  /** True when the packet must travel alone. */
+  /** True if the packet must be sent alone. */
   isSuspect(attempt: Attempt): boolean {
     if (this.hasUntriedSize(attempt)) return true;
     return this.strikes.size > 0 && this.strikes.has(keyOf(attempt));
@@ -67,18 +67,18 @@ export class Refusals {
     if (this.hasSizeLimit) this.acceptedBytes = Math.max(this.acceptedBytes, bytes);
   }
 
-  /** The connection has ended with this packet in flight, perhaps among others. */
+  /** The connection closed with this packet in flight, possibly among others. */
   suspect(attempt: Attempt): void {
     const key = keyOf(attempt);
     if (!this.strikes.has(key)) setWithin(this.strikes, key, 0, SUSPECTS_MAX);
   }
 
-  /** The connection has ended with only this suspect in flight. */
+  /** The connection closed with only this suspect in flight. */
   strike(attempt: Attempt): void {
     const key = keyOf(attempt);
     const strikes = (this.strikes.get(key) ?? 0) + 1;
     const canShrink = attempt.canShrink();
-    // A broker that is known to limit sizes need not prove it three times for each smaller one.
+    // Once the broker is known to have a size limit, one strike is enough for an untried size.
     if (strikes < STRIKES_MAX && !(canShrink && this.hasUntriedSize(attempt))) {
       setWithin(this.strikes, key, strikes, SUSPECTS_MAX);
       return;
@@ -89,7 +89,9 @@ export class Refusals {
     this.refusedAtMs = this.timers.nowMs();
     setWithin(this.topics, topic, canShrink ? bytes : 0, TOPICS_MAX);
     if (canShrink) return;
-    this.log.error('MQTT broker disconnects on this topic; it is skipped. See its ACL', { topic });
+    this.log.error("MQTT broker disconnects on this topic; skipping it. Check the broker's ACL", {
+      topic,
+    });
   }
 
   forget(): void {
@@ -107,12 +109,12 @@ export class Refusals {
   }
 }
 
-/** Recognises a packet when it is sent again on the next connection. */
+/** Identifies a packet that is resent on a later connection. */
 function keyOf({ topic, bytes }: Attempt): string {
   return `${bytes} ${topic}`;
 }
 
-/** The oldest entry makes room. */
+/** Evicts the oldest entry if the map is full. */
 function setWithin(map: Map<string, number>, key: string, value: number, sizeMax: number): void {
   map.set(key, value);
   const [oldest = key] = map.keys();

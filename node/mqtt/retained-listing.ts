@@ -1,8 +1,8 @@
 /**
- * One subscription that makes the broker send what it retains under a filter. Mosquitto 2.0.16 and
- * newer drop every packet, acknowledgements too, while 1,000 are queued for a client. So the
- * listing does not rely on the SUBACK: it repeats a harmless UNSUBSCRIBE until one is answered,
- * which shows that the queue is empty again. Nothing should be published before that.
+ * Lists the retained messages under a filter by subscribing to it. Mosquitto 2.0.16 and newer drop
+ * every packet, including acks, while 1,000 are queued for a client. So the listing does not rely
+ * on the SUBACK: it repeats a harmless UNSUBSCRIBE until one is acknowledged, which shows that the
+ * queue has drained. Nothing should be published before then.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Outbox } from './outbox.ts';
@@ -16,14 +16,14 @@ export interface ListingOptions {
   readonly filter: string;
   /** A topic that this connection does not subscribe to. */
   readonly unusedTopic: string;
-  /** Some brokers send retained messages late: the listing ends after so long without one. */
+  /** Some brokers send retained messages late, so the listing ends after this much idle time. */
   readonly quietMs: number;
   readonly onDrained: () => void;
   readonly onEnd: () => void;
 }
 
 export class RetainedListing {
-  /** False while the broker may drop what it sends. */
+  /** False while the broker may still drop outgoing packets. */
   isDrained = false;
   private readonly options: ListingOptions;
   private isOver = false;
@@ -36,7 +36,7 @@ export class RetainedListing {
 
   start(): void {
     const { outbox, timers, filter } = this.options;
-    // Not at once: some brokers answer the probe before they disconnect on the subscription.
+    // Delay the probe: some brokers acknowledge it before they disconnect over the subscription.
     this.cancel = timers.after(PROBE_MS, () => this.probe(PROBE_MS));
     outbox.subscribe(filter, 0, () => this.probe(PROBE_MS));
   }
@@ -71,7 +71,7 @@ export class RetainedListing {
     if (this.isOver) return;
     const leftMs = Math.round(this.heardAtMs + quietMs - timers.nowMs());
     if (leftMs > 0) {
-      // After a pause of this process, messages may wait unread in the socket.
+      // After a process pause, messages can sit unread in the socket.
       this.cancel = timers.after(leftMs, () => timers.afterTurn(() => this.endWhenQuiet()));
       return;
     }

@@ -1,7 +1,7 @@
 /**
- * Decides whether this peer may publish under its topic. The topic belongs to the ensemble that the
- * last cursor names; without a name there, it is free. Every peer follows the cursor, because the
- * status topics of another ensemble must not be overwritten either.
+ * Decides whether this server may publish under its topic. The topic belongs to the ensemble named
+ * in the last cursor, and is free if none is named. Every server tracks the cursor, because it must
+ * not overwrite another ensemble's status topics either.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -12,8 +12,8 @@ import type { BridgeLimits } from './limits.ts';
 import { cursorTopic } from './topics.ts';
 
 /**
- * `unread`: the cursor has not been read on this connection. `undecided`: it names an ensemble, and
- * this peer's tree has no id yet to compare with.
+ * `unread`: the cursor has not been read on this connection. `undecided`: it names an ensemble, but
+ * the local tree has no id to compare yet.
  */
 export type Ownership = 'unread' | 'own' | 'undecided' | 'foreign';
 
@@ -29,11 +29,11 @@ export interface TopicOwnerOptions {
 
 export class TopicOwner {
   ownership: Ownership = 'unread';
-  /** The last cursor heard on this connection. */
+  /** The last cursor received on this connection. */
   cursor: Cursor | undefined;
   private readonly options: TopicOwnerOptions;
   private isRead = false;
-  /** The other ensemble that has the topic; remembered across connections. */
+  /** The other ensemble that owns the topic. Kept across connections. */
   private foreignId: string | undefined;
   private cancelWait: Cancel | undefined;
 
@@ -59,7 +59,7 @@ export class TopicOwner {
     this.read(decodeCursor(payload));
   }
 
-  /** Call it also when the id in the tree may have changed. */
+  /** Also call this when the id in the tree may have changed. */
   decide(): void {
     if (!this.isRead) return;
     const { source, limits } = this.options;
@@ -71,13 +71,13 @@ export class TopicOwner {
       this.become(own === undefined ? 'undecided' : 'foreign');
     } else if (this.foreignId === undefined) this.become('own');
     else if (named !== undefined) {
-      // Not at once: two ensembles whose cursors cross would hand the topic back and forth.
+      // Wait first: two ensembles whose cursors cross would pass the topic back and forth.
       this.wait(limits.cursorWaitMs, () => this.regain());
     } else if (this.cursor === undefined) {
-      // The broker has lost its retained messages. The owner gets time to connect again.
+      // The broker lost its retained messages. Give the owner time to reconnect.
       this.wait(2 * limits.backoffMaxMs, () => this.regain());
     }
-    // A cursor without a name is then from a leader of the owner that is not upgraded yet.
+    // Otherwise the cursor has no id: it comes from a leader of the owner that is not yet upgraded.
   }
 
   private read(cursor: Cursor | undefined): void {
@@ -94,7 +94,8 @@ export class TopicOwner {
     this.foreignId = owner;
     this.options.log.error(
       'MQTT bridge: the topic belongs to another ensemble, so nothing is published. Choose ' +
-        'another picket.mqtt.topic, or replace what the other has published: picket mqtt take-over',
+        "another picket.mqtt.topic, or replace the other ensemble's state with picket mqtt " +
+        'take-over',
       { topic: this.options.base, owner, ensemble },
     );
   }
@@ -116,7 +117,7 @@ export class TopicOwner {
     const { clock } = this.options;
     this.cancelWait?.();
     let isCancelled = false;
-    // After a pause of this process, a cursor may wait unread in the socket.
+    // After a process pause, a cursor can sit unread in the socket.
     const cancel = clock.after(delayMs, () => clock.afterTurn(() => isCancelled || action()));
     this.cancelWait = () => {
       isCancelled = true;

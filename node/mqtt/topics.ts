@@ -1,16 +1,16 @@
 /**
- * Znode paths as MQTT topics: `<base>/state<path>` (retained) and `<base>/event<path>`; the root is
- * `<base>/state` itself. The mapping is injective and reversible. `%`, `+`, `#`, control characters
- * and Unicode noncharacters (which brokers refuse) are percent-encoded as UTF-8, nothing else, so
- * ordinary paths read as they are. A path too long or too deep for MQTT becomes
- * `<base>/state/@sha256/<hex of the path's UTF-8>`; its payload still names the path.
+ * Maps znode paths to MQTT topics: `<base>/state<path>` (retained) and `<base>/event<path>`. The
+ * root is `<base>/state` itself. The mapping is reversible. Only `%`, `+`, `#`, control characters
+ * and Unicode noncharacters (which brokers refuse) are percent-encoded as UTF-8, so ordinary paths
+ * are unchanged. A path too long or too deep for MQTT becomes `<base>/state/@sha256/<hex of the
+ * path's UTF-8>`, and its payload still contains the path.
  */
 import { createHash } from 'node:crypto';
 import { BASE_RULE, isUsableBase, UNUSABLE } from '../config/keys/mqtt-base.ts';
 
 /** MQTT 3.1.1, 1.5.3: a string is at most 65,535 bytes. */
 export const TOPIC_BYTES_MAX = 65_535;
-/** aedes stops at 100 levels, EMQX at 128, mosquitto at 200. */
+/** The limit is 100 levels in aedes, 128 in EMQX and 200 in mosquitto. */
 export const TOPIC_LEVELS_MAX = 100;
 
 export type TopicKind = 'state' | 'event';
@@ -28,17 +28,17 @@ export function eventTopic(base: string, path: string): string {
   return pathToTopic(base, 'event', path);
 }
 
-/** Where a leader's progress is retained. */
+/** The retained topic for the leader's progress. */
 export function cursorTopic(base: string): string {
   return `${base}/cursor`;
 }
 
-/** Where what peer `sid` does is retained; its last will is `offline`. */
+/** The retained topic for the role of server `sid`. Its last will sets it to `offline`. */
 export function peerStateTopic(base: string, sid: number): string {
   return `${base}/peer/${sid}/state`;
 }
 
-/** Where the health of its board is retained. */
+/** The retained topic for the health of a server's board. */
 export function peerBoardTopic(base: string, sid: number): string {
   return `${base}/peer/${sid}/board`;
 }
@@ -57,8 +57,8 @@ export function pathToTopic(base: string, kind: TopicKind, path: string): string
 }
 
 /**
- * The path behind a state or event topic; undefined when no path has exactly this topic, and for a
- * hashed topic, whose path stands in the payload only.
+ * The path of a state or event topic. Undefined if no path maps to exactly this topic, and for a
+ * hashed topic, whose path is only in the payload.
  */
 export function topicToPath(base: string, topic: string): string | undefined {
   const kind = topicKind(base, topic);
@@ -69,13 +69,13 @@ export function topicToPath(base: string, topic: string): string | undefined {
   return path;
 }
 
-/** Throws an Error that names what is wrong with a configured base, and what would be right. */
+/** Throws an Error that explains the rule if the configured base topic is invalid. */
 export function checkBase(base: string): void {
   if (isUsableBase(base)) return;
   throw new Error(`picket.mqtt.topic is ${JSON.stringify(base)}: it ${BASE_RULE}`);
 }
 
-/** The base whose znodes would share topics with `base`: `home` for `home/state/attic`. */
+/** The base whose znode topics could collide with `base`: `home` for `home/state/attic`. */
 export function enclosingBase(base: string): string | undefined {
   return /^(.+?)\/state(?:\/|$)/.exec(base)?.[1];
 }
@@ -90,7 +90,7 @@ function topicKind(base: string, topic: string): TopicKind | undefined {
 
 function escapePath(path: string): string {
   const escaped = NEEDS_ESCAPE.test(path) ? path.replace(ESCAPE_EACH, encodeURIComponent) : path;
-  // A znode really called @sha256 must not meet the hashed topics.
+  // A znode actually named @sha256 must not collide with the hashed topics.
   return isUnderHashLevel(escaped) ? `/%40${escaped.slice(2)}` : escaped;
 }
 
@@ -99,7 +99,7 @@ function isUnderHashLevel(path: string): boolean {
 }
 
 function isTooBig(topic: string): boolean {
-  // Three bytes a UTF-16 unit is the worst of UTF-8.
+  // UTF-8 needs at most three bytes per UTF-16 unit.
   if (topic.length * 3 > TOPIC_BYTES_MAX && Buffer.byteLength(topic) > TOPIC_BYTES_MAX) return true;
   let levels = 1;
   for (let at = topic.indexOf('/'); at >= 0; at = topic.indexOf('/', at + 1)) levels += 1;

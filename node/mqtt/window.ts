@@ -1,6 +1,6 @@
 /**
- * What has been sent and not yet settled, in order. Acknowledgements may come in any order; an item
- * settles only after everything sent before it, so that progress never jumps over a loss.
+ * A sliding window of in-flight items. Acks can arrive in any order, but an item settles only after
+ * all earlier ones, so progress never skips a lost item.
  */
 interface Entry<T> {
   readonly item: T;
@@ -19,7 +19,7 @@ export class Window<T> {
     return this.entries.length;
   }
 
-  /** Adds an item that is on its way. The function returned acknowledges it. */
+  /** Adds an in-flight item. Returns a function that acknowledges it. */
   add(item: T): () => void {
     const entry: Entry<T> = { item, isAcknowledged: false };
     this.entries.push(entry);

@@ -1,4 +1,4 @@
-/** The command `snapshot`, and `picket import` of what it sends. */
+/** The `snapshot` command, and `picket import` of its output. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -27,7 +27,7 @@ import { run, until } from '../helpers/system/processes.ts';
 
 const SNAPSHOT = '/commands/snapshot?streaming=true';
 const SUPER = loggedIn(SUPER_LOGIN);
-/** Far more megabytes than the kernel buffers, so a reader that waits stops the stream. */
+/** Far more data than the kernel buffers, so that a paused reader stalls the stream. */
 const LARGE = Array.from({ length: 20 }, (_, i) => `/large${i}`);
 
 describe('a backup over HTTP', () => {
@@ -39,7 +39,7 @@ describe('a backup over HTTP', () => {
   const status = async (call: HttpCall) => (await ask(port, SNAPSHOT, call)).status;
   const fill = () => Promise.all(LARGE.map((it) => client.create(it, Buffer.alloc(1e6, it))));
   const empty = () => Promise.all(LARGE.map((it) => client.delete(it)));
-  /** The peer may not have noticed yet that the backup before has ended. */
+  /** Retries, because the server may not have noticed yet that the previous backup ended. */
   const begin = (): Promise<IncomingMessage> =>
     until('a backup to begin', 10_000, async () => {
       const response = await open(port, SNAPSHOT, SUPER);
@@ -59,7 +59,7 @@ describe('a backup over HTTP', () => {
     home.remove();
   });
 
-  it('is for those whom the ACL of the root names with all permissions', async () => {
+  it('requires a user with all permissions in the root ACL', async () => {
     const id = { scheme: 'digest', id: digestOf('ana:pw', 'sha1') };
     const grant = (perms: number) => client.setAcl('/', [...OPEN_ACL_UNSAFE, { perms, id }]);
     const ana = loggedIn('ana:pw');
@@ -78,7 +78,7 @@ describe('a backup over HTTP', () => {
     assert.equal(await status(ana), 401);
   });
 
-  it('is not imported if it is cut short, a refusal, or part of a data directory', async () => {
+  it('is not imported if it is truncated, an error response, or part of a data directory', async () => {
     const reading = { mustMatchDigests: true, onProgress: () => undefined };
     const whole = await buffer(await begin());
     fs.writeFileSync(file, whole.subarray(0, whole.length - 100));
@@ -104,15 +104,15 @@ describe('a backup over HTTP', () => {
     assert.match(await run(process.execPath, [...args, '--sid', '2']), /for server 2/);
   });
 
-  it('is given up when too much changes while its reader waits', async () => {
+  it('is aborted if too much changes while its reader is stalled', async () => {
     await fill();
     const response = await begin();
     await empty();
-    await eventually('the warning', () => source.log(1).includes('gave up a backup'));
+    await eventually('the warning', () => source.log(1).includes('aborted a backup'));
     await assert.rejects(buffer(response));
   });
 
-  it('taken under load gives a new ensemble the digest of its header', async (t) => {
+  it('taken under load restores to an ensemble with the digest from its header', async (t) => {
     await fill();
     await client.create(LOAD, 'before');
     const writer = new Writer('ü', source.connectString);

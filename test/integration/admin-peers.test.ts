@@ -1,6 +1,6 @@
 /**
- * Four-letter words and metrics of real peers: what a client did is found again in dump, in the
- * watches, in mntr and at the port for Prometheus, and peers with one tree have one hash.
+ * Four-letter words and metrics of real servers: client activity appears in dump, the watch
+ * commands, mntr and Prometheus, and servers with equal trees have equal hashes.
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
@@ -24,7 +24,7 @@ function hexOf(client: ZooKeeperClient): string {
   return `0x${client.sessionId.toString(16)}`;
 }
 
-/** A path of its own watched and owned by the client. */
+/** Creates znodes, an ephemeral and watches for the client under /`name`. */
 async function settle(client: ZooKeeperClient, name: string): Promise<void> {
   await client.create(`/${name}`, 'data');
   await client.create(`/${name}/own`, '', { flags: CreateMode.ephemeral });
@@ -33,7 +33,7 @@ async function settle(client: ZooKeeperClient, name: string): Promise<void> {
   await client.getChildren(`/${name}`, () => undefined);
 }
 
-describe('the words of three peers', () => {
+describe('four-letter words on three servers', () => {
   let ensemble: PicketEnsemble;
   let leader: number;
   let follower: number;
@@ -46,7 +46,7 @@ describe('the words of three peers', () => {
     parseMntr(await ask(sid, 'mntr'));
 
   before(async () => {
-    // The counts are those of one epoch: a busy machine must not cause an election.
+    // The counts assume a single epoch, so machine load must not trigger an election.
     ensemble = await PicketEnsemble.start(3, { config: ['picket.heartbeat.limitMs=5000'] });
     leader = await awaitLeader(ensemble);
     follower = SIDS.find((sid) => sid !== leader) ?? 0;
@@ -63,7 +63,7 @@ describe('the words of three peers', () => {
     await ensemble.stop();
   });
 
-  it('dump sessions: the leader when they expire, a follower which there are', async () => {
+  it('dump sessions, with expiry times on the leader only', async () => {
     const tracked = await ask(leader, 'dump');
     assert.match(tracked, /^Session Sets \(\d\)\/\(2\):\n\d expire at \w{3} \w{3} \d\d \d\d:/m);
     const known = await ask(follower, 'dump');
@@ -78,14 +78,14 @@ describe('the words of three peers', () => {
     assert.doesNotMatch(tracked, connection);
   });
 
-  it('show the watches of their own clients', async () => {
+  it('show the watches of local clients', async () => {
     const id = hexOf(client);
     assert.equal(await ask(follower, 'wchs'), '1 connections watching 2 paths\nTotal watches:2\n');
     assert.equal(await ask(follower, 'wchc'), `${id}\n\t/app\n\t/app/none\n\n`);
     assert.equal(await ask(follower, 'wchp'), `/app\n\t${id}\n/app/none\n\t${id}\n\n`);
   });
 
-  it('have one hash for one tree', async () => {
+  it('report equal hashes for equal trees', async () => {
     const hashes = await Promise.all(SIDS.map((sid) => ask(sid, 'hash')));
     const { zxid } = (await serverReport(ensemble.server(leader).clientPort)) ?? { zxid: 0 };
     const tree = await readTree(other);
@@ -95,7 +95,7 @@ describe('the words of three peers', () => {
     assert.deepEqual(hashes, [hashes[0], hashes[0], hashes[0]]);
   });
 
-  it('count what the ensemble did', async () => {
+  it('count proposals, commits and elections', async () => {
     const [led, followed] = [await mntr(leader), await mntr(follower)];
     const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
     const txns = number(led, 'proposal_count');
@@ -112,7 +112,7 @@ describe('the words of three peers', () => {
     assert.ok(number(followed, 'cnt_follower_sync_time') >= 1);
     assert.equal(number(followed, 'cnt_election_time'), number(followed, 'looking_count'));
     assert.equal(number(followed, 'connection_request_count'), 1);
-    // The session is one of them.
+    // Session creation counts as an update.
     assert.equal(number(followed, 'cnt_updatelatency'), 3);
     assert.equal(number(followed, 'cnt_app_read_per_namespace'), 2);
     assert.equal(number(followed, 'cnt_app_write_per_namespace'), 2);
@@ -127,7 +127,7 @@ describe('the words of three peers', () => {
       assert.equal(number(led, `cnt_${stage}`), txns, stage);
       assert.equal(number(followed, `cnt_${stage}`), 0, stage);
     }
-    // A sync waits its turn too.
+    // A sync is queued too.
     const begun = number(led, 'cnt_prep_processor_queue_time_ms');
     assert.ok(begun >= txns);
     assert.equal(number(led, 'prep_processor_request_queued'), begun);
@@ -136,7 +136,7 @@ describe('the words of three peers', () => {
       number(led, 'outstanding_changes_removed'),
       number(led, 'outstanding_changes_queued'),
     );
-    // A znode and its parent each.
+    // Each create changes a znode and its parent.
     assert.ok(number(led, 'outstanding_changes_removed') >= 8);
     assert.ok(number(led, `cnt_${follower}_ack_latency`) >= 6);
     assert.equal(number(led, `cnt_${leader}_ack_latency`), txns);
@@ -152,7 +152,7 @@ describe('the words of three peers', () => {
     assert.equal(number(followed, 'cnt_write_final_proc_time_ms'), applied);
     assert.equal(number(followed, 'cnt_local_write_committed_time_ms'), 3);
     assert.equal(number(followed, 'cnt_server_write_committed_time_ms'), applied - 3);
-    // The session is no write of its own.
+    // Session creation does not count as a write here.
     assert.equal(number(followed, 'cnt_write_commitproc_time_ms'), 2);
     assert.equal(number(followed, 'cnt_pending_session_queue_size'), 2);
     assert.equal(number(followed, 'max_pending_session_queue_size'), 1);
@@ -163,7 +163,7 @@ describe('the words of three peers', () => {
     assert.equal(number(followed, 'cnt_sync_process_time'), number(followed, 'cnt_fsynctime'));
   });
 
-  it('count what came over the ports', async () => {
+  it('count client port traffic', async () => {
     const followed = await mntr(follower);
     const number = (from: Map<string, string>, name: string) => Number(from.get(`zk_${name}`));
     assert.ok(number(followed, 'bytes_received_count') > 0);
@@ -171,7 +171,7 @@ describe('the words of three peers', () => {
     assert.ok(number(followed, 'max_client_response_size') > 0);
   });
 
-  it('count watches that fire, and clients that come and go', async () => {
+  it('count fired watches, new connections and dropped connections', async () => {
     const before = await mntr(follower);
     await client.setData('/app', 'new');
     const guest = await clientOf(ensemble, [follower]);
@@ -193,7 +193,7 @@ describe('the words of three peers', () => {
     assert.equal(grown(later, 'connection_request_count'), 1);
   });
 
-  it('set statistics back', async () => {
+  it('reset statistics', async () => {
     assert.equal(await ask(follower, 'crst'), 'Connection stats reset.\n');
     assert.match(await ask(follower, 'cons'), new RegExp(`recved=0,sent=0,sid=${hexOf(client)},`));
     assert.notEqual((await mntr(follower)).get('zk_learner_commit_received_count'), '0');
@@ -205,7 +205,7 @@ describe('the words of three peers', () => {
     assert.match(await ask(leader, 'srvr'), /^Proposal sizes last\/min\/max: -1\/-1\/-1$/m);
   });
 
-  it('keep a trace mask', async () => {
+  it('store a trace mask', async () => {
     assert.equal(await ask(leader, 'gtmk'), '306');
     assert.equal(await ask(leader, 'stmk\0\0\0\0\0\0\x01\x03'), '259');
     assert.equal(await ask(leader, 'gtmk'), '259');
@@ -213,7 +213,7 @@ describe('the words of three peers', () => {
   });
 });
 
-describe('the metrics port of a peer', () => {
+describe('the metrics port of a server', () => {
   let metricsPort: number;
 
   before(async () => {
@@ -228,7 +228,7 @@ describe('the metrics port of a peer', () => {
     ];
   }
 
-  it('shows at each scrape what mntr shows', async () => {
+  it('exports the same values as mntr', async () => {
     const ensemble = await PicketEnsemble.start(1, { config: config() });
     const client = await clientOf(ensemble, [1]);
     try {
@@ -248,7 +248,7 @@ describe('the metrics port of a peer', () => {
     }
   });
 
-  it('that is taken ends the peer with the exit code of admin ports', async () => {
+  it('makes the server exit with the admin port exit code if it is in use', async () => {
     const [clientPort = 0] = await claimPorts(1);
     const holder = net.createServer().listen(metricsPort, '127.0.0.1');
     const home = new ServerHome();

@@ -1,6 +1,6 @@
 /**
- * Who reaches commands and page under which keys. Each peer runs in a network namespace of its own,
- * where it has the default port and an address that is not loopback.
+ * Access to the AdminServer commands and the web UI under each configuration. Each server runs in a
+ * separate network namespace, with the default port and a non-loopback address.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -9,7 +9,7 @@ import { ADMIN_CONFIG, adminPortOf, SUPER_LOGIN } from '../helpers/admin/admin-p
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** That of Home Assistant's supervisor. A connection to it also comes from it. */
+/** The address of Home Assistant's supervisor. Connections to it also use it as their source. */
 const FAR = '172.30.32.2';
 const NEAR = '127.0.0.1';
 const SET_UP = `ip link set lo up && ip address add ${FAR}/32 dev lo && exec "$@"`;
@@ -34,35 +34,35 @@ async function start(t: TestContext, ...lines: string[]) {
   return { curl, status, reach, log: peer.log(1) };
 }
 
-describe('commands and page', { skip }, () => {
-  it('are on loopback by default, and the page not behind a proxy', async (t) => {
+describe('the commands and the web UI', { skip }, () => {
+  it('listen on loopback by default, and the web UI rejects proxies', async (t) => {
     const { reach, status, log } = await start(t);
     assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, CLOSED, CLOSED]);
     assert.equal(status(NEAR, '/', '-H', 'Via: 1.1 proxy'), 404);
     assert.match(log, /the page is at http:\/\/127.0.0.1:8080\/ .*picket.page=read/);
   });
 
-  it('admin.serverAddress opens the commands alone', async (t) => {
+  it('admin.serverAddress exposes only the commands', async (t) => {
     const { reach, status } = await start(t, `admin.serverAddress=${FAR}`);
     assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, 200, 404]);
     const backups = [FAR, NEAR].map((host) => status(host, '/commands/snap', '-u', SUPER_LOGIN));
     assert.deepEqual(backups, [401, 200]);
   });
 
-  it('picket.page opens the page alone', async (t) => {
+  it('picket.page exposes only the web UI', async (t) => {
     const { reach, curl } = await start(t, 'picket.page=read');
     assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, 403, 200]);
-    assert.match(curl(NEAR, '/', '-X', 'DELETE', '-u', SUPER_LOGIN), /The page only reads/);
+    assert.match(curl(NEAR, '/', '-X', 'DELETE', '-u', SUPER_LOGIN), /The web UI is read-only/);
     assert.match(curl(FAR, '/', '-H', 'X-Ingress-Path: /a'), /frame-ancestors 'self'/);
   });
 
-  it('a proxy on the board gets the page, and not the commands with it', async (t) => {
+  it('a local proxy can reach the web UI but not the commands', async (t) => {
     const { reach, status } = await start(t, 'picket.page=write', `admin.serverAddress=${NEAR}`);
     const proxied = ['/commands/dump', '/'].map((path) => status(NEAR, path, '-H', 'Via: 1.1 a'));
     assert.deepEqual([...proxied, ...reach(FAR)], [403, 200, CLOSED, CLOSED]);
   });
 
-  it('page and backups can be switched off', async (t) => {
+  it('the web UI and backups can be disabled', async (t) => {
     const { reach, status } = await start(t, 'picket.page=off', 'admin.snapshot.enabled=false');
     assert.deepEqual(reach(NEAR), [200, 404]);
     assert.equal(status(NEAR, '/commands/snap', '-u', SUPER_LOGIN), 503);

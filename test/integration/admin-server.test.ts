@@ -1,4 +1,4 @@
-/** The AdminServer of real peers: what its answers hold, and what they never hold. */
+/** The AdminServer of real servers: response contents, and the absence of secrets. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { COMMAND_NAMES } from '../../node/admin/commands/command-site.ts';
@@ -29,7 +29,7 @@ describe('the AdminServer', () => {
   });
   after(() => alone.stop());
 
-  it('has the 28 commands of the manual, and none of them shows a secret', async () => {
+  it('has the 28 commands in the manual, and none of them exposes a secret', async () => {
     const rows = rowsOf(readFile('docs/admin-server.md').text, 'name');
     assert.deepEqual(rows.flatMap(([names]) => codesIn(names)).sort(), COMMAND_NAMES.flat().sort());
     assert.equal((await text('')).match(/<a href="\/zk\//g)?.length, 28);
@@ -42,7 +42,7 @@ describe('the AdminServer', () => {
     }
   });
 
-  it('writes 64-bit numbers and long lists whole', async (t) => {
+  it('writes 64-bit numbers exactly and long lists completely', async (t) => {
     const client = new ZooKeeperClient({ connectString: alone.connectString });
     t.after(() => client.close());
     await client.connect();
@@ -56,17 +56,17 @@ describe('the AdminServer', () => {
     assert.match(await text('gtmk'), /"tracemask" : 9223372036854775807,/);
   });
 
-  it('counts flushes beyond the threshold', async () => {
+  it('counts flushes that exceed the threshold', async () => {
     assert.match(await text('srvr'), /"fsync_threshold_exceed_count" : [1-9]/);
   });
 
-  it('says what to do in place of a restore', async () => {
+  it('explains the alternative to restore', async () => {
     const answer = await ask(port, '/zk/restore', { method: 'POST', body: 'ZKSN' });
     assert.equal(answer.status, 503);
     assert.match(answer.text, /picket import/);
   });
 
-  it('leaves a peer serving whose port is taken', async (t) => {
+  it('does not stop the server if its port is in use', async (t) => {
     const config = [...ADMIN_CONFIG, `admin.serverPort=${port}`];
     const second = await PicketEnsemble.start(1, { config });
     t.after(() => second.stop());
@@ -77,7 +77,7 @@ describe('the AdminServer', () => {
     assert.equal(second.exitCode(1), 0);
   });
 
-  it("answers on a peer whose registry's port is taken", async (t) => {
+  it('still responds if the registry port is in use', async (t) => {
     const config = [...ADMIN_CONFIG, `picket.isos.port=${port}`];
     const second = await PicketEnsemble.start(1, { config });
     t.after(() => second.stop());
@@ -85,7 +85,7 @@ describe('the AdminServer', () => {
     assert.equal((await ask(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
   });
 
-  it('knows leader and observers, and says when the quorum has gone', async (t) => {
+  it('reports the leader, the observers and loss of quorum', async (t) => {
     const three = await PicketEnsemble.start(3, { observers: 1, config: ADMIN_CONFIG });
     t.after(() => three.stop());
     const leader = (await three.leader()) ?? 0;

@@ -48,7 +48,7 @@ describe('MQTT bridge and ACLs', () => {
     assert.doesNotMatch(JSON.stringify(ears.heard), /secret|dataLength/);
   });
 
-  test('publish=all and skipACL publish everything, and going back cleans it', async () => {
+  test('publish=all and skipACL publish everything, and reverting removes the private data', async () => {
     const { url } = await startAedes();
     const server = new BridgedServer();
     const client = await server.start(url, 'picket.mqtt.publish=all');
@@ -62,12 +62,12 @@ describe('MQTT bridge and ACLs', () => {
     await retains(url, 'picket/state/private', /"data":"secret"/);
   });
 
-  test('data that waits for publication is omitted once its ACL has been closed', async () => {
+  test('queued data is omitted once its ACL is restricted', async () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
     await leadingBridge(url, tree);
     const ears = await listen(url);
-    // All in one iteration of the event loop, so nothing is published in between.
+    // All in one event-loop iteration, so nothing is published in between.
     for (const path of ['/closed', '/deleted']) {
       tree.create(path, 'secret');
       tree.setPrivate(path, true);
@@ -86,7 +86,7 @@ describe('MQTT bridge and ACLs', () => {
     );
   });
 
-  test('a leader cleans what a leader of 0.2.0 has retained', async () => {
+  test('a leader removes private data that a 0.2.0 leader retained', async () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
     tree.create('/private', 'secret');

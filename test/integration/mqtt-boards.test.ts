@@ -1,6 +1,6 @@
 /**
- * The health of the boards over MQTT, against aedes on loopback: every peer speaks for itself, and
- * the leader for a board that is silent. Time passes when the test says so.
+ * Board health over MQTT, against aedes on loopback and with a manual clock. Each server reports
+ * its own board, and the leader reports offline boards.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -25,13 +25,13 @@ class ManualClock extends ManualTimers implements Clock {
   }
 }
 
-/** Longer than the leader waits before it calls a board missing. */
+/** Longer than the leader's grace period for an offline board. */
 const LONG_MS = 10_000;
 const GONE: Partial<BoardView> = {
   ...{ role: 'offline', health: null, celsius: null, card: null, behind: null },
 };
 
-/** What a peer sees whose board 3 is like this. */
+/** The ensemble view of server `askedSid`, with overrides for board 3. */
 function seenBy(askedSid: number, third: Partial<BoardView> = {}): EnsembleView {
   return ensemble({ askedSid, boards: [board(1), board(2, { role: 'leading' }), board(3, third)] });
 }
@@ -57,7 +57,7 @@ class Ears {
     this.listener = listener;
   }
 
-  /** What was said of a board, in order. */
+  /** The payloads published for a board, in order. */
   of(sid: number): string[] {
     const topic = `picket/peer/${sid}/board`;
     return this.listener.heard.filter((it) => it.topic === topic).map(({ payload }) => payload);
@@ -69,7 +69,9 @@ class Ears {
       `of board ${sid}: ${wanted}`,
       WAIT_MS,
       () => this.of(sid).join('\n') === wanted,
-    ).catch((error: Error) => assert.fail(`${error.message}; heard:\n${this.of(sid).join('\n')}`));
+    ).catch((error: Error) =>
+      assert.fail(`${error.message}; received:\n${this.of(sid).join('\n')}`),
+    );
   }
 
   async peer(sid: number, clock: ManualClock): Promise<MqttBridge> {
@@ -81,8 +83,8 @@ class Ears {
 
 const CARD = 'mmcblk0, 3 % used';
 
-describe('the topic of a board', () => {
-  it('says how it is, whenever that changes, and is retained', async () => {
+describe('the board topic', () => {
+  it('reports each health change, and is retained', async () => {
     const ears = await Ears.open();
     const third = await ears.peer(3, new ManualClock());
     const sound = { state: 'sound', sid: 3, celsius: 53, card: CARD };
@@ -92,13 +94,13 @@ describe('the topic of a board', () => {
     third.boards(seenBy(3, { health: 'degraded', reason: 'it is hot', sinceMs: 7, celsius: 85.5 }));
     const hot = { state: 'degraded', sid: 3, reason: 'it is hot', since: 7, celsius: 85.5 };
     await ears.hear(3, [sound, { ...hot, card: CARD }]);
-    assert.deepEqual(ears.of(1), [], 'it speaks of no other board');
+    assert.deepEqual(ears.of(1), [], 'it reports no other board');
     const later = await listen(ears.broker.url, 'picket/peer/3/board');
     await later.until('what is retained', () => later.heard.length === 1);
     assert.deepEqual([later.heard[0]?.isRetained, later.heard[0]?.payload], [true, ears.of(3)[1]]);
   });
 
-  it('follows its temperature, and has the time at which it rejoins', async () => {
+  it('tracks the temperature and includes the rejoin time', async () => {
     const ears = await Ears.open();
     const third = await ears.peer(3, new ManualClock());
     const waits = { role: 'waiting', health: 'failed', reason: 'it waits', card: null } as const;
@@ -113,7 +115,7 @@ describe('the topic of a board', () => {
     ]);
   });
 
-  it('has the last words of a board at once, from the leader', async () => {
+  it('reports a dying gasp immediately, through the leader', async () => {
     const ears = await Ears.open();
     const leader = await ears.peer(2, new ManualClock());
     leader.boards(seenBy(2));
@@ -121,7 +123,7 @@ describe('the topic of a board', () => {
     await ears.hear(3, [{ state: 'failed', sid: 3, reason: 'no power', since: 9, by: 2 }]);
   });
 
-  it('says that a board is missing when it has been for a while, and only the leader does', async () => {
+  it('reports an offline board after a grace period, and only from the leader', async () => {
     const ears = await Ears.open();
     const clock = new ManualClock();
     const [first, leader] = [await ears.peer(1, clock), await ears.peer(2, clock)];
@@ -140,7 +142,7 @@ describe('the topic of a board', () => {
     await ears.hear(3, [{ state: 'offline', sid: 3, by: 2 }]);
   });
 
-  it('ends with the word of the board itself when it is there after all', async () => {
+  it('is overwritten by the board itself if it is still online', async () => {
     const ears = await Ears.open();
     const clock = new ManualClock();
     const [leader, third] = [await ears.peer(2, clock), await ears.peer(3, clock)];
@@ -152,7 +154,7 @@ describe('the topic of a board', () => {
     await ears.hear(3, [sound, { state: 'offline', sid: 3, by: 2 }, sound]);
   });
 
-  it('is cleared when an Apache server has returned, which never speaks', async () => {
+  it('is cleared when a ZooKeeper server returns, because it never reports its health', async () => {
     const ears = await Ears.open();
     const clock = new ManualClock();
     const leader = await ears.peer(2, clock);
@@ -164,7 +166,7 @@ describe('the topic of a board', () => {
     await until('the topic to be cleared', WAIT_MS, () => ears.of(3)[1] === '');
   });
 
-  it('is said again to a broker that was away', async () => {
+  it('is republished after a broker outage', async () => {
     const ears = await Ears.open();
     const clock = new ManualClock();
     const third = await ears.peer(3, clock);
@@ -176,7 +178,7 @@ describe('the topic of a board', () => {
     const again = await startAedes({ port });
     const ear = await listen(again.url, 'picket/peer/3/board');
     await findsTopicFree(third, clock);
-    await ear.until('the word to be repeated', () => ear.heard.length > 0);
+    await ear.until('the status to be republished', () => ear.heard.length > 0);
     assert.equal(ear.heard[0]?.payload, JSON.stringify(sound));
   });
 });

@@ -1,4 +1,4 @@
-/** The MQTT bridge against aedes on loopback: what it publishes, and how leaders take turns. */
+/** The MQTT bridge against aedes on loopback: published messages and leader changes. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, describe, test } from 'node:test';
 import mqtt from 'mqtt';
@@ -63,7 +63,7 @@ describe('MQTT bridge', () => {
     await cursorAt(broker.url, tree.zxid);
   });
 
-  test('a successor resumes after the cursor: nothing lost, order kept, no resync', async () => {
+  test('a new leader resumes from the cursor in order, with no loss and no resync', async () => {
     const broker = await startAedes();
     const ears = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
@@ -73,7 +73,7 @@ describe('MQTT bridge', () => {
     await published(one, tree.zxid);
     await cursorAt(broker.url, tree.zxid);
 
-    // The leader is cut off: it publishes nothing more, and the ensemble goes on.
+    // The leader is partitioned: it stops publishing while the ensemble continues.
     one.unlead();
     for (let i = 0; i < 50; i += 1) tree.multi(['/a', '/b', '/c'], `x${i}`);
     tree.epoch = 2;
@@ -92,14 +92,14 @@ describe('MQTT bridge', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('a leader that dies during its resync: the successor does it again, and loses no event', async () => {
+  test('a new leader repeats an interrupted resync and loses no event', async () => {
     const broker = await startAedes();
     const ears = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1, { limits: { sweepQuietMs: WAIT_MS } });
     const two = startBridge(broker.url, tree, 2);
     for (let i = 0; i < 50; i += 1) tree.create(`/n${i}`, 'x');
     one.lead(1, tree.zxid);
-    await until('the resync to be under way', WAIT_MS, async () => {
+    await until('the resync to start', WAIT_MS, async () => {
       return (await retained(broker.url, 'picket/cursor')).size > 0;
     });
     one.unlead();
@@ -118,7 +118,7 @@ describe('MQTT bridge', () => {
     for (let zxid = led + 1; zxid <= missed; zxid += 1) assert.ok(zxids.has(zxid), `${zxid}`);
   });
 
-  test('changes that stay faster than the broker cost a resync for many of them', async () => {
+  test('changes that keep outpacing the broker cause a bounded number of resyncs', async () => {
     const broker = await startAedes();
     const ringCountMax = 200;
     const one = startBridge(broker.url, tree, 1, { limits: { ringCountMax } });
@@ -132,12 +132,12 @@ describe('MQTT bridge', () => {
     }
     await cursorAt(broker.url, tree.zxid);
     await assertRetainedEquals(broker.url, tree);
-    // The first half of what is kept is given up each time.
+    // Each resync skips the older half of the ring.
     const most = (rounds * 20) / (ringCountMax / 2) + 2;
     assert.ok(one.status().resyncs <= most, `${one.status().resyncs} resyncs`);
   });
 
-  test('the ring overruns a resync and the stream: what is retained is right all the same', async () => {
+  test('the retained state is correct even if the ring overruns a resync and the stream', async () => {
     const broker = await startAedes();
     const one = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 16 } });
     for (let i = 0; i < 500; i += 1) tree.create(`/n${i}`, 'old');
@@ -153,7 +153,7 @@ describe('MQTT bridge', () => {
     assert.ok(one.status().resyncs > 1);
   });
 
-  test('a cursor of another history is not trusted', async () => {
+  test('a cursor from another history is not trusted', async () => {
     const broker = await startAedes();
     const client = await mqtt.connectAsync(broker.url);
     const alien = '{"zxid":"0x900000001","epoch":9,"sid":1}';
@@ -170,13 +170,13 @@ describe('MQTT bridge', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('a deposed leader stops at the cursor of the new one, which repairs the state', async () => {
+  test('a deposed leader stops when it sees the cursor of the new one, which repairs the state', async () => {
     const broker = await startAedes();
     const old = startBridge(broker.url, tree, 1);
     old.lead(1, tree.zxid);
     tree.create('/a', '1');
     await cursorAt(broker.url, tree.zxid);
-    // Nobody tells the old leader; it goes on as if nothing had happened.
+    // The old leader is not notified and keeps publishing.
     tree.epoch = 2;
     tree.counter = 0;
     const next = startBridge(broker.url, tree, 2);
@@ -188,14 +188,14 @@ describe('MQTT bridge', () => {
     assert.ok(old.status().publishedTo < tree.zxid);
   });
 
-  test('state that an older leader overwrote is published afresh', async () => {
+  test('state that an older leader overwrote is republished', async () => {
     const broker = await startAedes();
     const one = startBridge(broker.url, tree, 1);
     tree.epoch = 2;
     one.lead(2, tree.zxid);
     tree.create('/a', 'new');
     await cursorAt(broker.url, tree.zxid);
-    // What was still in the buffers of a leader that was frozen for a while.
+    // Messages that were still buffered in a leader that froze for a while.
     const client = await mqtt.connectAsync(broker.url);
     const late = JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 3 });
     await client.publishAsync('picket/state/a', '{"path":"/a","data":"old"}', {
@@ -208,7 +208,7 @@ describe('MQTT bridge', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('peer states: role, last will, goodbye with a reason', async () => {
+  test('server status: role, last will, and shutdown with a reason', async () => {
     const broker = await startAedes();
     const ears = await listen(broker.url, 'picket/peer/#');
     const one = startBridge(broker.url, tree, 1);
@@ -221,10 +221,10 @@ describe('MQTT bridge', () => {
     await ears.until('one role', () => last(1) === '{"state":"leading","sid":1}');
     await ears.until('the other', () => last(2) === '{"state":"following","sid":2}');
     await one.stop('halted: voltage');
-    await ears.until('goodbye', () => /offline/.test(last(1) ?? ''));
-    // What it may have said behind its goodbye is there before this.
+    await ears.until('the shutdown message', () => /offline/.test(last(1) ?? ''));
+    // Anything that server 1 published after its shutdown message arrives before this.
     two.setRole('leading');
-    await ears.until('the next word', () => last(2) === '{"state":"leading","sid":2}');
+    await ears.until('the next status', () => last(2) === '{"state":"leading","sid":2}');
     two.setRole('following');
     assert.equal(last(1), '{"state":"offline","sid":1,"reason":"halted: voltage"}');
     await broker.cut();
@@ -236,7 +236,7 @@ describe('MQTT bridge', () => {
     });
   });
 
-  test('unusable configuration is refused by name, without its secrets', () => {
+  test('invalid configuration is rejected with the key name and without secrets', () => {
     const make = (url: string, base?: string) => () =>
       new MqttBridge({ url, base, sid: 1, log: quietLog, source: tree });
     for (const url of ['', 'http://x', 'mqtt://', 'mqtt://u:pw@h']) {

@@ -1,4 +1,4 @@
-/** The MQTT bridge when the broker is away, forgets, refuses or hangs. */
+/** The MQTT bridge when the broker is down, loses state, refuses messages or hangs. */
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, beforeEach, describe, test } from 'node:test';
@@ -17,7 +17,7 @@ import {
 } from '../helpers/mqtt/mqtt-bridge.ts';
 import { claimPorts, until } from '../helpers/system/processes.ts';
 
-describe('MQTT bridge and a broker that fails', () => {
+describe('MQTT bridge with a faulty broker', () => {
   let tree = new FakeTree();
   beforeEach(async () => {
     await cleanUp();
@@ -25,7 +25,7 @@ describe('MQTT bridge and a broker that fails', () => {
   });
   after(cleanUp);
 
-  test('the broker goes away and comes back with its state: nothing lost', async () => {
+  test('nothing is lost if the broker restarts with its state', async () => {
     const broker = await startAedes();
     const ears = await listen(broker.url);
     const one = startBridge(broker.url, tree, 1);
@@ -39,16 +39,16 @@ describe('MQTT bridge and a broker that fails', () => {
     const again = await TestBroker.start({ port: broker.port, aedes: broker.aedes });
     cleanups.push(() => again.cut());
     await cursorAt(again.url, tree.zxid);
-    // The listener too was away for a moment; what is retained tells.
+    // The listener was disconnected too, so check the retained state.
     await assertRetainedEquals(again.url, tree);
     assert.equal(one.status().resyncs, 1);
     assert.ok(ears.heard.length > 0);
   });
 
-  test('events published while a cut is under way are repeated, not lost', async () => {
+  test('events in flight during a disconnect are resent', async () => {
     const broker = await startAedes();
     const heard: number[] = [];
-    // At the broker itself, which no cut reaches.
+    // Listen inside the broker, where disconnects have no effect.
     broker.aedes.on('publish', (packet) => {
       if (!packet.topic.startsWith('picket/event/')) return;
       heard.push(Number(JSON.parse(packet.payload.toString()).zxid));
@@ -75,7 +75,7 @@ describe('MQTT bridge and a broker that fails', () => {
     assert.equal(one.status().refused, 0);
   });
 
-  test('the broker forgot everything: the tree is published afresh', async () => {
+  test('the tree is republished if the broker loses its state', async () => {
     const broker = await TestBroker.start();
     const one = startBridge(broker.url, tree, 1);
     one.lead(1, tree.zxid);
@@ -88,11 +88,11 @@ describe('MQTT bridge and a broker that fails', () => {
     await cursorAt(fresh.url, tree.zxid);
     await assertRetainedEquals(fresh.url, tree);
     assert.equal(one.status().resyncs, 2);
-    // The consumers heard these events before: only their state is new to the broker.
+    // Subscribers already received these events; the broker needs only the state.
     assert.deepEqual(ears.zxids(), []);
   });
 
-  test('away for longer than the ring: resync, and orphans are cleared', async () => {
+  test('an outage that outlasts the ring causes a resync, which clears orphans', async () => {
     const broker = await startAedes();
     const one = startBridge(broker.url, tree, 1, { limits: { ringCountMax: 20 } });
     one.lead(1, tree.zxid);
@@ -117,7 +117,7 @@ describe('MQTT bridge and a broker that fails', () => {
     await ears.until('a resync event', () => ears.events().some((e) => e.event === 'resync'));
   });
 
-  test('a message on which the broker disconnects does not block the stream', async () => {
+  test('a message that makes the broker disconnect does not block the stream', async () => {
     const broker = await startAedes();
     broker.aedes.authorizePublish = (_client, packet, callback) => {
       callback(packet.topic.endsWith('/poison') ? new Error('not authorised') : null);
@@ -130,13 +130,13 @@ describe('MQTT bridge and a broker that fails', () => {
     tree.create('/poison', 'x');
     for (let i = 0; i < 30; i += 1) tree.set('/a', `${i}`);
     await cursorAt(broker.url, tree.zxid);
-    // State and event of the one znode.
+    // The state and the event of /poison.
     assert.equal(one.status().refused, 2);
     tree.znodes.delete('/poison');
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('nor do status topics and subscriptions on which it disconnects', async () => {
+  test('status topics and subscriptions that make it disconnect do not block the stream', async () => {
     const broker = await startAedes();
     const verdict = (isRefused: boolean) => (isRefused ? new Error('not authorised') : null);
     broker.aedes.authorizePublish = (_client, { topic }, done) => done(verdict(/peer/.test(topic)));
@@ -147,7 +147,7 @@ describe('MQTT bridge and a broker that fails', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('while the broker disconnects on every message, no change is given up', async () => {
+  test('no change is dropped while the broker disconnects on every message', async () => {
     const broker = await startAedes();
     const one = await leadingBridge(broker.url, tree);
     const ears = await listen(broker.url);
@@ -163,7 +163,7 @@ describe('MQTT bridge and a broker that fails', () => {
     await assertRetainedEquals(broker.url, tree);
   });
 
-  test('a password that really ends in a blank is tried, too', async () => {
+  test('a password with a trailing space is also tried untrimmed', async () => {
     const broker = await startAedes();
     const tried: string[] = [];
     broker.aedes.authenticate = (_client, _username, password, done) => {
@@ -178,7 +178,7 @@ describe('MQTT bridge and a broker that fails', () => {
     assert.deepEqual(tried, ['pw', 'pw ']);
   });
 
-  test('with no broker at all: bounded memory, and stop returns soon', async () => {
+  test('without a broker, memory stays bounded and stop returns promptly', async () => {
     const [port = 0] = await claimPorts(1);
     const one = startBridge(`mqtt://127.0.0.1:${port}`, tree, 1, {
       limits: { ringCountMax: 100, ringBytesMax: 50_000 },
@@ -191,7 +191,7 @@ describe('MQTT bridge and a broker that fails', () => {
     await one.stop();
   });
 
-  test('a broker that accepts and never answers costs nothing and is given up', async () => {
+  test('a connection to a broker that never responds times out and is retried', async () => {
     let connections = 0;
     const server = net.createServer((socket) => {
       connections += 1;
@@ -211,7 +211,7 @@ describe('MQTT bridge and a broker that fails', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  test('a refused login is tried again', async () => {
+  test('a refused login is retried', async () => {
     const broker = await startAedes();
     let attempts = 0;
     broker.aedes.authenticate = (_client, username, password, done) => {

@@ -1,4 +1,4 @@
-/** The cursor is no proof of what the broker holds, nor of who leads: anybody can write it. */
+/** Anyone can write the cursor, so it proves neither the broker's state nor who the leader is. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { FakeTree, mosquittoMissing, retain, retained } from '../helpers/mqtt/mqtt.ts';
@@ -25,7 +25,7 @@ async function publishing(limits = {}) {
   return { url, tree, bridge: await leadingBridge(url, tree, { limits }) };
 }
 
-describe('MQTT bridge and a cursor that others change', { skip: mosquittoMissing() }, () => {
+describe('MQTT bridge when other clients modify the cursor', { skip: mosquittoMissing() }, () => {
   afterEach(cleanUp);
 
   for (const [what, payload] of [
@@ -42,7 +42,7 @@ describe('MQTT bridge and a cursor that others change', { skip: mosquittoMissing
     });
   }
 
-  test('state and status that are cleared after the cursor come back too', async () => {
+  test('state and status that are cleared after the cursor are also restored', async () => {
     const { url, tree } = await publishing({ sweepQuietMs: 1000 });
     const ears = await listen(url, 'picket/state/b');
     await retain(url, CURSOR, '');
@@ -68,13 +68,13 @@ describe('MQTT bridge and a cursor that others change', { skip: mosquittoMissing
     });
   }
 
-  test("a cursor in the leader's own name that is ahead of it is corrected", async () => {
+  test("a forged cursor with the leader's sid and a future zxid is corrected", async () => {
     const { url, tree } = await publishing();
     await retain(url, CURSOR, JSON.stringify({ zxid: '0x100000009', epoch: 1, sid: 1 }));
     await cursorAt(url, tree.zxid);
   });
 
-  test('picket mqtt resync restores cleared state, and says when nobody answers', async () => {
+  test('picket mqtt resync restores cleared state, and fails if no leader responds', async () => {
     const { url } = await mosquitto();
     const server = new BridgedServer();
     await (await server.start(url)).create('/a', 'x');
@@ -83,14 +83,14 @@ describe('MQTT bridge and a cursor that others change', { skip: mosquittoMissing
     await retain(url, 'picket/state/a', '');
     const resync = (...more: string[]) => picket('mqtt', 'resync', server.home.configFile, ...more);
     const done = await resync();
-    assert.deepEqual([done.code, /has been published again/.test(done.output)], [0, true]);
+    assert.deepEqual([done.code, /has been republished/.test(done.output)], [0, true]);
     assert.equal((await retained(url, 'picket/state/a')).size, 1);
     assert.equal((await resync('--ensemble', '0'.repeat(16))).code, 2);
 
     await server.process?.stop('SIGTERM');
     const before = await retained(url, CURSOR);
     const unanswered = await resync('--ensemble', JSON.parse(cursor).ensemble);
-    assert.deepEqual([unanswered.code, /no leader answers/.test(unanswered.output)], [1, true]);
+    assert.deepEqual([unanswered.code, /no leader responded/.test(unanswered.output)], [1, true]);
     assert.deepEqual(await retained(url, CURSOR), before);
   });
 });

@@ -1,4 +1,4 @@
-/** Runs the rule for duplicates as docs/mqtt.md prints it. */
+/** Runs the deduplication rule exactly as docs/mqtt.md prints it. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
 import { runInNewContext } from 'node:vm';
@@ -31,7 +31,7 @@ function kept(events: readonly HeardEvent[]): string[] {
   return events.filter((event) => isNew(event)).map(({ event, path }) => path ?? event);
 }
 
-describe("the manual's rule for duplicates", () => {
+describe("the manual's deduplication rule", () => {
   afterEach(cleanUp);
 
   test('keeps each change of a multi and of a closed session once', async () => {
@@ -55,7 +55,7 @@ describe("the manual's rule for duplicates", () => {
     assert.deepEqual(kept(withoutIndex), [...paths, ...paths]);
   });
 
-  test('goes on in epoch 16, and after a restore to lower zxids', async () => {
+  test('keeps working in epoch 16, and after a restore to lower zxids', async () => {
     const { url } = await startAedes();
     const ears = await listen(url);
     const [tree, restored] = [new FakeTree(), new FakeTree()];
@@ -83,7 +83,7 @@ describe("the manual's rule for duplicates", () => {
   });
 });
 
-/** The events of a session's end on a server that has loaded its ephemerals in this order. */
+/** The events from closing a session on a server that loaded its ephemerals in this order. */
 async function deletions(paths: readonly string[]): Promise<HeardEvent[]> {
   const { url } = await startAedes();
   const ears = await listen(url);

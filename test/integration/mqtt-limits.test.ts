@@ -25,8 +25,8 @@ const hasIpv6 = Object.values(os.networkInterfaces())
 
 afterEach(cleanUp);
 
-describe('a broker that limits the size of packets', { skip: mosquittoMissing() }, () => {
-  test('long data are left out, the size is learnt once, and every event is heard', async () => {
+describe('a broker with a packet size limit', { skip: mosquittoMissing() }, () => {
+  test('large data is omitted, the limit is learned once, and every event is delivered', async () => {
     const { url, clientIds } = await mosquitto('max_packet_size 100000');
     const tree = new FakeTree();
     const ears = await listen(url, 'picket/event/#');
@@ -60,7 +60,7 @@ describe('a broker that limits the size of packets', { skip: mosquittoMissing() 
   });
 });
 
-describe('a broker that drops what does not fit its queue', { skip: mosquittoMissing() }, () => {
+describe('a broker that drops packets when its queue is full', { skip: mosquittoMissing() }, () => {
   const QUEUE_MAX = 30;
 
   /** The broker retains `paths`; the ring has missed the deletion of `gone`. */
@@ -88,17 +88,17 @@ describe('a broker that drops what does not fit its queue', { skip: mosquittoMis
     return [parent, ...Array.from({ length: children }, (_, i) => `${parent}/${i}`)];
   }
 
-  test('the sweep goes in portions, and finds the orphans beyond the cut', async () => {
+  test('the sweep lists subtrees and finds the orphans that a truncated listing omits', async () => {
     const paths = ['/app', ...['a', 'b', 'c', 'd'].flatMap((it) => family(`/app/${it}`, 20))];
     await resync([...paths, ...family('/old', 70)], ['/app/d/19', ...family('/old', 70)], false);
   });
 
-  test('among more siblings than fit, the deletions that the peer saw are cleared', async () => {
+  test('with too many siblings to list, the deletions that the server saw are cleared', async () => {
     await resync(family('/queue', 100), ['/queue/99'], true);
   });
 });
 
-describe('what the MQTT library cannot take', { skip: mosquittoMissing() }, () => {
+describe('URLs that the MQTT library mishandles', { skip: mosquittoMissing() }, () => {
   test('a WebSocket on an IPv6 address works', { skip: !hasIpv6 }, async () => {
     const [port] = await claimPorts(1);
     const { url } = await mosquitto(`listener ${port} ::1`, 'protocol websockets');
@@ -109,9 +109,9 @@ describe('what the MQTT library cannot take', { skip: mosquittoMissing() }, () =
     await assertRetainedEquals(url, tree);
   });
 
-  test('an address on which it throws is a warning', async () => {
+  test('a URL that makes the library throw causes a warning', async () => {
     const log = new RecordingLog();
-    // A valid URL, which the library's older parser refuses before anything is dialled.
+    // A valid URL that the library's legacy parser rejects before connecting.
     startBridge('mqtt://\u2100', new FakeTree(), 1, { log });
     await until('the warning', WAIT_MS, () => log.lines.length > 0);
     assert.match(log.lines.join('\n'), /^warn: MQTT broker not reachable/);

@@ -60,7 +60,7 @@ describe('MQTT bridge with mosquitto', () => {
   });
 
   const skip = mosquittoMissing() || !fs.existsSync('/usr/bin/mosquitto_sub');
-  test("the manual's options keep events for a subscriber that is away", { skip }, async () => {
+  test("the manual's options keep events for an offline subscriber", { skip }, async () => {
     const { url, port } = await mosquitto();
     const tree = new FakeTree();
     await leadingBridge(url, tree);

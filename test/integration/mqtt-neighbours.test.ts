@@ -25,7 +25,7 @@ function treeWith(path: string): FakeTree {
   return tree;
 }
 
-/** A standalone peer with one znode. */
+/** A standalone server with one znode. */
 async function peerWith(url: string, path: string): Promise<{ home: ServerHome; peer: Program }> {
   const home = new ServerHome();
   const [port = 0] = await claimPorts(1);
@@ -39,10 +39,10 @@ async function peerWith(url: string, path: string): Promise<{ home: ServerHome; 
   return { home, peer };
 }
 
-describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
+describe('a shared broker', { skip: mosquittoMissing() }, () => {
   afterEach(cleanUp);
 
-  test('of two peers with equal configuration, the second needs take-over', async () => {
+  test('of two servers with the same configuration, the second needs take-over', async () => {
     const { url } = await mosquitto();
     const retainsOnly = (path: string) =>
       until(`only ${path}`, WAIT_MS, async () => {
@@ -68,7 +68,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     assert.match((await command('status')).output, /belongs to this ensemble/);
   });
 
-  test('a foreign peer leaves no status, goodbye or last will', async () => {
+  test('a server of another ensemble publishes no status, shutdown message or last will', async () => {
     const { url } = await mosquitto();
     const tree = treeWith('/kitchen');
     await leadingBridge(url, tree);
@@ -94,7 +94,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     );
   });
 
-  test('of two that begin at the same moment, one gets the topic', async () => {
+  test('of two ensembles that start simultaneously, exactly one gets the topic', async () => {
     const { url } = await mosquitto();
     const both = [treeWith('/a'), treeWith('/b')].map((tree, i) => ({
       tree,
@@ -107,7 +107,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     await assertRetainedEquals(url, winner.tree);
   });
 
-  test('a cursor without an ensemble is continued, but not by one that was refused', async () => {
+  test('a cursor without an ensemble id is adopted, except by an ensemble that was refused', async () => {
     const { url } = await mosquitto();
     const tree = treeWith('/a');
     const unnamed = '{"zxid":"0x100000001","epoch":1,"sid":3}';
@@ -127,7 +127,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     assert.equal(other.status().ownership, 'foreign');
   });
 
-  test('a restored ensemble keeps its topic, and replaces what came after the backup', async () => {
+  test('a restored ensemble keeps its topic, and replaces state newer than the backup', async () => {
     const { url } = await mosquitto();
     const [tree, restored] = [treeWith('/a'), treeWith('/a')];
     restored.id = tree.id;
@@ -140,11 +140,11 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     await assertRetainedEquals(url, restored);
   });
 
-  test('the sweep spares a nested ensemble and the messages of other programs', async () => {
+  test('the sweep keeps the messages of a nested ensemble and of other programs', async () => {
     const { url } = await mosquitto();
     const log = new RecordingLog();
     await leadingBridge(url, treeWith('/inner'), { base: 'home/state', log });
-    assert.match(log.lines[0] ?? '', /^warn: .* has a level "state"/);
+    assert.match(log.lines[0] ?? '', /^warn: .* contains the level "state"/);
     await retain(url, 'home/state/lamp', '{"state":"ON"}');
     await retain(url, 'home/state/100%', 'on');
     const before = await retained(url, 'home/state/#');
@@ -154,7 +154,7 @@ describe('neighbours on a broker', { skip: mosquittoMissing() }, () => {
     assert.deepEqual(after, before);
   });
 
-  test('equal client ids: one changes, and both publish', async () => {
+  test('on a client id conflict, one bridge changes its id and both publish', async () => {
     const { url, clientIds } = await mosquitto();
     const [one, two] = [treeWith('/a'), treeWith('/a')];
     const limits = { backoffMaxMs: 2000 };

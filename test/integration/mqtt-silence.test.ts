@@ -1,4 +1,4 @@
-/** A connection to the broker that stays open and stops answering is replaced, in every phase. */
+/** In every phase, the bridge replaces a connection that stays open but stops responding. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -44,18 +44,13 @@ async function relay(port: number, dropped: readonly number[], count: number): P
 
 const PHASES = [
   ['the login', [CONNACK], 1, /connack timeout/],
-  [
-    'a subscription, although pings are answered',
-    [SUBACK, PUBLISH],
-    3,
-    /not answer a subscription/,
-  ],
-  ['publishing', [PUBACK], 1, /no PUBACK/],
-  ['the listing of retained state', [UNSUBACK], 1, /not answer a subscription/],
+  ['a subscription, although pings are answered', [SUBACK, PUBLISH], 3, /no SUBACK/],
+  ['a publish', [PUBACK], 1, /no PUBACK/],
+  ['the listing of retained state', [UNSUBACK], 1, /no SUBACK/],
   ['the ping of an idle connection', [PINGRESP], 1, /Keepalive timeout/],
 ] as const;
 
-describe('MQTT bridge and a broker that does not answer', () => {
+describe('MQTT bridge with a broker that does not respond to', () => {
   afterEach(cleanUp);
 
   for (const [phase, dropped, count, reason] of PHASES) {

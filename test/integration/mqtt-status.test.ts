@@ -54,7 +54,7 @@ describe('the state of the MQTT bridge', () => {
     await statusShows(address, /^All is well.*publishing, lag 0 changes\. $/);
   });
 
-  test("any server shows the leader's bridge, and a leader without one as a pause", async () => {
+  test("any server shows the leader's bridge, and shows paused if the leader has none", async () => {
     const { url } = await startAedes();
     const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
     const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });
@@ -70,10 +70,10 @@ describe('the state of the MQTT bridge', () => {
     await statusShows(hostPort(follower), new RegExp(`server ${leader}: publishing, lag 0`));
     await lead((sid) => sid === 3);
     await (await connect(follower.clientPort)).create('/a', 'x');
-    await statusShows(hostPort(follower), /paused, lag 1 change\..*the leader does not publish/);
+    await statusShows(hostPort(follower), /paused, lag 1 change\..*the leader is not publishing/);
   });
 
-  test('a follower reports a leader that leaks, and one that has stopped publishing', async () => {
+  test('a follower reports a leader that leaks private data or stops publishing', async () => {
     const { url } = await startAedes();
     const tree = new FakeTree();
     const leader = await leadingBridge(url, tree, { publishesAll: true });
@@ -82,10 +82,10 @@ describe('the state of the MQTT bridge', () => {
     await reports(follower, /^standby 0 the leader publishes data that ACLs protect/);
     await leader.stop();
     tree.create('/a');
-    await reports(follower, /^paused 1 the leader does not publish/);
+    await reports(follower, /^paused 1 the leader is not publishing/);
   });
 
-  test('a broker that acknowledges and discards is reported, and gets the state later', async () => {
+  test('a broker that acknowledges but discards messages is reported, and resynced later', async () => {
     const { url, aedes } = await startAedes();
     const tree = new FakeTree();
     const bridge = await leadingBridge(url, tree, { limits: { ackTimeoutMs: 500 } });

@@ -41,7 +41,7 @@ async function lastZxid(): Promise<unknown> {
   return (await serverReport(ensemble.server(1).clientPort))?.zxid ?? assert.fail('no zxid');
 }
 
-/** The parameters that name the newest change at or below `top`. */
+/** The query parameters for the newest change in the subtree at `top`. */
 async function newest(top: string): Promise<string> {
   const [{ id, path }] = (await ana.get(`changes?path=${top}`)).changes;
   return `id=${id}&path=${path}`;
@@ -52,7 +52,7 @@ async function deleteAll(path: string): Promise<void> {
   assert.deepEqual(await ana.call('DELETE', `subtree?path=${path}&zxid=${zxid}`), { status: 200 });
 }
 
-test('looking writes nothing, and tells a stranger nothing of a closed znode', async () => {
+test('reads write nothing, and reveal nothing about a protected znode to anonymous callers', async () => {
   const zxid = await lastZxid();
   for (const call of ['znode', 'children', 'search', 'count', 'subtree']) {
     assert.equal((await ana.get(`${call}?path=/ana&text=a`)).status, 200, call);
@@ -63,7 +63,7 @@ test('looking writes nothing, and tells a stranger nothing of a closed znode', a
   assert.equal(await lastZxid(), zxid);
 });
 
-test('the address that counts is that of the caller, and none behind a proxy', async () => {
+test('ip ACLs use the address of the caller, and never match behind a proxy', async () => {
   await client.create('/near', '', { acl: [{ perms: 1, id: { scheme: 'ip', id: '127.0.0.1' } }] });
   const others = [{ localAddress: '127.0.0.2' }, { headers: { 'x-forwarded-for': '127.0.0.1' } }];
   assert.equal((await stranger.get('znode?path=/near')).status, 200);
@@ -72,7 +72,7 @@ test('the address that counts is that of the caller, and none behind a proxy', a
   }
 });
 
-test('no change without a login, and bad input is refused by name', async () => {
+test('writes need a login, and errors name the invalid input', async () => {
   await client.create('/plain', 'kept');
   const zxid = await lastZxid();
   for (const call of ['znode', 'data', 'acl', 'subtree', 'undo']) {
@@ -83,22 +83,22 @@ test('no change without a login, and bad input is refused by name', async () => 
     ['data?path=/plain', {}, /version is missing/],
     ['data?path=/plain&version=-1', {}, /version must be/],
     ['data?path=/a/../plain&version=0', {}, /relative name/],
-    [`data?${at}&czxid=0x1`, {}, /created it anew/],
-    [`data?${at}`, { data: 'x' }, /no fields but text, base64/],
+    [`data?${at}&czxid=0x1`, {}, /deleted and recreated/],
+    [`data?${at}`, { data: 'x' }, /only these fields: text, base64/],
     [`data?${at}`, { base64: '!' }, /valid base64/],
     [`data?${at}`, { text: 'x'.repeat(100_000) }, /jute.maxbuffer/],
     [`acl?${at}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 1 }] }, /lock you out/],
     [`acl?${at}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 32 }] }, /acl\[0\]/],
     [`subtree?${at}`, { znodes: [{ path: '../ana' }] }, /znodes\[0\].path/],
-    [`subtree?${at}`, { znodes: [{ path: 'a' }, { path: 'a' }] }, /second time/],
-    [`subtree?${at}`, { znodes: [{ path: 'a/b' }] }, /no znode \/plain\/a/],
-    ['constructor', {}, /Nothing is at/],
+    [`subtree?${at}`, { znodes: [{ path: 'a' }, { path: 'a' }] }, /repeats the path/],
+    [`subtree?${at}`, { znodes: [{ path: 'a/b' }] }, /\/plain\/a does not exist/],
+    ['constructor', {}, /Not found/],
   ];
   for (const [call, body, error] of refused) assert.match((await ana.put(call, body)).error, error);
   assert.equal(await lastZxid(), zxid);
 });
 
-test('a new znode is as closed as its parent, and hashes are for those with ADMIN', async () => {
+test('a new znode inherits the ACL of its parent, and hashes need ADMIN', async () => {
   await ana.put('znode?path=/ana/new', { text: 'x' });
   assert.deepEqual((await client.getAcl('/ana/new')).acl, ONLY_ANA);
   await client.create('/shared', '');
@@ -116,7 +116,7 @@ test('a new znode is as closed as its parent, and hashes are for those with ADMI
   }
 });
 
-test('an undo is a write against the version, also of a change within a multi', async () => {
+test('an undo is conditional on the version, also for a change within a multi', async () => {
   await client.create('/u', 'one');
   const created = await newest('/u');
   await client.multi([setData('/u', 'two'), setData('/u', 'three')]);
@@ -135,7 +135,7 @@ test('an undo is a write against the version, also of a change within a multi', 
   assert.deepEqual((await client.getAcl('/u')).acl, OPEN_ACL_UNSAFE);
   await ana.put(`undo?${created}&version=4`);
   await client.create('/u', 'another');
-  assert.match((await ana.put(`undo?${changed}&version=0`)).error, /deleted since/);
+  assert.match((await ana.put(`undo?${changed}&version=0`)).error, /has since been deleted/);
 });
 
 test('a subtree is the same after delete and undo, and after export and import', async () => {
@@ -162,17 +162,17 @@ test('a subtree is the same after delete and undo, and after export and import',
   assert.equal((await ana.put(`subtree?path=/copy&plan=${plan}`, { znodes })).status, 409);
 });
 
-test('a recursive delete takes nothing that was not counted, and not half of a subtree', async () => {
+test('a recursive delete removes only counted znodes, and never part of a subtree', async () => {
   await client.multi([create('/d'), create('/d/a')]);
   const { zxid } = await ana.get('count?path=/d');
   await client.create('/d/a/late', '');
   assert.equal((await ana.call('DELETE', `subtree?path=/d&zxid=${zxid}`)).status, 409);
   await client.setAcl('/d/a', READ_ACL_UNSAFE);
-  assert.match((await ana.get('count?path=/d')).error, /may not delete \/d\/a\/late/);
+  assert.match((await ana.get('count?path=/d')).error, /lack permission to delete \/d\/a\/late/);
   assert.equal(await client.getAllChildrenNumber('/d'), 2);
 });
 
-test('a stream tells paths, never data, and stops telling when an ACL shuts its reader out', async (t) => {
+test('a stream sends paths but never data, and stops while an ACL denies its subscriber', async (t) => {
   await client.create('/live', '');
   const heard = await stranger.live('/live');
   t.after(heard.close);
@@ -186,7 +186,7 @@ test('a stream tells paths, never data, and stops telling when an ACL shuts its 
   assert.doesNotMatch(heard.text, /payload|hidden/);
 });
 
-test("the peers' own registry entries are listed as changes only below /ISoS", async () => {
+test("servers' self-registrations appear only in the history of /ISoS", async () => {
   let path = '';
   for (const name of ['ISoS', 'ISystem0', 'CES0', 'Service0', 'server1']) {
     path = await client.create(`${path}/${name}`, '');
@@ -198,13 +198,13 @@ test("the peers' own registry entries are listed as changes only below /ISoS", a
   assert.equal((await ana.get('changes?path=/ISoS')).changes[0].path, path);
 });
 
-test('a mistyped address in an ACL is named', async () => {
+test('an invalid address in an ACL is quoted in the error', async () => {
   const acl = [{ scheme: 'ip', id: '192.168.1', perms: 1 }];
   const { error } = await ana.put('acl?path=/ana&version=0', { acl });
-  assert.match(error, /"192.168.1" is no address/);
+  assert.match(error, /"192.168.1" is not an IP address/);
 });
 
-test('a warning about a znode does not name it', async () => {
+test('a warning about a znode does not reveal its path', async () => {
   await client.create('/ana/private', '');
   for (let i = 0; i < 11; i += 1) await client.create(`/ana/private/${i}${'x'.repeat(10_000)}`, '');
   await client.getChildren('/ana/private');
@@ -213,7 +213,7 @@ test('a warning about a znode does not name it', async () => {
   assert.doesNotMatch(events, /private/);
 });
 
-test('an undo does not bring back an ACL that would lock the caller out', async () => {
+test('an undo does not restore an ACL that would lock the caller out', async () => {
   const admin = new PageCaller(port, loggedIn(SUPER_LOGIN));
   await client.create('/was-shut', '', { acl: READ_ACL_UNSAFE });
   await admin.put('acl?path=/was-shut&version=0', {
@@ -223,7 +223,7 @@ test('an undo does not bring back an ACL that would lock the caller out', async 
   assert.match(error, /lock you out/);
 });
 
-test('more znodes than the peer remembers are named as such, before a delete and after', async () => {
+test('a delete that exceeds the history is flagged, both before and after', async () => {
   await client.create('/many', '');
   await Promise.all(Array.from({ length: 2100 }, (_, i) => client.create(`/many/${i}`, '')));
   assert.equal((await ana.get('count?path=/many')).isUndoable, false);
@@ -236,7 +236,7 @@ test('more znodes than the peer remembers are named as such, before a delete and
   assert.equal(await client.exists('/many'), null);
 });
 
-test('a count says where a delete would end the login, or could not be built again', async () => {
+test('a count reports if a delete would invalidate the login or could not be undone', async () => {
   const id = { scheme: 'digest', id: digestOf('dora:x', 'sha1') };
   const acl = [{ perms: Perms.all, id }];
   const dora = new PageCaller(port, loggedIn('dora:x'));

@@ -1,4 +1,6 @@
-/** The registry of three real peers, over HTTP: entries, leases, rights, mistakes, lost boards. */
+/**
+ * The service registry on three real servers: entries, leases, ACLs, errors and server failures.
+ */
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import process from 'node:process';
@@ -29,7 +31,7 @@ let at: (sid: number) => RegistryCaller;
 let client: ZooKeeperClient;
 
 before(async () => {
-  // Without heartbeats a peer notices a silent leader as late as it does under Apache's.
+  // Without heartbeats, an unreachable leader is detected as slowly as with ZooKeeper.
   const config = ['picket.heartbeat.intervalMs=0', 'maxClientCnxns=60', 'maxSessionTimeout=120000'];
   ({ ensemble, at } = await startRegistries(3, { config }));
   client = new ZooKeeperClient({ connectString: ensemble.connectString });
@@ -52,7 +54,7 @@ async function setAcl(path: string, text: string): Promise<void> {
   await client.setAcl(path, parseAcl(text, assert.fail) ?? []);
 }
 
-test('callers from more addresses than a peer has inner clients are all served', async (t) => {
+test('serves callers from more addresses than it has in-process clients', async (t) => {
   if (process.platform !== 'linux') return t.skip('only Linux has all of 127/8 on loopback');
   const { ensemble: alone, at: only } = await startRegistries(1);
   t.after(() => alone.stop());
@@ -74,7 +76,7 @@ test('callers from more addresses than a peer has inner clients are all served',
   assert.deepEqual(seen, ['201', '200', '200', '204']);
 });
 
-test('a registration that a quota refuses writes nothing', async () => {
+test('a registration that exceeds a quota writes nothing', async () => {
   await at(1).put('/ISoS/Full/C/S');
   const quota = '/zookeeper/quota/ISoS/Full';
   for (const path of ['/zookeeper/quota/ISoS', quota]) await client.create(path, '');
@@ -85,14 +87,14 @@ test('a registration that a quota refuses writes nothing', async () => {
   assert.equal(await zxid(), before);
 });
 
-test('a registration below an ephemeral znode is refused, and writes nothing', async () => {
+test('a registration under an ephemeral znode is rejected and writes nothing', async () => {
   await client.create('/ISoS/Fleeting', '', { flags: CreateMode.ephemeral });
   const before = await zxid();
   assert.equal((await at(1).put('/ISoS/Fleeting/C/S/a', { endpoint })).status, 409);
   assert.equal(await zxid(), before);
 });
 
-test('a registry of more than 16 MiB is read in parts, and the page says where', async (t) => {
+test('a registry over 16 MiB must be read in parts, and the web UI points to the tree view', async (t) => {
   const { ensemble: alone, at: only } = await startRegistries(1, { config: PAGE_CONFIG });
   t.after(() => alone.stop());
   const ballast = { text: 'x'.repeat(65_000) };
@@ -101,10 +103,10 @@ test('a registry of more than 16 MiB is read in parts, and the page says where',
   assert.equal((await only(1).get('/ISoS?depth=1')).status, 200);
   const { status, error } = await new PageCaller(await adminPortOf(alone, 1)).get('registry');
   assert.equal(status, 413);
-  assert.match(error, /open \/ISoS under Tree/);
+  assert.match(error, /open \/ISoS in the Tree tab/);
 });
 
-test('a service that keeps asking a full tree writes nothing, and gets in when there is room', async (t) => {
+test('retries against a full tree write nothing, and succeed once space is freed', async (t) => {
   const config = ['picket.tree.bytesMax=1048576', 'maxSessionTimeout=120000'];
   const { ensemble: alone, at: only } = await startRegistries(1, { config });
   t.after(() => alone.stop());
@@ -126,7 +128,7 @@ test('a service that keeps asking a full tree writes nothing, and gets in when t
   assert.equal(await register('late'), 201);
 });
 
-test('what is declared at one board is found at another, and incomplete until it has parts', async () => {
+test('a declaration is visible on other servers, and incomplete until it has children', async () => {
   assert.equal((await at(1).put('/ISoS/K%C3%BCche', { a: 1 })).status, 201);
   const system = { path: '/ISoS/Küche', data: { a: 1 }, children: [], instances: [] };
   assert.deepEqual((await at(2).get('/ISoS/K%C3%BCche/')).body, { ...system, incomplete: true });
@@ -140,7 +142,7 @@ test('what is declared at one board is found at another, and incomplete until it
   assert.equal((await at(2).get('/ISoS/K%C3%BCche/Ces')).status, 404);
 });
 
-test('renewals, unchanged declarations and look-ups write nothing, at any board', async () => {
+test('renewals, unchanged declarations and lookups write nothing, on any server', async () => {
   await at(1).put('/ISoS/Quiet', { a: 1, b: [2] });
   const body = { endpoint, room: 'lab', payload: { '@class': 'x.Y' } };
   assert.equal((await at(1).put('/ISoS/Quiet/C/S/i?ttl=999', body)).body.ttl, 120);
@@ -159,7 +161,7 @@ test('renewals, unchanged declarations and look-ups write nothing, at any board'
   assert.deepEqual(found, { id: 'i', endpoint: moved.endpoint, data: { room: 'hall' } });
 });
 
-test('ACLs hold for entries made later, for renewals and for look-ups; refusals write nothing', async () => {
+test('ACLs apply to later entries, renewals and lookups, and rejections write nothing', async () => {
   await at(1).put('/ISoS/Own');
   await setAcl('/ISoS/Own', 'ip:127.0.0.1:r,auth::cdrwa');
   const owner = at(2).with({ auth: 'group7:secret' });
@@ -179,7 +181,7 @@ test('ACLs hold for entries made later, for renewals and for look-ups; refusals 
   assert.ok(all.includes('{"path":"/ISoS/Own","hidden":true}') && !all.includes('/Own/C'), all);
 });
 
-test('a live reader gets the tree, then changes, and nothing that it may not list', async (t) => {
+test('a subscriber gets the tree, then changes, and nothing that it may not list', async (t) => {
   await at(1).put('/ISoS/Shy/C');
   await setAcl('/ISoS/Shy', 'auth::cdrwa');
   const heard = await at(3).live('/ISoS');
@@ -197,7 +199,7 @@ test('a live reader gets the tree, then changes, and nothing that it may not lis
   await hears('/ISoS/Shy/C/secret');
 });
 
-test('the session of a dead client is not kept alive, not even with a forged mark', async () => {
+test('the session of a dead client is not kept alive, even with a forged lease marker', async () => {
   await at(1).put('/ISoS/Dead/C/S/real?ttl=2', { endpoint });
   await client.sync('/');
   const model = JSON.parse(String((await client.getData('/ISoS/Dead/C/S/real')).data));
@@ -211,13 +213,13 @@ test('the session of a dead client is not kept alive, not even with a forged mar
   model.isos.lease = String(SessionId.fromBigInt(dying.sessionId));
   await client.setData(path, JSON.stringify(model));
   dying.detach();
-  await until('its lock to go', 15_000, async () => {
+  await until('its lock to expire', 15_000, async () => {
     await at(2).put(`${path}?ttl=2`, { endpoint });
     return (await client.exists('/lock')) === null;
   });
 });
 
-test('many register at once from one address, below parents that none has made yet', async () => {
+test('concurrent registrations from one address succeed under missing parents', async () => {
   const puts = Array.from({ length: 240 }, (_, i) => {
     return at(1 + (i % 3)).put(`/ISoS/Many/C/S/${i}?ttl=120`, { endpoint: `${endpoint}${i}` });
   });
@@ -227,7 +229,7 @@ test('many register at once from one address, below parents that none has made y
   assert.ok(new Set(chosen.map(({ body }) => body)).size > 1);
 });
 
-test('equal registrations that overlap do not replace each other', async () => {
+test('identical concurrent registrations do not replace each other', async () => {
   const puts = Array.from({ length: 90 }, (_, i) => {
     return at(1 + (i % 3)).put(`/ISoS/Equal/C/S/${Math.floor(i / 30)}?ttl=120`, { endpoint });
   });
@@ -236,7 +238,7 @@ test('equal registrations that overlap do not replace each other', async () => {
   assert.deepEqual(writes, ['created', 'created', 'created']);
 });
 
-test('each mistake gets a status and a sentence that helps', async () => {
+test('each invalid request gets a status and a helpful message', async () => {
   const id = '/ISoS/a/b/c/d';
   const spring = { '@class': SPRING_PAYLOAD };
   await at(1).put('/ISoS/Empty/C/S');
@@ -259,21 +261,21 @@ test('each mistake gets a status and a sentence that helps', async () => {
     ['PUT', id, '{"endpoint":"x",}', 400, /line 1, column 16: remove the trailing comma/],
     ['PUT', '/ISoS/a', '{\n// mine\n}', 400, /line 2, column 1: remove the comment/],
     ['PUT', `${id}?ttl=15s`, { endpoint }, 400, /number of seconds/],
-    ['PUT', '/ISoS/a/b/c?ttl=15', { endpoint }, 400, /ends in its id/],
+    ['PUT', '/ISoS/a/b/c?ttl=15', { endpoint }, 400, /ends with its id/],
     ['PUT', '/ISoS/a', Buffer.from('{"room":"Küche"}', 'latin1'), 400, /UTF-8/],
     ['PUT', '/ISoS/a', '\ufeff[]', 400, /JSON object/],
     ['PUT', '/ISoS/a', [], 400, /JSON object/],
     ['PUT', '/ISoS/a', '{"n":72057681102635009}', 400, /"n" would be rounded/],
     ['PUT', '/ISoS/a', `{"a":${'['.repeat(9000)}${']'.repeat(9000)}}`, 400, /32 levels/],
-    ['PUT', '/ISoS/a', { text: 'x'.repeat(70_000) }, 413, /at most 65536 bytes/],
-    ['PUT', '/ISoS/a%2Fb', {}, 400, /holds a slash/],
+    ['PUT', '/ISoS/a', { text: 'x'.repeat(70_000) }, 413, /limit is 65536 bytes/],
+    ['PUT', '/ISoS/a%2Fb', {}, 400, /contains a slash/],
     ['PUT', `${id}/e`, { endpoint }, 400, /slash/],
     ['PUT', `/ISoS/${'a'.repeat(256)}`, {}, 400, /255 characters/],
     ['PUT', '/ISoS/100%', {}, 400, /%25/],
-    ['GET', '/ISoS/%2e%2e/zookeeper', undefined, 400, /dots/],
-    ['GET', '/zookeeper', undefined, 404, /begin with \/ISoS/],
-    ['PUT', '/ISoSx', {}, 404, /begin with \/ISoS/],
-    ['GET', '/ISoS?any', undefined, 400, /GET of a service/],
+    ['GET', '/ISoS/%2e%2e/zookeeper', undefined, 400, /names \. and \.\./],
+    ['GET', '/zookeeper', undefined, 404, /start with \/ISoS/],
+    ['PUT', '/ISoSx', {}, 404, /start with \/ISoS/],
+    ['GET', '/ISoS?any', undefined, 400, /GET on a service/],
     ['GET', '/ISoS/Empty/C/S?any', undefined, 503, /No instance/],
     ['GET', '/ISoS/Empty/C/NoId?any', undefined, 503, /PUT \/ISoS\/Empty\/C\/NoId\/ID/],
     ['POST', '/ISoS/a', {}, 405, /GET, PUT, DELETE/],
@@ -289,7 +291,7 @@ test('each mistake gets a status and a sentence that helps', async () => {
   assert.equal((await named.get('/ISoS/a')).status, 404);
 });
 
-test('a registration without an instance id is answered with a hint', async () => {
+test('a registration without an instance id gets a hint', async () => {
   const hintOf = async (path: string, body: object) => (await at(1).put(path, body)).body.hint;
   const service = '/ISoS/Hint/C/S';
   // A loop repeats the request, and an empty variable leaves a trailing slash.
@@ -318,7 +320,7 @@ test('Curator sees a payload once the service is declared with its class', async
   assert.deepEqual(await register(), ['replaced', payload, false]);
 });
 
-test('a look-up says why an instance that lives cannot be called', async () => {
+test('a lookup explains why a live instance is unusable', async () => {
   await at(1).put('/ISoS/Odd/C/S');
   await client.sync('/');
   const path = await client.create('/ISoS/Odd/C/S/i', 'no ServiceInstance');
@@ -327,10 +329,10 @@ test('a look-up says why an instance that lives cannot be called', async () => {
   await client.setData(path, JSON.stringify({ address: 'pi3', port: 80, enabled: false }));
   assert.match(await refusal(), /i is out of service/);
   await setAcl(path, 'auth::cdrwa');
-  assert.match(await refusal(), /i is closed by an ACL/);
+  assert.match(await refusal(), /i is protected by an ACL/);
 });
 
-test('ISystem0 names every registry, and is made again when it is deleted', async () => {
+test('ISystem0 lists every registry, and is recreated if deleted', async () => {
   const own = await at(1).get(`${OWN_SERVICE}/server2`);
   assert.equal(own.body.endpoint, `http://127.0.0.1:${at(2).port}/ISoS`);
   const paths = [1, 2, 3].map((sid) => `${OWN_SERVICE}/server${sid}`);
@@ -339,25 +341,25 @@ test('ISystem0 names every registry, and is made again when it is deleted', asyn
   await listed(at(1), 3);
 });
 
-test('a board whose leader is silent goes on with look-ups, but confirms no renewal', async () => {
+test('a server that cannot reach its leader serves lookups but confirms no renewal', async () => {
   const leader = await awaitLeader(ensemble);
   const [cut = 0, third = 0] = [1, 2, 3].filter((sid) => sid !== leader);
   await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint });
-  // Some of these writes will be waiting for the leader, and no look-up may wait behind them.
+  // Some of these writes will block on the leader, and lookups must not queue behind them.
   let written = 0;
   let isWriting = true;
   const writers = Array.from({ length: 20 }, async (_, i) => {
     for (; isWriting; written += 1) await at(cut).put('/ISoS/Cut', { i, written });
   });
-  await until('writes to be under way', PATIENCE_MS, () => written > 100);
+  await until('writes to be in progress', PATIENCE_MS, () => written > 100);
   for (const sid of [leader, third]) await ensemble.kill(sid, 'SIGSTOP');
   isWriting = false;
   try {
-    // Each waits a quarter of a second for the leader.
+    // Each lookup waits 250 ms for the leader.
     for (let i = 0; i < 3; i += 1) assert.deepEqual(await at(cut).ids('/ISoS/Cut/C/S'), ['i']);
     const refusal = {
       status: 503,
-      body: { error: 'This board has no quorum; ask the next board.' },
+      body: { error: 'This server has no quorum; try another server.' },
     };
     assert.deepEqual(await at(cut).put('/ISoS/Cut/C/S/i?ttl=120', { endpoint }), refusal);
     assert.deepEqual(await at(cut).get('/ISoS'), refusal);
@@ -370,7 +372,7 @@ test('a board whose leader is silent goes on with look-ups, but confirms no rene
   });
 });
 
-test('a lease outlives the leader that took it, while a silent one goes', async () => {
+test('a renewed lease survives the failure of its leader, and an abandoned one expires', async () => {
   await ensemble.serving();
   const leader = await awaitLeader(ensemble);
   const [next = 0, third = 0] = [1, 2, 3].filter((sid) => sid !== leader);
@@ -378,7 +380,7 @@ test('a lease outlives the leader that took it, while a silent one goes', async 
   assert.equal((await at(leader).put(`${service}/lives?ttl=4`, { endpoint })).status, 201);
   assert.equal((await at(leader).put(`${service}/silent?ttl=5`, { endpoint })).status, 201);
   await ensemble.kill(leader);
-  await until('the silent one to go', PATIENCE_MS, async () => {
+  await until('the abandoned lease to expire', PATIENCE_MS, async () => {
     const { status, body } = await at(next).put(`${service}/lives?ttl=4`, { endpoint });
     if (status !== 503) assert.equal(body.result, 'unchanged');
     const ids = await at(third).ids(service);

@@ -1,4 +1,4 @@
-/** A monitoring request that fails costs that request, never the server. */
+/** A failing monitoring request never crashes the server. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -28,7 +28,7 @@ afterEach(() => {
 const ask = (word: string): Promise<string> => fourLetter(port, word, 20_000);
 const serving = (): Promise<unknown> => until('the server', 20_000, () => serverReport(port));
 
-test('envi answers for a user without a passwd entry and without HOME', {
+test('envi works for a user with no passwd entry and no HOME', {
   skip: process.getuid?.() !== 0 && 'needs root',
 }, async () => {
   fs.chownSync(home.dir, UID_WITHOUT_ENTRY, UID_WITHOUT_ENTRY);
@@ -37,7 +37,7 @@ test('envi answers for a user without a passwd entry and without HOME', {
   assert.match(await ask('envi'), /^user\.name=54321\nuser\.home=<NA>$/m);
 });
 
-test('a four-letter word that fails is answered and logged', async () => {
+test('a failing four-letter word returns an error and is logged', async () => {
   const server = await home.serve();
   await serving();
   fs.renameSync(path.join(home.dataDir, 'snapshots'), path.join(home.dataDir, 'moved'));
@@ -46,7 +46,7 @@ test('a four-letter word that fails is answered and logged', async () => {
   assert.equal(await ask('ruok'), 'imok');
 });
 
-test('words are answered after an upgrade has removed the running files', async () => {
+test('four-letter words work after an upgrade removes the installed files', async () => {
   const copy = path.join(home.dir, 'picket');
   for (const name of ['package.json', 'dist/node/cli', 'dist/node/shared']) {
     const filter = (file: string): boolean => !/\.(map|ts|node)$/.test(file);

@@ -1,6 +1,6 @@
 /**
- * What is compared of two AdminServers' answers, and what may differ. `docs/admin-server.md` gives
- * the reason for each difference.
+ * Compares the shapes of two AdminServers' responses and lists the known differences.
+ * `docs/admin-server.md` explains each difference.
  */
 import { codesIn, rowsOf } from '../manual/pages.ts';
 import { readFile } from '../tidy/source-files.ts';
@@ -9,7 +9,7 @@ const ABSENT_METRICS = rowsOf(readFile('docs/monitoring.md').text, 'not there').
   codesIn(names),
 );
 
-/** A difference reads `MODE COMMAND lacks|adds PATH:TYPE`. */
+/** A difference has the form `MODE COMMAND lacks|adds PATH:TYPE`. */
 const KNOWN: readonly RegExp[] = [
   /^\w+ environment (lacks \.java\.|adds \.(node|v8)\.)/,
   /^\w+ system_properties (lacks \.(?!os\.|user\.(name|home|dir))|adds \.(node|v8)\.)/,
@@ -24,7 +24,7 @@ export function isKnownDifference(difference: string): boolean {
   return KNOWN.some((pattern) => pattern.test(difference));
 }
 
-/** `PATH:TYPE` of every value. Ids and times as keys count as one key; a double is its own type. */
+/** `PATH:TYPE` of every value. Numeric keys collapse to one, and doubles are a separate type. */
 export function shapeOf(json: string): Set<string> {
   const marked = json.replace(/ : -?\d+\.\d+(E-?\d+)?(,?)$/gm, ' : 0.5$2');
   return new Set(pathsOf(JSON.parse(marked), ''));

@@ -1,6 +1,6 @@
 /**
- * The AdminServer beside that of Debian's ZooKeeper: every command in every state has the same
- * keys, types and layout, and the health checks that others have published judge both alike.
+ * Compares the AdminServer with that of Debian's ZooKeeper. Every command in every state has the
+ * same keys, types and layout, and published health checks give the same result for both.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import { SERVLET_API } from './software.ts';
 
 const JETTY = ['server', 'servlet', 'util', 'util-ajax', 'http', 'io', 'security'];
 const JARS = [SERVLET_API, ...JETTY.map((part) => `/usr/share/java/jetty9-${part}.jar`)];
-/** These came with ZooKeeper 3.9. */
+/** Added in ZooKeeper 3.9. */
 const NEWER = /^(snap|rest)/;
 const CALLS = [...COMMAND_NAMES.flat(), 'stmk?traceMask=306', 'stmk?traceMask=x', 'RUOK', 'ruok/'];
 const SAME_TO_THE_BYTE = /^(ruok|RUOK|isro|[gs]tmk|[cso]rst|wchs)/;
@@ -40,7 +40,7 @@ interface Side {
   readonly ports: readonly number[];
 }
 
-interopTest('AdminServer: alone', ['zookeeper', 'adminServer'], () =>
+interopTest('AdminServer: standalone', ['zookeeper', 'adminServer'], () =>
   beside(1, async (apache, picket) => {
     await compareAs('standalone', apache, picket);
     const index = async ({ ports: [port = 0] }: Side) => (await ask(port, '/commands')).text;
@@ -54,7 +54,7 @@ interopTest('AdminServer: in an ensemble', ['zookeeper', 'adminServer'], () =>
     for (const mode of ['leader', 'follower', 'observer']) await compareAs(mode, apache, picket);
     for (const { ensemble } of [apache, picket]) {
       await ensemble.kill(2);
-      await until('the quorum to go', 30_000, async () => (await ensemble.mode(1)) === undefined);
+      await until('loss of quorum', 30_000, async () => (await ensemble.mode(1)) === undefined);
     }
     await compare('looking', apache.ports[0] ?? 0, picket.ports[0] ?? 0);
   }),

@@ -1,7 +1,7 @@
 /**
- * What a stock MQTT client hears of what a stock ZooKeeper client does: Mosquitto as the broker,
- * `mosquitto_sub` listening, zkCli and kazoo writing, and the leader killed in the middle.
- * Everything committed is heard, in zxid order, and is retained.
+ * End-to-end MQTT test with stock tools: Mosquitto as the broker, `mosquitto_sub` as the
+ * subscriber, and zkCli and kazoo as writers, with the leader killed midway. Every committed change
+ * is delivered in zxid order and retained.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -20,11 +20,11 @@ const WRITES = 200;
 
 interface Message {
   readonly topic: string;
-  /** Undefined for an empty payload, which takes a retained message away. */
+  /** Undefined for an empty payload, which clears a retained message. */
   readonly value: Payload | undefined;
 }
 
-/** Of the bridge's envelopes, what is asked about here. */
+/** The envelope fields that this test checks. */
 interface Payload {
   readonly event?: unknown;
   readonly zxid?: unknown;
@@ -42,17 +42,17 @@ async function startBroker(dir: string): Promise<number> {
   return port;
 }
 
-/** A subscriber to `filter` that has been acknowledged by the broker. */
+/** Resolves once the broker has acknowledged the subscription to `filter`. */
 async function subscribe(port: number, filter: string): Promise<Program> {
   const address = ['-h', '127.0.0.1', '-p', String(port)];
   const options = [...address, '-d', '-v', '-q', '1', '-t', filter];
-  // Into a pipe it would print in blocks.
+  // Without stdbuf, output to a pipe is block-buffered.
   const subscriber = new Program('stdbuf', ['-oL', MOSQUITTO_SUB, ...options]);
   await subscriber.waitFor(/^Subscribed \(mid/m);
   return subscriber;
 }
 
-/** What the subscriber has printed so far, without its own protocol chatter. */
+/** The messages that the subscriber has printed so far, without its debug output. */
 function heardBy(subscriber: Program): Message[] {
   const messages: Message[] = [];
   for (const line of subscriber.output.split('\n').slice(0, -1)) {
@@ -82,11 +82,11 @@ async function heard(
   try {
     return await until(what, HEARD_TIMEOUT_MS, () => heardBy(subscriber).find(isIt));
   } catch (error) {
-    throw new Error(`${error}; heard:\n${subscriber.output.slice(-4_000)}`);
+    throw new Error(`${error}; received:\n${subscriber.output.slice(-4_000)}`);
   }
 }
 
-/** Of each event the first hearing: repeats are allowed, going back is not. */
+/** The first delivery of each event must be in zxid order. Duplicates are allowed. */
 function assertZxidOrder(messages: readonly Message[]): void {
   const known = new Set<string>();
   let last = 0;
@@ -96,12 +96,12 @@ function assertZxidOrder(messages: readonly Message[]): void {
     const key = `${topic} ${zxid} ${value.event}`;
     if (known.has(key)) continue;
     known.add(key);
-    assert.ok(zxid >= last, `${key} is heard first after zxid ${last}`);
+    assert.ok(zxid >= last, `${key} first arrived after zxid ${last}`);
     last = zxid;
   }
 }
 
-/** Each change a user types in zkCli is an event, and the state that stays is retained. */
+/** Each change made in zkCli produces an event, and the final state is retained. */
 async function typedInZkCli(hosts: string, port: number, all: Program): Promise<void> {
   const session = await ZkCliSession.open(hosts);
   const event = (kind: string, topic: string) => (message: Message) =>
@@ -122,19 +122,19 @@ async function typedInZkCli(hosts: string, port: number, all: Program): Promise<
     return topic === 'picket/state/typed' && value?.data === 'two';
   });
   await session.quit();
-  await heard(all, 'the end of the ephemeral', event('deleted', '/typed/mine'));
-  await heard(late, 'the retained ephemeral taken away', ({ topic, value }) => {
+  await heard(all, 'the deletion of the ephemeral', event('deleted', '/typed/mine'));
+  await heard(late, 'the retained ephemeral to be cleared', ({ topic, value }) => {
     return topic === 'picket/state/typed/mine' && value === undefined;
   });
   await late.stop('SIGTERM');
 }
 
 interopTest(
-  'mosquitto_sub hears every change, also across a leader kill',
+  'mosquitto_sub receives every change, also across a leader kill',
   ['zookeeper', 'kazoo', 'mosquitto'],
   () =>
     withTempDir(async (dir) => {
-      // The bridge is ours alone: there is no original to compare with.
+      // ZooKeeper has no bridge to compare with.
       if (onApache) return;
       const port = await startBroker(dir);
       const all = await subscribe(port, '#');
@@ -164,7 +164,7 @@ interopTest(
     }),
 );
 
-interopTest('the bridge is paused under an Apache leader', ['zookeeper', 'mosquitto'], (t) =>
+interopTest('the bridge is paused under a ZooKeeper leader', ['zookeeper', 'mosquitto'], (t) =>
   withTempDir(async (dir) => {
     if (onApache) return;
     t.after(cleanUp);

@@ -1,4 +1,4 @@
-/** The page of three boards in Chromium, on a phone, while one after the other fails. */
+/** The web UI of three servers in Chromium with a phone viewport, as they fail one by one. */
 import assert from 'node:assert/strict';
 import { adminPortOf } from '../helpers/admin/admin-port.ts';
 import { openBrowser } from '../helpers/admin/browser.ts';
@@ -12,7 +12,7 @@ import { PHONE, Visitor } from './page-visitor.ts';
 const RACKS = ['picket.domain.1=rack=a', 'picket.domain.2=rack=a', 'picket.domain.3=rack=b'];
 const SERVICE = '/ISoS/Vectors/Math/Sum';
 
-interopTest('the page of an ensemble', ['chromium'], async (t) => {
+interopTest('the web UI of an ensemble', ['chromium'], async (t) => {
   const third = ownBoardsMissing() === undefined ? new OwnBoard() : null;
   third?.heat(61);
   const { ensemble, at } = await startRegistries(3, {
@@ -30,7 +30,7 @@ interopTest('the page of an ensemble', ['chromium'], async (t) => {
   await client.create('/heating', '{"target":21}');
 
   await t.test(
-    'shows what another board has told',
+    'shows the readings of another board',
     { skip: ownBoardsMissing() ?? false },
     async () => {
       await visitor.sees('61 °C', '[aria-label="Server 3"]');
@@ -38,17 +38,17 @@ interopTest('the page of an ensemble', ['chromium'], async (t) => {
     },
   );
 
-  await t.test('offers no change where it is set up for reading', async (t) => {
+  await t.test('offers no changes in read-only mode', async (t) => {
     const reader = await Visitor.at(t, browser, await baseOf(2));
-    await reader.sees('any one more board may fail');
+    await reader.sees('Tolerates 1 failure.');
     await reader.sees('If rack=a fails');
     await reader.goTo('tree');
-    await reader.sees('reading only');
+    await reader.sees('read-only');
     assert.equal(await reader.button(/Edit|Add|Import/).count(), 0);
   });
 
   await t.test(
-    'the registry: a silent service goes, a renewed one outlives its board',
+    'the registry: an abandoned lease expires, a renewed one survives its server',
     async (t) => {
       await visitor.link('Registry').tap();
       await at(3).put('/ISoS/Vectors');
@@ -73,51 +73,56 @@ interopTest('the page of an ensemble', ['chromium'], async (t) => {
   );
 
   await t.test(
-    'a newcomer finds the failed board and the last change, and undoes it',
+    'a new user finds the failed board and the last change, and undoes it',
     async (t) => {
       const newcomer = await Visitor.at(t, browser, visitor.base, PHONE);
-      await newcomer.sees('Server 3 is stopped', 'h1');
-      await newcomer.sees('no further board may fail');
+      await newcomer.sees('Degraded', 'h1');
+      await newcomer.sees('Server 3 is stopped', '.verdict');
+      await newcomer.sees('Tolerates 0 failures.');
       await newcomer.sees('the power is failing', 'article:first-child');
-      await newcomer.sees('not known', 'article:first-child');
-      // Leases that run out are changes too: shut away, they cannot come after the mistake.
+      await newcomer.sees('unknown', 'article:first-child');
+      // Lease expiries are changes too. Hide them, so that the bad write is the newest change.
       await client.setAcl('/ISoS', [{ perms: 16, id: { scheme: 'auth', id: '' } }]);
       await client.setData('/heating', '{"target":210}');
-      await newcomer.link('What happened').tap();
-      await newcomer.page.getByLabel('Changes in the tree').getByRole('button').first().tap();
+      await newcomer.link('History').tap();
+      await newcomer.page.getByLabel('Recent changes').getByRole('button').first().tap();
       await newcomer.sees('"target": 210', 'ins');
       await newcomer.button('Log in to undo').tap();
       await newcomer.logIn();
       await newcomer.button('Undo').tap();
-      await newcomer.sees('Undid the change of /heating');
+      await newcomer.sees('Undid the change to /heating');
       assert.equal(await textAt(client, '/heating'), '{"target":21}');
     },
   );
   await client.close();
 
-  await t.test('without a quorum boards and events go on, and the tree is called old', async () => {
-    await ensemble.kill(2);
-    await visitor.link('Boards').tap();
-    await visitor.sees('No quorum', 'h1');
-    await visitor.link('What happened').tap();
-    await visitor.sees('Server 3 stopped');
-    await visitor.goTo('tree/heating');
-    await visitor.sees('"target": 21');
-    await visitor.sees('may be old');
-    assert.ok(await visitor.button('Edit').isDisabled());
-  });
+  await t.test(
+    'without a quorum, boards and events still work, and the tree is marked stale',
+    async () => {
+      await ensemble.kill(2);
+      await visitor.link('Boards').tap();
+      await visitor.sees('Unhealthy', 'h1');
+      await visitor.sees('No quorum', '.verdict');
+      await visitor.link('History').tap();
+      await visitor.sees('Server 3 stopped');
+      await visitor.goTo('tree/heating');
+      await visitor.sees('"target": 21');
+      await visitor.sees('may be stale');
+      assert.ok(await visitor.button('Edit').isDisabled());
+    },
+  );
 
-  await t.test('says when its own board is gone; without read-only mode, no tree', async (t) => {
+  await t.test('reports a lost connection, and shows no tree without read-only mode', async (t) => {
     await ensemble.kill(1);
     await visitor.link('Boards').tap();
-    await visitor.sees('No news from server 1');
+    await visitor.sees('Lost connection to server 1');
     const former = await baseOf(2);
     await ensemble.restart(2, false);
     await until('the new port', 30_000, async () => (await baseOf(2)) !== former);
     const reader = await Visitor.at(t, browser, await baseOf(2));
-    await reader.sees('No quorum', 'h1');
+    await reader.sees('No quorum', '.verdict');
     await reader.goTo('tree?heating');
-    await reader.sees('does not show the tree');
+    await reader.sees('the tree is unavailable');
     await ensemble.restart(1, false);
     await reader.sees('/heating');
   });

@@ -1,4 +1,4 @@
-/** Somebody in front of the page, at a phone or a desk, and the other sites of a page's test. */
+/** A Playwright user of the web UI on a phone or desktop, plus test sites and a proxy. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
@@ -20,7 +20,7 @@ export class Visitor {
   readonly page: Page;
   readonly base: string;
 
-  /** The test fails at its end if a script has failed, or asked for anything outside `base`. */
+  /** Fails the test on teardown if a script threw or requested a URL outside `base`. */
   static async at(
     t: TestContext,
     browser: Browser,
@@ -49,7 +49,7 @@ export class Visitor {
     await this.page.goto(`${this.base}#/${route}`);
   }
 
-  /** The last is that of the topmost dialog. */
+  /** The last match is the one in the topmost dialog. */
   button(name: string | RegExp): Locator {
     return this.page.getByRole('button', { name, exact: true }).last();
   }
@@ -66,7 +66,7 @@ export class Visitor {
     await this.page.getByRole('dialog').getByLabel(label).last().fill(text);
   }
 
-  /** Waits for a text, which must not make the page wider than its window. */
+  /** Waits for a text, and asserts that the page does not overflow horizontally. */
   async sees(text: string | RegExp, within = 'body'): Promise<void> {
     await this.page.locator(within).getByText(text).first().waitFor();
     const width = await this.page.evaluate('document.documentElement.scrollWidth');
@@ -77,7 +77,7 @@ export class Visitor {
     await this.page.getByText(text).first().waitFor({ state: 'detached' });
   }
 
-  /** In the login dialog, which is open. */
+  /** The login dialog must be open. */
   async logIn(password = ANAS_PASSWORD): Promise<void> {
     await this.fill('User', 'ana');
     await this.fill('Password', password);
@@ -95,7 +95,7 @@ export class Visitor {
   }
 }
 
-/** The port of a site on loopback that lasts as long as the test. */
+/** Serves a site on loopback for the duration of the test. Returns its port. */
 export async function siteFor(t: TestContext, answer: http.RequestListener): Promise<number> {
   const server = http.createServer(answer).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -103,7 +103,7 @@ export async function siteFor(t: TestContext, answer: http.RequestListener): Pro
   return (server.address() as AddressInfo).port;
 }
 
-/** Passes what is below `prefix` on to `port`, with the headers of Home Assistant's ingress. */
+/** Proxies requests under `prefix` to `port`, with the headers of Home Assistant's ingress. */
 export function proxyTo(port: number, prefix: string): http.RequestListener {
   return (request, response) => {
     const { method, url = '' } = request;

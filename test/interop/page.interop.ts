@@ -1,4 +1,4 @@
-/** The page of one peer in Chromium: at work by mouse and by keyboard, and with hostile input. */
+/** The web UI of one server in Chromium: mouse and keyboard workflows, and hostile input. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -24,10 +24,10 @@ import { PHONE, proxyTo, siteFor, Visitor } from './page-visitor.ts';
 let browser: Browser;
 let client: ZooKeeperClient;
 let port: number;
-/** By a name, as on a LAN: there the browser has no secure context and sends no `Sec-Fetch-*`. */
+/** Uses a host name, as on a LAN, so the browser has no secure context or `Sec-Fetch-*` headers. */
 let base: string;
 
-interopTest('the page of one peer', ['chromium'], async (t) => {
+interopTest('the web UI of one server', ['chromium'], async (t) => {
   const ensemble = await PicketEnsemble.start(1, { config: PAGE_CONFIG });
   t.after(() => ensemble.stop());
   browser = await openBrowser();
@@ -35,15 +35,21 @@ interopTest('the page of one peer', ['chromium'], async (t) => {
   client = await anasClient(ensemble);
   port = await adminPortOf(ensemble, 1);
   base = `http://board.test:${port}/`;
-  await t.test('by mouse: data are edited against their version, byte for byte', editing);
-  await t.test('by mouse: a subtree is exported, deleted, imported and shut', subtrees);
-  await t.test('a delete that is too large for an undo says so, before and after', largeDelete);
-  await t.test('by keyboard alone, through the path of a proxy', keyboard);
-  await t.test('a proxy that hides the host shows the page, and a change says what to do', noHost);
-  await t.test('changes are marked and move nothing; a new ACL clears the screen', liveMarks);
-  await t.test('hostile names and data stay text', hostileData);
-  await t.test('a foreign origin reads nothing, changes nothing and frames nothing', foreignOrigin);
-  // Last, because it uses up the guesses of this address.
+  await t.test('by mouse: data edits are conditional and preserve the encoding', editing);
+  await t.test('by mouse: a subtree is exported, deleted, imported and restricted', subtrees);
+  await t.test('a delete that is too large to undo shows a warning before and after', largeDelete);
+  await t.test('by keyboard only, through a proxy path', keyboard);
+  await t.test(
+    'behind a proxy that rewrites Host, reads work and a write explains the fix',
+    noHost,
+  );
+  await t.test(
+    'changes are marked without moving content, and a new ACL clears the screen',
+    liveMarks,
+  );
+  await t.test('hostile names and data are rendered as text', hostileData);
+  await t.test('a foreign origin cannot read, write or frame the web UI', foreignOrigin);
+  // Runs last, because it exhausts the login attempts for this address.
   await t.test('a wrong password shows nothing and changes nothing', wrongPassword);
   await client.close();
 });
@@ -67,7 +73,7 @@ async function editing(t: TestContext): Promise<void> {
   await ana.click('Indent JSON', 'Review');
   await ana.sees('"id": 1', 'ins');
   await ana.click('Save');
-  await ana.sees('somebody else has changed');
+  await ana.sees('someone else has changed');
   assert.equal(await textAt(client, '/json'), '{"id":2}');
   await ana.click('Overwrite');
   await ana.sees('"id": 1', 'main');
@@ -88,7 +94,7 @@ async function editing(t: TestContext): Promise<void> {
     return Buffer.from((await client.getData(path)).data ?? []);
   };
   assert.equal(String(gunzipSync(await edited('/packed', 'one two', /^Data/, '1\n2'))), '1\r\n2');
-  assert.deepEqual([...(await edited('/bytes', '00 ff', /^Bytes/, '01 fe'))], [1, 254]);
+  assert.deepEqual([...(await edited('/bytes', '00 ff', /^Data \(hex\)/, '01 fe'))], [1, 254]);
 }
 
 async function subtrees(t: TestContext): Promise<void> {
@@ -114,14 +120,14 @@ async function subtrees(t: TestContext): Promise<void> {
   await ana.sees('No children');
   await ana.click('Import');
   const buffer = Buffer.from('{"znodes": [{"path": "/", "text": "Küche"}]}', 'latin1');
-  await ana.page.getByLabel('A file').setInputFiles({ name: 'a.json', mimeType: '', buffer });
+  await ana.page.getByLabel('Export file').setInputFiles({ name: 'a.json', mimeType: '', buffer });
   await ana.click('Review');
-  await ana.sees('save it as UTF-8');
+  await ana.sees('is not UTF-8');
   const commented = { name: 'b.json', mimeType: '', buffer: Buffer.from('{\n// mine\n}') };
-  await ana.page.getByLabel('A file').setInputFiles(commented);
+  await ana.page.getByLabel('Export file').setInputFiles(commented);
   await ana.click('Review');
   await ana.sees('line 2, column 1: remove the comment');
-  await ana.page.getByLabel('A file').setInputFiles(await download.path());
+  await ana.page.getByLabel('Export file').setInputFiles(await download.path());
   await ana.click('Review');
   await ana.sees('1 new');
   await ana.click('Import');
@@ -136,7 +142,7 @@ async function subtrees(t: TestContext): Promise<void> {
   const bo = { perms: 1, id: { scheme: 'digest', id: digestOf('bo:his', 'sha1') } };
   assert.deepEqual((await client.getAcl('/new')).acl, [...ONLY_ANA, bo]);
   await ana.click('Log out');
-  await ana.sees('You may not read /new');
+  await ana.sees('Permission denied for /new');
 }
 
 async function keyboard(t: TestContext): Promise<void> {
@@ -153,12 +159,12 @@ async function keyboard(t: TestContext): Promise<void> {
   await keys.press('ArrowDown');
   await keys.press('Enter');
   await ana.tabTo(ana.button('Edit'));
-  // Escape gives the focus back to the button.
+  // Escape returns focus to the button.
   await keys.press('Enter');
   await keys.press('Escape');
   await ana.seesNo('Password');
   await keys.press('Enter');
-  await ana.sees('not encrypted');
+  await ana.sees('unencrypted');
   await keys.type('ana');
   await keys.press('Tab');
   await keys.type(`${ANAS_PASSWORD}\n`);
@@ -172,7 +178,7 @@ async function keyboard(t: TestContext): Promise<void> {
   assert.equal(await textAt(client, '/door-2'), 'open');
 }
 
-/** As nginx does with nothing but `proxy_pass`. */
+/** Imitates nginx with only `proxy_pass` configured. */
 async function noHost(t: TestContext): Promise<void> {
   await client.create('/gate', 'shut');
   const pass = proxyTo(port, '/picket');
@@ -187,7 +193,7 @@ async function noHost(t: TestContext): Promise<void> {
   await ana.logIn();
   await ana.fill(/^Data/, 'open');
   await ana.click('Review', 'Save');
-  await ana.sees('pass the Host header on');
+  await ana.sees('must forward the Host header');
   assert.equal(await textAt(client, '/gate'), 'shut');
 }
 
@@ -210,7 +216,7 @@ async function liveMarks(t: TestContext): Promise<void> {
   await visitor.sees('as it is');
   await visitor.seesNo('n301');
   await client.setAcl('/many', ONLY_ANA);
-  await visitor.sees('You may not read /many');
+  await visitor.sees('Permission denied for /many');
   await visitor.seesNo('as it is');
 }
 
@@ -220,7 +226,7 @@ async function hostileData(t: TestContext): Promise<void> {
   const acl = [...READ_ACL_UNSAFE, { perms: 1, id: { scheme: 'digest', id: `${markup}:x` } }];
   await client.create('/bomb', gzipSync(Buffer.alloc(20_000_000, 'a')));
   await client.create(`/${name}`, `</pre><script>window.ran=1</script>${markup}`, { acl });
-  // Without the policy, which would hide a mistake of the page itself.
+  // Bypass the CSP, which would mask an escaping bug in the web UI.
   const visitor = await Visitor.at(t, browser, base, { ...PHONE, bypassCSP: true });
   const staysText = async (within: string): Promise<void> => {
     await visitor.sees(markup, within);
@@ -231,7 +237,7 @@ async function hostileData(t: TestContext): Promise<void> {
   await staysText('li');
   await visitor.link(markup).click();
   for (const within of ['h1', 'pre', 'dl']) await staysText(within);
-  await visitor.link('Last changes').click();
+  await visitor.page.getByLabel('Details').getByRole('link', { name: 'History' }).click();
   await visitor.click(/^Created/);
   await staysText('ins');
   await visitor.goTo('tree/bomb');
@@ -260,7 +266,7 @@ async function foreignOrigin(t: TestContext): Promise<void> {
     await statusOf(write, { ...put, method: 'POST', mode: 'no-cors' });
     assert.equal(await page.frames()[1]?.locator('#app').count(), 0);
   }
-  // A foreign name that has come to lead to the board.
+  // DNS rebinding: a foreign name that resolves to the board.
   assert.equal((await page.goto(`http://other.test:${port}/api/znode?path=/open`))?.status(), 421);
   assert.equal(await textAt(client, '/open'), 'kept');
   await page.goto(base);
@@ -283,11 +289,11 @@ async function wrongPassword(t: TestContext): Promise<void> {
   }
   assert.equal(await visitor.page.locator('textarea').count(), 0);
   await visitor.goTo('tree/ana');
-  await visitor.sees('You may not read /ana');
+  await visitor.sees('Permission denied for /ana');
   assert.equal(await visitor.page.evaluate('sessionStorage.length + document.cookie'), '0');
-  // Her login comes from the same address and is refused too, but she still sees the boards.
+  // Ana's login comes from the same address and is also blocked, but she still sees the boards.
   await ana.page.reload();
-  await ana.sees('You were logged out. Too many wrong logins');
+  await ana.sees('You were logged out. Too many failed logins');
   await ana.sees('Server 1');
 }
 
@@ -299,15 +305,15 @@ async function largeDelete(t: TestContext): Promise<void> {
   await ana.goTo('tree/firmware');
   await ana.click('Delete');
   await ana.logIn();
-  await ana.sees('Undo cannot bring all of it back');
+  await ana.sees('cannot be fully undone');
   await ana.fill(/^Type/, '/firmware');
   await ana.click('Delete 5 znodes');
   await ana.sees('Deleted /firmware');
   await ana.goTo('happened/firmware');
   await ana.click(/Deleted.*\/firmware(?!\/)/);
-  await ana.sees('it does not come back');
-  // The peer forgets one more child for this change.
+  await ana.sees('may not be restored');
+  // This change evicts one more child from the history.
   await client.setData('/busy', '');
   await ana.click('Undo');
-  await ana.sees('as far as it was remembered');
+  await ana.sees('as far as the history allowed');
 }

@@ -1,7 +1,7 @@
 /**
- * The manual's page on the registry as a student follows it, with its shell, Python and Java
- * as they are printed, and Curator's discovery beside them. Apache's server leads; board 1 is a
- * follower, and the other boards of the manual are an observer.
+ * Runs the shell, Python and Java examples from the manual's service registry page verbatim,
+ * alongside Curator's discovery. A ZooKeeper server leads, the manual's board 1 is a follower, and
+ * its other boards map to an observer.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -22,104 +22,116 @@ const CES = '/ISoS/ISyVector/CesVector';
 const SERVICE = `${CES}/SerVector`;
 const ENDPOINT = 'http://pi3.local:2060/Vector';
 
-interopTest('the registry of the manual', ['curator', 'kazoo', 'adminServer'], async (t) => {
-  const members = await claimMembers(2, 3, 1);
-  const apache = await ApacheEnsemble.start(2, { foreign: members });
-  t.after(() => apache.stop());
-  const { ensemble, at } = await startRegistries(2, { members, foreign: apache.servers });
-  t.after(() => ensemble.stop());
+interopTest(
+  'the service registry examples in the manual',
+  ['curator', 'kazoo', 'adminServer'],
+  async (t) => {
+    const members = await claimMembers(2, 3, 1);
+    const apache = await ApacheEnsemble.start(2, { foreign: members });
+    t.after(() => apache.stop());
+    const { ensemble, at } = await startRegistries(2, { members, foreign: apache.servers });
+    t.after(() => ensemble.stop());
 
-  const printed = (language: string, index = 0): string => {
-    const blocks = blocksOf(readFile('docs/service-registry.md')).filter((it) => it.language === language);
-    return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
-      return `127.0.0.1:${at(sid === '1' ? 3 : 4).port}`;
+    const printed = (language: string, index = 0): string => {
+      const blocks = blocksOf(readFile('docs/service-registry.md')).filter(
+        (it) => it.language === language,
+      );
+      return (blocks[index]?.text ?? '').replace(/board(\d)\.local:2058/g, (_, sid) => {
+        return `127.0.0.1:${at(sid === '1' ? 3 : 4).port}`;
+      });
+    };
+    const direct = { env: { no_proxy: '*' } };
+    const python = (index: number, ...args: string[]): Program => {
+      const program = new Program(PYTHON, ['-c', printed('python', index), ...args], direct);
+      t.after(() => program.stop());
+      return program;
+    };
+    const lists = (ids: string) =>
+      until(ids, 30_000, async () => `${await at(4).ids(SERVICE)}` === ids);
+
+    assert.match(await run('sh', ['-ec', printed('sh')], direct), /"group 7".*SerVector/);
+    const plain = python(0);
+    await lists('pi3');
+
+    await t.test('Java finds what Python registered', async () => {
+      const jshell = new Program('jshell', [
+        '-J-XX:TieredStopAtLevel=1',
+        '--execution',
+        'local',
+        '-',
+      ]);
+      jshell.write(`${printed('java')}\nSystem.out.println("<" + endpoint + ">");\n`);
+      jshell.closeInput();
+      assert.ok((await jshell.succeeded()).includes(`<${ENDPOINT}>`), jshell.output);
     });
-  };
-  const direct = { env: { no_proxy: '*' } };
-  const python = (index: number, ...args: string[]): Program => {
-    const program = new Program(PYTHON, ['-c', printed('python', index), ...args], direct);
-    t.after(() => program.stop());
-    return program;
-  };
-  const lists = (ids: string) =>
-    until(ids, 30_000, async () => `${await at(4).ids(SERVICE)}` === ids);
 
-  assert.match(await run('sh', ['-ec', printed('sh')], direct), /"group 7".*SerVector/);
-  const plain = python(0);
-  await lists('pi3');
+    await t.test("Curator and HTTP find each other's instances", async () => {
+      const user = await curator('RegistryUser', [apache.connectString, CES, 'SerVector']);
+      await user.waitFor(/^registered$/m);
+      assert.ok(
+        user.output.includes(`found SerVector pi3 pi3.local 2060 ${ENDPOINT}\n`),
+        user.output,
+      );
+      assert.equal((await at(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
+      user.closeInput();
+      await user.succeeded();
+    });
 
-  await t.test('Java finds what Python has registered', async () => {
-    const jshell = new Program('jshell', [
-      '-J-XX:TieredStopAtLevel=1',
-      '--execution',
-      'local',
-      '-',
-    ]);
-    jshell.write(`${printed('java')}\nSystem.out.println("<" + endpoint + ">");\n`);
-    jshell.closeInput();
-    assert.ok((await jshell.succeeded()).includes(`<${ENDPOINT}>`), jshell.output);
-  });
+    await t.test('no accepted registration stops Curator from listing the service', async () => {
+      const marks = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
+      const endpoints = marks.flatMap((it) => [
+        `http://u${it}@[::1]:80/${it}{id}?${it}#${it}`,
+        `tcp://pi${it}3:80`,
+      ]);
+      const payloads = ['com.example.Unknown', 'java.util.HashMap', '', SPRING_PAYLOAD].flatMap(
+        (it) => [{ a: 1 }, { a: {} }, []].map((metadata) => ({ '@class': it, metadata })),
+      );
+      const bodies = [
+        ...endpoints.map((endpoint) => ({ endpoint })),
+        ...payloads.map((payload) => ({ endpoint: ENDPOINT, payload })),
+      ];
+      let accepted = 0;
+      for (const [i, body] of bodies.entries()) {
+        const id = encodeURIComponent(`${i} ${marks[i % marks.length]}`);
+        const { status } = await at(4).put(`${CES}/Odd%20%7Bname%7D/${id}?ttl=120`, body);
+        assert.ok(status === 201 || status === 400, `${status}`);
+        if (status === 201) accepted += 1;
+      }
+      assert.ok(accepted > bodies.length / 2);
+      const user = await curator('RegistryUser', [apache.connectString, CES, 'Odd {name}']);
+      user.closeInput();
+      assert.equal((await user.succeeded()).match(/^found /gm)?.length, accepted);
+    });
 
-  await t.test("Curator and HTTP find each other's instances", async () => {
-    const user = await curator('RegistryUser', [apache.connectString, CES, 'SerVector']);
-    await user.waitFor(/^registered$/m);
-    assert.ok(
-      user.output.includes(`found SerVector pi3 pi3.local 2060 ${ENDPOINT}\n`),
-      user.output,
+    await t.test(
+      'the renewal loop from the manual stops on an invalid request and prints the error',
+      async () => {
+        await python(1, 'pi/4').waitFor(/400 .*slash/);
+      },
     );
-    assert.equal((await at(4).get(`${CES}/orders?any`)).body, 'http://pi3.local:8081');
-    user.closeInput();
-    await user.succeeded();
-  });
 
-  await t.test('no accepted registration keeps Curator from listing the service', async () => {
-    const marks = [...'!"#$%&\'()*+,:;<=>?@[\\]^`{|}~ä'];
-    const endpoints = marks.flatMap((it) => [
-      `http://u${it}@[::1]:80/${it}{id}?${it}#${it}`,
-      `tcp://pi${it}3:80`,
-    ]);
-    const payloads = ['com.example.Unknown', 'java.util.HashMap', '', SPRING_PAYLOAD].flatMap(
-      (it) => [{ a: 1 }, { a: {} }, []].map((metadata) => ({ '@class': it, metadata })),
+    await t.test(
+      'a service survives the loss of its server without a gap, and stopped ones expire',
+      async () => {
+        const client = new ZooKeeperClient({ connectString: apache.connectString });
+        t.after(() => client.close());
+        await client.connect();
+        python(1, 'pi4');
+        await lists('pi3,pi4');
+        const silent = python(1, 'pi5');
+        await lists('pi3,pi4,pi5');
+        const first = await client.exists(`${SERVICE}/pi4`);
+        await Promise.all([plain.stop(), silent.stop()]);
+        // As after a power cut, callers get neither a response nor a connection reset.
+        await ensemble.kill(3, 'SIGSTOP');
+        await lists('pi4');
+        assert.deepEqual(await client.exists(`${SERVICE}/pi4`), first);
+      },
     );
-    const bodies = [
-      ...endpoints.map((endpoint) => ({ endpoint })),
-      ...payloads.map((payload) => ({ endpoint: ENDPOINT, payload })),
-    ];
-    let accepted = 0;
-    for (const [i, body] of bodies.entries()) {
-      const id = encodeURIComponent(`${i} ${marks[i % marks.length]}`);
-      const { status } = await at(4).put(`${CES}/Odd%20%7Bname%7D/${id}?ttl=120`, body);
-      assert.ok(status === 201 || status === 400, `${status}`);
-      if (status === 201) accepted += 1;
-    }
-    assert.ok(accepted > bodies.length / 2);
-    const user = await curator('RegistryUser', [apache.connectString, CES, 'Odd {name}']);
-    user.closeInput();
-    assert.equal((await user.succeeded()).match(/^found /gm)?.length, accepted);
-  });
+  },
+);
 
-  await t.test('the loop of the manual ends at a mistake, and says what it is', async () => {
-    await python(1, 'pi/4').waitFor(/400 .*slash/);
-  });
-
-  await t.test('a service outlives its board without a gap, and silent ones go', async () => {
-    const client = new ZooKeeperClient({ connectString: apache.connectString });
-    t.after(() => client.close());
-    await client.connect();
-    python(1, 'pi4');
-    await lists('pi3,pi4');
-    const silent = python(1, 'pi5');
-    await lists('pi3,pi4,pi5');
-    const first = await client.exists(`${SERVICE}/pi4`);
-    await Promise.all([plain.stop(), silent.stop()]);
-    // As with a pulled plug, callers get no answer, and no refusal either.
-    await ensemble.kill(3, 'SIGSTOP');
-    await lists('pi4');
-    assert.deepEqual(await client.exists(`${SERVICE}/pi4`), first);
-  });
-});
-
-interopTest("the playbooks take the registry's own entries for no data", ['kazoo'], async (t) => {
+interopTest('the playbooks do not count self-registrations as data', ['kazoo'], async (t) => {
   const { ensemble, at } = await startRegistries(1);
   t.after(() => ensemble.stop());
   const { dir } = ensemble.server(1);

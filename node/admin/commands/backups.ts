@@ -1,7 +1,8 @@
 /**
- * The command `snapshot`: streams the tree, exactly as it was when the request came, in ZooKeeper's
- * format. Nothing is written to the card, and no write waits: the walk keeps the old values of
- * znodes that change before they are sent, and the backup is given up if those grow too many.
+ * The `snapshot` command: streams the tree in ZooKeeper's format, exactly as it was when the
+ * request arrived. It writes nothing to disk and blocks no writes. The walk keeps the old values of
+ * znodes that change before they are sent, and the backup is aborted if that backlog grows too
+ * large.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ApacheSnapshot } from '../../apache/write-snapshot.ts';
@@ -15,10 +16,10 @@ import { asDownload, type Exchange } from '../../http/exchange.ts';
 import { HttpError } from '../../http/http-error.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 
-/** Old values may take this share of `picket.tree.bytesMax`. */
+/** Backlog limit, as a fraction of `picket.tree.bytesMax`. */
 const BACKLOG_SHARE = 1 / 4;
 const LOOK_MS = 100;
-/** What one turn of the event loop encodes. */
+/** Bytes encoded per event-loop iteration. */
 const CHUNK_BYTES = 128 * 1024;
 
 export class Backups {
@@ -48,13 +49,16 @@ export class Backups {
     const measured = new ApacheSnapshot(tree, options);
     const sent = new ApacheSnapshot(tree, options);
     const giveUp = (reason: string): void => {
-      this.log.warn(`gave up a backup: ${reason}`);
+      this.log.warn(`aborted a backup: ${reason}`);
       exchange.request.socket.destroy();
     };
     const timer = setInterval(() => {
-      if (replica.tree !== tree) giveUp('the leader has replaced the tree; ask again');
+      if (replica.tree !== tree) giveUp('the leader replaced the tree; try again');
       else if (measured.backlogBytes + sent.backlogBytes > config.treeBytesMax * BACKLOG_SHARE) {
-        giveUp('the tree changes faster than it is fetched; use a faster link or a quieter time');
+        giveUp(
+          'the tree changes faster than it is downloaded; use a faster link or retry under ' +
+            'less load',
+        );
       }
     }, LOOK_MS);
     try {
@@ -67,7 +71,7 @@ export class Backups {
     }
   }
 
-  /** A backup holds every znode whatever its ACL, so a root that is open to all is not enough. */
+  /** A backup contains every znode regardless of its ACL, so a world-open root is not enough. */
   private expectEntitled(exchange: Exchange): void {
     if (exchange.request.headers.authorization === undefined) {
       throw new HttpError(401, 'Auth info is missing for the command');
@@ -76,32 +80,33 @@ export class Backups {
     const acl = this.runtime.replica.tree.get('/')?.acl ?? [];
     const named = acl.filter(({ id }) => id.scheme !== 'world');
     if (isSuper || (grantedTo(ids, named) & Perms.all) === Perms.all) return;
-    const who = 'the super user, or somebody whom the ACL of / names with all permissions';
-    throw new HttpError(403, `Not authorized: a backup is for ${who}`);
+    const who = 'the super user, or a user with all permissions in the ACL of /';
+    throw new HttpError(403, `Not authorized: a backup requires ${who}`);
   }
 
-  /** Any client can name itself in the default ACL of /. That must not open other znodes. */
+  /** Any client can add itself to the default ACL of /. That must not expose other znodes. */
   private expectAllReadable(exchange: Exchange): void {
     const { ids } = exchange.caller();
     const { config, replica } = this.runtime;
     for (const acl of replica.tree.aclLists()) {
       if (config.skipAcl || checkAcl(acl, Perms.read, ids)) continue;
-      const remedy = 'fetch the backup on the board itself';
-      throw new HttpError(403, `Not authorized: you may not read every znode, so ${remedy}`);
+      const remedy = 'download the backup from localhost';
+      throw new HttpError(403, `Not authorized: you cannot read every znode; ${remedy}`);
     }
   }
 
   private expectPossible({ query }: Exchange): void {
     if (!this.config.isSnapshotEnabled) {
-      throw new HttpError(503, 'Backups are switched off by admin.snapshot.enabled');
+      throw new HttpError(503, 'Backups are disabled by admin.snapshot.enabled');
     }
     if ((query.get('streaming') ?? 'true').toLowerCase() !== 'true') {
-      throw new HttpError(400, 'No backup is kept on the board; fetch it with streaming=true');
+      throw new HttpError(400, 'Backups are not stored on the server; use streaming=true');
     }
     if (new Map(this.runtime.board.gauges()).get('snapshots_held') === 1) {
-      throw new HttpError(503, 'This board is too hot or short of voltage; ask another peer');
+      throw new HttpError(503, 'This board is overheating or has undervoltage; use another server');
     }
-    if (this.isSending) throw new HttpError(429, 'Another backup is being sent; wait for its end');
+    if (this.isSending)
+      throw new HttpError(429, 'Another backup is in progress; wait for it to finish');
     const seconds = Math.ceil((this.nextAtMs - performance.now()) / 1000);
     if (seconds <= 0) return;
     const message = `admin.rateLimiterIntervalInMS allows the next backup in ${seconds} s`;
@@ -131,7 +136,7 @@ async function sizeOf(snapshot: ApacheSnapshot, exchange: Exchange): Promise<num
   for (const chunk of snapshot.chunks(CHUNK_BYTES)) {
     bytes += chunk.length;
     await nextTurn();
-    if (exchange.isClosed) throw new HttpError(400, 'The caller has gone');
+    if (exchange.isClosed) throw new HttpError(400, 'The client disconnected');
   }
   return bytes;
 }

@@ -1,4 +1,4 @@
-/** The AdminServer's commands about clients: their connections, sessions and watches. */
+/** AdminServer commands for client connections, sessions and watches. */
 import type { SessionId } from '../../core/session-id.ts';
 import type { ConnectionView, ServerView } from '../view/view-types.ts';
 import { addressText, operationText } from '../words/stat.ts';
@@ -78,12 +78,12 @@ function pathsBySession(groups: ServerView['ephemerals']): Fields {
   return new Fields(lazily(groups, ([id, paths]) => [asLong(id), paths] as const));
 }
 
-/** Java's long has a sign: the sessions of servers from 128 on are negative. */
+/** Java's long is signed: session ids are negative for server ids of 128 and above. */
 function asLong(id: SessionId): bigint {
   return BigInt.asIntN(64, id.toBigInt());
 }
 
-/** There may be a million items, so each is made only when its turn has come to be written. */
+/** There can be a million items, so each is mapped only when it is written. */
 function* lazily<T, U>(items: Iterable<T>, map: (item: T) => U): Generator<U> {
   for (const item of items) yield map(item);
 }

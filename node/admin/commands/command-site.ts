@@ -1,6 +1,7 @@
 /**
- * ZooKeeper's AdminServer: finds the command of a URL and sends its answer. As there, an unknown
- * command or a missing quorum is status 200 with `error` set, which is what health checks look for.
+ * ZooKeeper's AdminServer: dispatches a URL to its command and sends the response. As in ZooKeeper,
+ * an unknown command or a missing quorum returns status 200 with `error` set. Health checks rely on
+ * that.
  */
 import type { AdminConfig } from '../../config/keys/http-keys.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -30,12 +31,12 @@ const RESTORE: Command['names'] = ['restore', 'rest'];
 /** Each command's primary name and aliases. */
 export const COMMAND_NAMES = [...COMMANDS.map(({ names }) => names), SNAPSHOT, RESTORE];
 
-/** Swapping the tree under a peer that votes would break what its journal has promised. */
+/** Replacing the tree of a running voter would break the promises recorded in its journal. */
 const NO_RESTORE =
-  'A running peer does not take a backup in. Stop all peers, move their data away, ' +
-  'and run on each board: picket import BACKUP --to zoo.cfg --sid N, ' +
-  "with the N of its server line. Then give the new files to the peer's user.";
-/** A longer answer is sent in pieces of this length, one in each turn of the event loop. */
+  'A running server cannot restore a backup. Stop all servers, move their data aside, and run ' +
+  'on each board: picket import BACKUP --to zoo.cfg --sid N, where N is its server id. Then ' +
+  "make the server's user the owner of the new files.";
+/** Longer responses are sent in chunks of this size, one per event-loop iteration. */
 const PIECE_CHARS = 32 * 1024;
 
 export class CommandSite implements Site {
@@ -80,7 +81,7 @@ export class CommandSite implements Site {
 
   private async snapshot(exchange: Exchange): Promise<void> {
     try {
-      // Not status 200, with which `curl --fail` would save the error as the backup.
+      // With status 200, `curl --fail` would save the error as the backup.
       if (!this.parts.view().isServing) throw new HttpError(503, NOT_SERVING);
       await this.backups.send(exchange);
     } catch (error) {

@@ -1,4 +1,4 @@
-/** What a command of the AdminServer is, and what it is given. */
+/** The interface of an AdminServer command. */
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl, ServerView } from '../view/view-types.ts';
 import type { JsonObject } from './json-text.ts';
@@ -14,11 +14,11 @@ export interface Command {
   /** The primary name, then its aliases. */
   readonly names: readonly [string, ...string[]];
   readonly answersWithoutQuorum?: boolean;
-  /** The keys of the answer but `command`; `error` only where there is one. */
+  /** Returns the response fields except `command`. Sets `error` only on failure. */
   readonly run: (call: Call) => JsonObject;
 }
 
-/** A command that sets statistics back and has nothing to tell. */
+/** A command that resets statistics and returns an empty response. */
 export function resetCommand(names: Command['names'], reset: (call: Call) => void): Command {
   return {
     names,

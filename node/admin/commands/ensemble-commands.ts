@@ -1,4 +1,4 @@
-/** The AdminServer's commands about the ensemble: who leads, who votes and who observes. */
+/** AdminServer commands for the leader, the voters and the observers. */
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { LearnerHandler } from '../../core/zab/leader/learner-handler.ts';
 import { counterOf, epochOf, formatZxid } from '../../core/zxid.ts';
@@ -60,7 +60,7 @@ function zabState(call: Call): JsonObject {
   };
 }
 
-/** ZooKeeper shows every getter of its class for several addresses; Picket has one address. */
+/** ZooKeeper serializes every getter of its MultipleAddresses class. Picket has one address. */
 function multipleAddresses(host: string, port: number): JsonObject {
   const address = formatAddress(host, port);
   return {
@@ -77,7 +77,7 @@ function multipleAddresses(host: string, port: number): JsonObject {
   };
 }
 
-/** Of another server, a peer knows only what its server line says. */
+/** For other servers, the only source is their server line. */
 function clientAddress(server: ServerSpec, config: PeerConfig): string | null {
   const isOwn = server.sid === config.sid;
   const host = isOwn ? config.clientPortAddress : server.clientHost;
@@ -93,7 +93,7 @@ function observers(call: Call): JsonObject {
       remote_socket_address: stats.remote,
       sid,
       established: Math.round(Date.now() - stats.ageMs),
-      // Packets are encoded at once, so what waits is known in bytes only.
+      // Packets are encoded immediately, so the queue length is known only in bytes.
       queued_packets: Math.min(1, stats.queuedBytes),
       queued_packets_size: stats.queuedBytes,
       packets_received: stats.counts.received,

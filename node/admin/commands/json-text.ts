@@ -1,6 +1,6 @@
 /**
- * JSON in the layout of ZooKeeper's AdminServer, which health checks search line by line. Unlike
- * `JSON.stringify` it writes 64-bit numbers whole, and a long answer piece by piece.
+ * JSON in the layout of ZooKeeper's AdminServer, because health checks grep it line by line. Unlike
+ * `JSON.stringify`, it writes 64-bit integers exactly and streams long responses.
  */
 
 /** Any iterable but a string is written as an array. */
@@ -19,7 +19,7 @@ export interface JsonObject {
   readonly [key: string]: Json;
 }
 
-/** A number that is formatted already, such as Java's `0.0`. */
+/** A preformatted number, such as Java's `0.0`. */
 export class Digits {
   readonly text: string;
 
@@ -28,7 +28,7 @@ export class Digits {
   }
 }
 
-/** An object whose entries are made while it is written. */
+/** An object whose entries are generated lazily during serialization. */
 export class Fields {
   readonly entries: Iterable<readonly [key: string | number | bigint, value: Json]>;
 

@@ -1,4 +1,4 @@
-/** The AdminServer's commands about this server: its settings, its statistics and its data. */
+/** AdminServer commands for this server's configuration, statistics and data. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { DIGEST_VERSION } from '../../core/tree/digest/digest.ts';
@@ -45,7 +45,7 @@ function configuration({ view: { conf } }: Call): JsonObject {
   };
 }
 
-/** Chosen keys and not the file's text, which may hold secrets under any key and in comments. */
+/** Returns selected keys only: the file can contain secrets in any key or comment. */
 function initialConfiguration({ runtime: { config } }: Call): JsonObject {
   if (config.mode !== 'standalone') return { initial_configuration: null };
   const lines = [
@@ -64,7 +64,7 @@ function environment({ view }: Call): JsonObject {
   return { 'zookeeper.version': view.version, ...Object.fromEntries(view.environment) };
 }
 
-/** Never environment variables or arguments: either may hold a password. */
+/** Omits environment variables and arguments, which can contain passwords. */
 function systemProperties({ view }: Call): JsonObject {
   const properties = view.environment.filter(([name]) => !/^(host|os\.memory)\./.test(name));
   return Object.fromEntries(properties.sort());
@@ -86,7 +86,7 @@ function setTraceMask({ control, query }: Call): JsonObject {
 
 function monitor({ view }: Call): JsonObject {
   const numbers = mntrNumbers(view).map(([name, text]) => [name, new Digits(text)]);
-  // Observers always learn from the leader itself.
+  // Observers always sync directly from the leader.
   const master =
     view.mode === 'observer' ? [['observer_master_id', view.room.leader?.sid ?? -1]] : [];
   return Object.fromEntries([...mntrStates(view), ...numbers, ...master]);

@@ -1,15 +1,15 @@
 /**
- * The JSON that the page's calls send and take, as types that the server and the browser share.
- * Times are milliseconds since 1970. Zxids and session ids are hexadecimal texts, because a browser
- * would round them as numbers.
+ * JSON types of the web UI's API, shared by the server and the browser. Times are Unix
+ * milliseconds. Zxids and session ids are hex strings, because a browser would round them as
+ * numbers.
  */
 import type { BoardView } from '../../core/boards/board-report.ts';
 import type { OwnerKind } from '../../core/tree/owner.ts';
 
 export interface Me {
-  /** Null without a login. */
+  /** Null if not logged in. */
   readonly user: string | null;
-  /** False where the configuration lets this caller only look. */
+  /** False if the configuration gives this caller read-only access. */
   readonly isWritable: boolean;
 }
 
@@ -18,10 +18,10 @@ export interface Boards {
   readonly askedSid: number;
   readonly leaderSid: number | null;
   readonly mayFail: number | null;
-  /** Why the peer does not serve; null when it does. */
+  /** Why the server is not serving; null if it is. */
   readonly waitsFor: string | null;
   readonly boards: readonly BoardView[];
-  /** Sentences about the racks, supplies or switches that must not fail. */
+  /** Warnings about failure domains (racks, supplies, switches) that the quorum depends on. */
   readonly risks: readonly string[];
   /** Without a quorum the tree is `old` in read-only mode, and `closed` otherwise. */
   readonly tree: 'current' | 'old' | 'closed';
@@ -31,11 +31,11 @@ export interface PeerEvent {
   readonly timeMs: number;
   readonly kind: 'fault' | 'recovery' | 'election' | 'warning';
   readonly text: string;
-  /** How often a warning was repeated; `timeMs` is the last time. */
+  /** Number of repeats of a warning; `timeMs` is the latest. */
   readonly count: number;
 }
 
-/** `text` where the data are readable UTF-8, else `base64`; neither where they are null. */
+/** `text` if the data is readable UTF-8, otherwise `base64`. Neither is set for null data. */
 export interface Content {
   readonly text?: string;
   readonly base64?: string;
@@ -45,7 +45,7 @@ export interface AclEntry {
   readonly scheme: string;
   readonly id: string;
   readonly perms: number;
-  /** In a request only: `id` is then the user, and the server makes the hash. */
+  /** Only in requests: `id` is then the user name, and the server computes the hash. */
   readonly password?: string;
 }
 
@@ -68,7 +68,7 @@ export interface ZnodeAnswer extends Content {
 
 export interface Row {
   readonly path: string;
-  /** Null where the caller may see the name only. */
+  /** Null if the caller may see only the name. */
   readonly stat: {
     readonly bytes: number;
     readonly children: number;
@@ -102,44 +102,44 @@ export interface Changes {
   readonly hasMore: boolean;
 }
 
-/** What a change is about: the ACL for the kind `acl`, else the data. */
+/** The changed value: the ACL for kind `acl`, otherwise the data. */
 export interface Values extends Content {
   readonly acl?: readonly AclEntry[];
 }
 
 export interface ChangeDetail extends Change {
-  /** Null where the znode did not, or does not, exist. */
+  /** Null if the znode did not or does not exist. */
   readonly before: Values | null;
   readonly after: Values | null;
   readonly now: Values | null;
   /** Whether a later change has replaced `after`. */
   readonly isSuperseded: boolean;
-  /** The version, or ACL version, of `now`: an undo is written against it. */
+  /** The version (or ACL version) of `now`. An undo is conditional on it. */
   readonly version: number;
-  /** Znodes below that were deleted with this one, and that an undo brings back too. */
+  /** Number of descendants deleted with this znode. An undo restores them too. */
   readonly below: number;
-  /** More may have been deleted below it than the peer remembers. */
+  /** True if more descendants may have been deleted than the history retains. */
   readonly isPartial: boolean;
-  /** Why it cannot be undone; null when it can. */
+  /** Why the change cannot be undone; null if it can. */
   readonly obstacle: string | null;
 }
 
 export interface SubtreeCount {
   readonly count: number;
   readonly ephemerals: readonly string[];
-  /** False where the peer cannot remember so much, or the caller may not create all of it. */
+  /** False if the subtree does not fit in the history, or the caller may not create all of it. */
   readonly isUndoable: boolean;
-  /** No ACL outside the subtree names the caller. */
+  /** True if no ACL outside the subtree names the caller. */
   readonly endsLogin: boolean;
-  /** The last change anywhere in the subtree: a delete is refused after a later one. */
+  /** The latest change in the subtree. The delete is rejected if there is a newer one. */
   readonly zxid: string;
 }
 
 export interface ExportedZnode extends Content {
-  /** Relative to the top of the subtree, which is the empty text. */
+  /** Relative to the subtree root, whose path is the empty string. */
   readonly path: string;
   readonly isContainer?: boolean;
-  /** Left out where it is open like the parent's. Without one, an import takes the parent's. */
+  /** Omitted if both it and the parent's ACL are open. An import defaults to the parent's ACL. */
   readonly acl?: readonly AclEntry[];
 }
 
@@ -153,19 +153,19 @@ export interface ImportPlan {
   readonly created: readonly string[];
   readonly changed: readonly string[];
   readonly equal: number;
-  /** Stands for the versions that were compared: an import is refused when they have changed. */
+  /** Identifies the compared versions. The import is rejected if they have changed. */
   readonly plan: string;
 }
 
-/** One message of the live stream. Each field comes when it has changed. */
+/** A message of the live stream. A field is present only if it changed. */
 export interface Live {
   readonly boards?: Boards;
-  /** Counts up with each event. */
+  /** Incremented on each event. */
   readonly events?: number;
   readonly znode?: LiveZnode;
-  /** Paths at or below the stream's own that have changed since the last message. */
+  /** Paths in the watched subtree that changed since the last message. */
   readonly paths?: readonly string[];
-  /** The id of the newest change there. */
+  /** The id of the newest change in the watched subtree. */
   readonly newest?: string;
 }
 

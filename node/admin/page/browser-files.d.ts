@@ -1,8 +1,8 @@
 /**
- * The files that a browser gets. The build makes this module of `browser/`: see bundle-web-ui.js.
+ * The web UI's static files. The build generates this module from `browser/` (bundle-web-ui.js).
  */
 export declare const BROWSER_FILES: readonly {
-  /** Relative to the page; empty for the page itself. Any other name changes with its content. */
+  /** Relative URL; empty for the HTML document. All other names contain a content hash. */
   readonly name: string;
   readonly type: string;
   /** In base64. */

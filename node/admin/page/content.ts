@@ -1,8 +1,8 @@
-/** Whether data are text, by one rule for the server and the browser. */
+/** Detects whether znode data is text. Shared by the server and the browser. */
 
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Null unless the bytes are UTF-8 without control characters other than tabs and line ends. */
+/** Null unless the bytes are UTF-8 with no control characters except tabs and line breaks. */
 export function textOf(bytes: Uint8Array): string | null {
   try {
     const text = DECODER.decode(bytes);

@@ -1,24 +1,24 @@
-/** The limits of the page, for the server and the browser alike. docs/web-ui.md lists them. */
+/** Web UI limits, shared by the server and the browser. docs/web-ui.md lists them. */
 export const PAGE_LIMITS = {
-  /** Changes that a peer remembers, and the memory for their paths, old data and old ACLs. */
+  /** Changes kept in the history, and the memory for their paths, old data and old ACLs. */
   changesMax: 2000,
   changesBytesMax: 2 * 1024 * 1024,
-  /** Warnings that a peer remembers, and as many faults and elections. */
+  /** Warnings kept. Faults and elections have a separate list of the same size. */
   eventsMax: 100,
-  /** Children, search results or changes in one answer. */
+  /** Children, search results or changes per response. */
   rowsMax: 200,
   searchCharsMax: 200,
-  /** Searches and long listings under way in one peer. */
+  /** Concurrent searches and long listings per server. */
   scansMax: 8,
-  /** What one export, import or recursive delete may cover. */
+  /** Size of one export, import or recursive delete. */
   subtreeZnodesMax: 10_000,
   subtreeBytesMax: 4 * 1024 * 1024,
-  /** Exports, imports and recursive deletes under way in one peer. */
+  /** Concurrent exports, imports and recursive deletes per server. */
   subtreesMax: 2,
-  /** Znodes that one transaction of these writes. */
+  /** Znodes per transaction in an import or recursive delete. */
   batchZnodesMax: 500,
   aclEntriesMax: 1000,
-  /** Paths in one live message, and how often one is sent at most. */
+  /** Paths per live message, and the minimum interval between messages. */
   marksMax: 50,
   liveEveryMs: 1000,
 } as const;

@@ -1,8 +1,7 @@
 /**
- * The live streams of all open pages. Once a second it reads what the memory of changes has
- * gathered, so a write costs the same however many pages are open. Without readers it does nothing.
- *
- * Must never send data, nor a path that the reader may not see by the ACLs of that moment.
+ * Live updates for all open web UI tabs. Polls the change history once a second, so the cost of a
+ * write does not depend on the number of tabs. Idle while there are no subscribers.
+ * Must never send znode data, or a path that the current ACLs hide from the subscriber.
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { formatZxid } from '../../core/zxid.ts';
@@ -16,7 +15,7 @@ import { withoutRoutine } from './looking/routine.ts';
 import type { RecordedChange } from './memory/change-memory.ts';
 import type { PageParts } from './page-parts.ts';
 
-/** Figures like the temperature are sent so often; roles and health with the next message. */
+/** Interval for readings such as temperature. Role and health changes go out on the next tick. */
 const FIGURES_EVERY_MS = 5000;
 const MARKS_CHARS_MAX = 8192;
 
@@ -25,9 +24,9 @@ type Message = { -readonly [Name in keyof Live]: Live[Name] };
 interface Reader {
   readonly stream: EventStream;
   readonly rights: Rights;
-  /** Null: it hears of boards and events only. */
+  /** Null to receive only board state and events. */
   readonly path: string | null;
-  /** The serial number of the first change after it came. */
+  /** Serial number of the first change after the subscription. */
   readonly since: number;
   toldBoards: string;
   toldEvents: number;
@@ -94,7 +93,7 @@ export class LiveStreams {
   }
 }
 
-/** Differs whenever the boards are to be sent again. */
+/** A fingerprint that changes whenever the board state must be resent. */
 function stateOf({ timeMs, leaderSid, mayFail, tree, boards }: Boards): string {
   const states = boards.map(({ role, health, reason }) => [role, health, reason]);
   return JSON.stringify([Math.floor(timeMs / FIGURES_EVERY_MS), leaderSid, mayFail, tree, states]);

@@ -1,4 +1,4 @@
-/** What the page gets from its peer. */
+/** The web UI's dependencies. */
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { InnerClients } from '../../sessions/inner-clients.ts';
 import type { ServerView } from '../view/view-types.ts';

@@ -1,9 +1,8 @@
 /**
- * Entry of `admin/page`, the page to look at. Requests come in; the files of `browser/` and the
- * answers of `calls/` go out. `memory/` keeps what happened, `looking/` reads it and the tree.
- *
- * Must never show what an ACL hides from the caller, change the tree other than through the
- * caller's inner client, or write anything for a caller who only looks.
+ * Server side of the web UI. Serves the static files built from `browser/` and the API in `calls/`.
+ * `memory/` records changes and events; `queries/` reads them and the tree.
+ * Must never reveal what an ACL hides from the caller, modify the tree except through the caller's
+ * in-process client, or write anything for a caller that only reads.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
@@ -18,7 +17,7 @@ import { LiveStreams } from './live.ts';
 import type { PageParts } from './page-parts.ts';
 
 const API = '/api/';
-/** A peer that has had no leader for longer is not just in an election. */
+/** Being leaderless for longer than this is treated as an outage, not an election. */
 const ELECTION_MS = 1000;
 const POLL_MS = 25;
 
@@ -50,7 +49,7 @@ export class Page implements Site {
   }
 }
 
-/** Like a client's request, a call pauses through an election and does not fail. */
+/** Like a client request, an API request waits out an election instead of failing. */
 async function electionOver({ runtime }: PageParts): Promise<void> {
   for (let ms = runtime.roleMs; ms < ELECTION_MS && !runtime.peer.isServing; ms += POLL_MS) {
     await delay(POLL_MS, null, { ref: false });
@@ -59,7 +58,7 @@ async function electionOver({ runtime }: PageParts): Promise<void> {
 
 function sendFile(exchange: Exchange): void {
   const file = BROWSER_FILES.find(({ name }) => exchange.path === `/${name}`);
-  if (file === undefined) throw new HttpError(404, 'Nothing is at this address; the page is at /.');
+  if (file === undefined) throw new HttpError(404, 'Not found; the web UI is at /.');
   exchange.allow('GET');
   const packed = Buffer.from(file.gzip, 'base64');
   const takesGzip = /\bgzip\b/.test(String(exchange.request.headers['accept-encoding']));

@@ -1,12 +1,9 @@
-/**
- * The present state of a server in numbers, by ZooKeeper's names where it has them. Both mntr and
- * Prometheus show these gauges.
- */
+/** The gauges that mntr and Prometheus export, under ZooKeeper's names where they exist. */
 import type { Health } from '../../core/boards/board-report.ts';
 import { bridgeGauges } from '../../core/bridge-report.ts';
 import type { ServerView } from './view-types.ts';
 
-/** Names without `zk_`. Those of a leader are there only while this server leads. */
+/** Names have no `zk_` prefix. Leader gauges are present only on the leader. */
 export function* gaugesOf(view: ServerView): Generator<readonly [name: string, value: number]> {
   yield ['ephemerals_count', view.ephemeralCount];
   yield ['num_alive_connections', view.connections.length];
@@ -31,7 +28,7 @@ export function* gaugesOf(view: ServerView): Generator<readonly [name: string, v
   yield ['connection_drop_probability', view.connectionDropProbability];
   yield* absentFeatures();
   const { quorum } = view.conf;
-  // A read-only server of ZooKeeper counts itself out of the quorum.
+  // A read-only ZooKeeper server does not report a quorum size.
   if (quorum !== undefined && view.mode !== 'read-only') yield ['quorum_size', quorum.size];
   yield* leaderGauges(view);
   yield* view.flash;
@@ -42,7 +39,7 @@ export function* gaugesOf(view: ServerView): Generator<readonly [name: string, v
 
 const HEALTH: Readonly<Record<Health, number>> = { sound: 0, degraded: 1, failed: 2 };
 
-/** Of this board, and, where this server leads, of the ensemble. */
+/** This board's health and, on the leader, the ensemble's failure tolerance. */
 function* boardGauges({ boards: view }: ServerView): Generator<[name: string, value: number]> {
   const health = view.boards.find(({ sid }) => sid === view.askedSid)?.health ?? null;
   if (health !== null) yield ['board_health', HEALTH[health]];
@@ -50,7 +47,7 @@ function* boardGauges({ boards: view }: ServerView): Generator<[name: string, va
   yield ['boards_that_may_fail', view.mayFail];
 }
 
-/** Picket has no TLS, but dashboards ask for its gauges. */
+/** Picket has no TLS, but dashboards expect these gauges. */
 function* absentFeatures(): Generator<[name: string, value: number]> {
   yield ['non_mtls_remote_conn_count', 0];
   yield ['non_mtls_local_conn_count', 0];

@@ -1,11 +1,11 @@
 /**
- * The numbers of V8 under the names of those JVM metrics that dashboards and alerts for ZooKeeper
- * ask for: the heap and its limit, its spaces, and the time for collecting garbage.
+ * Exports V8 statistics under the JVM metric names that ZooKeeper dashboards and alerts use: heap
+ * size and limit, heap spaces, and garbage collection time.
  */
 import v8 from 'node:v8';
 import { Gauge, type Registry, Summary } from 'prom-client';
 
-/** Adds them to the registry of the process, behind its own metrics. */
+/** Call after the default process metrics have been added to the registry. */
 export function addHeapMetrics(ofProcess: Registry): void {
   const registers = [ofProcess];
   const gauge = (name: string, label: 'area' | 'pool', values: () => Map<string, number>): void => {
@@ -29,7 +29,7 @@ export function addHeapMetrics(ofProcess: Registry): void {
   addCollections(ofProcess);
 }
 
-/** Takes the times from the process's own metrics, which watch the collector already. */
+/** Derives GC times from the default process metrics, which already observe the collector. */
 function addCollections(ofProcess: Registry): void {
   const watched = ofProcess.getSingleMetric('nodejs_gc_duration_seconds');
   if (watched === undefined) return;
@@ -50,7 +50,7 @@ function addCollections(ofProcess: Registry): void {
   ofProcess.registerMetric(family);
 }
 
-/** A sample of a histogram; `metricName` tells whether it is a bucket, the sum or the count. */
+/** A histogram sample. `metricName` identifies it as a bucket, the sum or the count. */
 interface HistogramSample {
   readonly metricName?: string;
   readonly labels: Partial<Record<string, string | number>>;

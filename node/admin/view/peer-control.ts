@@ -1,12 +1,12 @@
 /**
- * What four-letter words do to a running peer: they set its statistics back, keep a mask, and show
- * the digests of its tree.
+ * The operations that four-letter words perform on a running server: reset statistics, store the
+ * trace mask, and list the tree digests.
  */
 import type { DigestAt } from '../../core/tree/digest/digest-log.ts';
 import type { PeerRuntime } from '../../runtime/peer-runtime.ts';
 import type { ServerControl } from './view-types.ts';
 
-/** ZooKeeper's default: client requests, packets of servers, sessions and warnings. */
+/** ZooKeeper's default: client requests, server packets, sessions and warnings. */
 const TRACE_MASK_DEFAULT = 306n;
 
 export class PeerControl implements ServerControl {

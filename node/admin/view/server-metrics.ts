@@ -1,7 +1,6 @@
 /**
- * The counters and summaries of a running peer as mntr and Prometheus show them: those of the
- * runtime, those of its client port, and zeros for ZooKeeper's metrics of what Picket does not
- * have.
+ * The counters and summaries that mntr and Prometheus export: runtime metrics, client port metrics,
+ * and zeros for ZooKeeper features that Picket lacks.
  */
 
 import type { SummarySet } from '../../metrics/summary.ts';
@@ -41,10 +40,9 @@ function* countersOf({ metrics, clientPort }: Counting): Generator<[string, numb
 }
 
 /**
- * These metrics are always zero, because Picket has no TLS, no SASL, no admin server, no cache of
- * replies, no thread that cleans up after dead watchers, and halts at a fault. They are shown
- * because dashboards ask for them. docs/monitoring.md lists the metrics without a counterpart here,
- * which are left out.
+ * Always zero: Picket has no TLS, SASL, response cache or dead-watcher cleanup thread, does not
+ * count insecure admin requests, and halts on an unrecoverable error. Dashboards expect these
+ * metrics. docs/monitoring.md lists the ZooKeeper metrics that are omitted.
  */
 const ABSENT = [
   ...['ensemble_auth_success', 'ensemble_auth_fail', 'ensemble_auth_skip'],

@@ -1,9 +1,8 @@
 /**
- * Entry of the room `admin`, what a peer tells its operator. A four-letter word or a scrape of
- * Prometheus comes in; this file reads the state of the running peer into a ServerView, from which
- * `four-letter.ts` and `prometheus.ts` make the text that goes out.
- *
- * Must never change a peer by looking at it, show a secret, or hold clients up with a long answer.
+ * Entry point of the `admin` module. Reads the state of the running server into a ServerView, which
+ * `four-letter.ts` and `prometheus.ts` format for operators.
+ * Must never modify the server while reading it, expose a secret, or block clients with a long
+ * response.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -30,7 +29,7 @@ import type {
   ServerView,
 } from './view-types.ts';
 
-/** The ZooKeeper release whose protocol is spoken; tools read it off the front of the version. */
+/** The ZooKeeper release that Picket is compatible with. Tools parse it from the version prefix. */
 const ZOOKEEPER_VERSION = '3.9.5';
 /** Read at startup: an upgrade replaces or removes the file while the server runs. */
 const BUILT_ON = builtOn();
@@ -38,13 +37,13 @@ const BUILT_ON = builtOn();
 export interface ViewContext {
   /** Picket's own version. */
   readonly version: string;
-  /** When the process started, monotonic milliseconds of `performance.now`. */
+  /** Process start time, from `performance.now`. */
   readonly startedAtMs: number;
   readonly flash: FlashMonitor;
   readonly bridge?: { report(): BridgeReport } | null;
 }
 
-/** Values that take time to find out are getters, read only when they are asked for. */
+/** Expensive values are lazy getters. */
 export function viewOf(runtime: PeerRuntime, context: ViewContext): ServerView {
   const { clients, replica, clientPort } = runtime;
   const { latency } = clients;
@@ -189,7 +188,7 @@ function connectionView(runtime: PeerRuntime, connection: ClientConnection): Con
   };
 }
 
-/** ZooKeeper rounds the expiry of connections up to this. */
+/** ZooKeeper rounds connection expiry times up to a multiple of this. */
 const EXPIRY_INTERVAL_MS = 10_000;
 
 function expiryOf(lastHeardMs: number, timeoutMs: number): number {
@@ -200,7 +199,7 @@ function opCodeOf(code: number | null): OpCode | undefined {
   return Object.values(OpCode).find((known) => known === code);
 }
 
-/** `/ip:port`, an IPv6 address perhaps in brackets. */
+/** Parses `/ip:port`. An IPv6 address may be in brackets. */
 function splitRemote(remote: string): { address: string; port: number } {
   const colon = remote.lastIndexOf(':');
   const address = remote
@@ -273,7 +272,7 @@ function peerState(runtime: PeerRuntime): string {
   return `${names[state]} - ${isServing ? 'broadcast' : 'synchronization'}`;
 }
 
-/** When the running files were built: the time of this module's file. */
+/** The build time, taken from the mtime of this module's file. */
 function builtOn(): string {
   const { mtime } = fs.statSync(new URL(import.meta.url));
   return `${mtime.toISOString().slice(0, 16).replace('T', ' ')} UTC`;

@@ -1,6 +1,4 @@
-/**
- * Sessions, what they own and what they watch, read off a running peer for dump, wchc and wchp.
- */
+/** Reads sessions, their ephemeral znodes and their watches for dump, wchc and wchp. */
 import type { SessionId } from '../../core/session-id.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { Watcher } from '../../core/tree/watches/watches.ts';
@@ -13,7 +11,7 @@ const PATHS_AT_ONCE = 1000;
 export function sessionsView(runtime: PeerRuntime): SessionsView {
   const { clients, config, leaderInfo, replica } = runtime;
   const { localSessions } = clients;
-  // Where only inner clients have local sessions, these are shown only while there are any.
+  // If only in-process clients use local sessions, show the section only when it is not empty.
   const isUsual = config.localSessions !== 'off' || clients.isReadOnly;
   const hasLocal = localSessions !== null && (isUsual || localSessions.size > 0);
   return {

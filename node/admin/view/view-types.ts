@@ -1,7 +1,6 @@
 /**
- * What the four-letter words and the metrics need to know of a server: plain values that are read
- * from the runtime at the moment of asking. Nothing in a ServerView can change the server; the
- * calls that do are in ServerControl.
+ * The view of a server that four-letter words and metrics use: plain values, read from the runtime
+ * on demand. ServerView is read-only; mutations are in ServerControl.
  */
 import type { OpCode } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
@@ -11,21 +10,21 @@ import type { BoardsView } from '../words/boards.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 
-/** Milliseconds, or bytes, or whatever is measured. */
+/** The unit depends on the metric. */
 export interface MinAvgMax {
   readonly min: number;
   readonly avg: number;
   readonly max: number;
 }
 
-/** Sizes in bytes; all -1 before the first one. */
+/** Sizes in bytes; all -1 before the first sample. */
 export interface LastMinMax {
   readonly last: number;
   readonly min: number;
   readonly max: number;
 }
 
-/** What is known of a connection's session, once it has one. */
+/** The session of a connection. */
 export interface ConnectionSessionView {
   readonly id: SessionId;
   readonly timeoutMs: number;
@@ -35,7 +34,7 @@ export interface ConnectionSessionView {
   readonly lastCxid: number;
   /** -1 before the first reply. */
   readonly lastZxid: Zxid;
-  /** When the last reply was sent, on a monotonic clock; 0 before. */
+  /** Monotonic time of the last reply; 0 before the first. */
   readonly lastResponseMs: number;
   readonly lastLatencyMs: number;
   readonly latencyMs: MinAvgMax;
@@ -44,28 +43,28 @@ export interface ConnectionSessionView {
 export interface ConnectionView {
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Whether the server reads from the socket; it stops while too many requests wait. */
+  /** False while backpressure pauses reading from the socket. */
   readonly isReading: boolean;
-  /** Requests that were read and not yet answered. */
+  /** Outstanding requests. */
   readonly queued: number;
   readonly received: number;
   readonly sent: number;
-  /** Milliseconds since 1970. */
+  /** Unix milliseconds. */
   readonly establishedMs: number;
-  /** When it is closed if nothing more is heard, milliseconds since 1970. */
+  /** When the connection closes if it stays idle, in Unix milliseconds. */
   readonly expiresAtMs: number;
-  /** Undefined before the handshake, and for a connection that asked a four-letter word. */
+  /** Undefined before the handshake, and for a connection that sent a four-letter word. */
   readonly session: ConnectionSessionView | undefined;
 }
 
 /** Sessions that expire together. */
 export interface SessionSetView {
-  /** Milliseconds since 1970. */
+  /** Unix milliseconds. */
   readonly expiresAtMs: number;
   readonly ids: readonly SessionId[];
 }
 
-/** A leader or standalone server tracks the sessions; a learner only knows which there are. */
+/** A leader or standalone server tracks session expiry; a learner has only the session list. */
 export type GlobalSessionsView =
   | { readonly kind: 'tracked'; readonly sets: readonly SessionSetView[] }
   | {
@@ -79,42 +78,42 @@ export interface SessionsView {
   readonly local: readonly SessionSetView[] | null;
 }
 
-/** Watches on data and existence, which is what wchs, wchc and wchp show. */
+/** Counts data and existence watches, the kinds that wchs, wchc and wchp show. */
 export interface WatchSummary {
   readonly connections: number;
   readonly paths: number;
   readonly watches: number;
 }
 
-/** Many values in a few numbers; all 0 before the first value. */
+/** Summary statistics; all 0 before the first value. */
 export interface SummaryView {
   readonly count: number;
   readonly sum: number;
   readonly min: number;
   readonly avg: number;
   readonly max: number;
-  /** The value that the part `q` of the recent ones does not exceed. */
+  /** The `q` quantile of the recent values. */
   quantile(q: number): number;
 }
 
-/** A summary for each of a number of keys. */
+/** One summary per key. */
 export type SummarySetView = readonly [
   name: string,
   byKey: Iterable<readonly [key: string, summary: SummaryView]>,
 ];
 
-/** What a server counts besides the gauges, by ZooKeeper's names without `zk_`, in order. */
+/** Counters and summaries in output order, under ZooKeeper's names without `zk_`. */
 export interface MetricsView {
   readonly counters: Iterable<readonly [name: string, value: number]>;
   readonly summaries: Iterable<readonly [name: string, summary: SummaryView]>;
-  /** Those shown with percentiles. */
+  /** Summaries with percentiles. */
   readonly detailed: Iterable<readonly [name: string, summary: SummaryView]>;
   readonly sets: Iterable<SummarySetView>;
-  /** Those shown with percentiles. */
+  /** Summary sets with percentiles. */
   readonly detailedSets: Iterable<SummarySetView>;
 }
 
-/** Only a leader has these. */
+/** Present only on the leader. */
 export interface LeaderView {
   /** Connected learners, observers included. */
   readonly learners: number;
@@ -127,7 +126,7 @@ export interface LeaderView {
   readonly proposalBytes: LastMinMax;
 }
 
-/** The lines of `conf`; those of an ensemble are undefined for a standalone server. */
+/** The values of `conf`. `quorum` is undefined for a standalone server. */
 export interface ConfView {
   /** -1: no listener. */
   readonly clientPort: number;
@@ -159,22 +158,22 @@ export interface QuorumConfView {
   readonly peerState: string;
 }
 
-/** How much memory clients may fill with znodes and watches, and which server decides that. */
+/** Memory usage and limits for znodes and watches, and the leader that enforces the tree limit. */
 export interface RoomView {
   readonly treeBytes: number;
-  /** Of this server; a leader refuses by its own. */
+  /** This server's setting. Writes are checked against the leader's. */
   readonly treeBytesMax: number;
   readonly watchBytes: number;
   readonly watchBytesMax: number;
   readonly clientWatchBytesMax: number;
-  /** Its sid and host; null where there is no other server. */
+  /** Null if there is no other server. */
   readonly leader: { readonly sid: number; readonly host: string } | null;
 }
 
 export interface ServerView {
-  /** `3.9.5-picket-0.1.0, built on …`: tools read a ZooKeeper version off the front. */
+  /** `3.9.5-picket-0.1.0, built on …`: tools parse the prefix as a ZooKeeper version. */
   readonly version: string;
-  /** False while there is no leader or no role: most words then say so. */
+  /** False without a leader or a role. Most four-letter words then return an error. */
   readonly isServing: boolean;
   readonly mode: ServerMode;
   readonly latencyMs: MinAvgMax;
@@ -187,11 +186,11 @@ export interface ServerView {
   readonly room: RoomView;
   readonly ephemeralCount: number;
   readonly watchCount: number;
-  /** Paths and data of the tree. */
+  /** Total size of all paths and data. */
   readonly approximateDataBytes: number;
   readonly globalSessions: number;
   readonly localSessions: number;
-  /** By the connection throttle, at random: from 0 to 1. */
+  /** The probability that the connection throttle drops a connection, from 0 to 1. */
   readonly connectionDropProbability: number;
   readonly authFailedCount: number;
   readonly clientResponseBytes: LastMinMax;
@@ -200,7 +199,7 @@ export interface ServerView {
   readonly maxFileDescriptors: number;
   readonly leader: LeaderView | undefined;
   readonly conf: ConfView;
-  /** Lines of `envi` without the version, in order: name and value. */
+  /** The name-value pairs of `envi` in order, without the version. */
   readonly environment: ReadonlyArray<readonly [name: string, value: string]>;
   readonly sessions: SessionsView;
   /** Sessions that own ephemerals, with the paths. */
@@ -209,22 +208,22 @@ export interface ServerView {
   readonly watchesBySession: Iterable<readonly [session: SessionId, paths: Iterable<string>]>;
   readonly watchesByPath: Iterable<readonly [path: string, sessions: Iterable<SessionId>]>;
   readonly metrics: MetricsView;
-  /** Gauges of the medium and of what is written to it, under Picket's own names. */
+  /** Picket-specific gauges for the disk and its write volume. */
   readonly flash: Iterable<readonly [name: string, value: number]>;
-  /** Of the board's own sensors, where it has any. */
+  /** Gauges from this board's sensors, if any. */
   readonly board: Iterable<readonly [name: string, value: number]>;
-  /** All boards of the ensemble, as far as this server knows them. */
+  /** This server's view of all boards in the ensemble. */
   readonly boards: BoardsView;
 }
 
-/** What the words can do to a server besides looking at it. */
+/** The server operations available to four-letter words. */
 export interface ServerControl {
   /** `crst`. */
   resetConnections(): void;
   /** `srst`: latencies, packets, sizes and every metric. */
   resetStatistics(): void;
-  /** Kept for `stmk` and `gtmk`, 64 bits with a sign; there is no tracing that it would govern. */
+  /** Signed 64-bit mask for `stmk` and `gtmk`. It has no effect, because Picket has no tracing. */
   traceMask: bigint;
-  /** The digests of the tree at every 128th zxid and as it is now, oldest first. */
+  /** The tree digests at every 128th zxid and at the current one, oldest first. */
   digests(): readonly DigestAt[];
 }

@@ -1,7 +1,6 @@
 /**
- * The answer to `brds`, a word of Picket's own: all boards of the ensemble as this peer knows them,
- * in one line of JSON, which `picket status` reads. It is answered also while there is no leader,
- * for that is when people ask.
+ * The Picket-specific `brds` command: this server's view of all boards as one line of JSON, read by
+ * `picket status`. It also works without a leader, which is when operators need it most.
  */
 
 import { quorumVerifierOf } from '../../config/config-text.ts';
@@ -16,34 +15,34 @@ import type { IdConflict } from '../../net/peer/election-identity.ts';
 import type { ServerView } from '../view/view-types.ts';
 
 export interface BoardsView extends EnsembleView {
-  /** When this was so, on the clock by which `sinceMs` counts. */
+  /** The time of this view, on the same clock as `sinceMs`. */
   readonly timeMs: number;
-  /** Groups and weights decide what a quorum is, not a plain majority. */
+  /** True if groups and weights define the quorum instead of a simple majority. */
   readonly hasGroups: boolean;
   readonly domains: DomainFindings;
   readonly voters: VotersView;
-  /** False while the peer that is asked does not count in a quorum, as with a new card. */
+  /** False while this server does not count toward a quorum, as after a disk replacement. */
   readonly hasVote: boolean;
-  /** Why the peer that is asked does not serve; absent when it does. */
+  /** Why this server is not serving; absent if it is. */
   readonly waitsFor?: string;
-  /** Its leader or learners, where they have another cluster key; absent when none has. */
+  /** The leader or learners that use a different cluster key; absent if none. */
   readonly otherKeySids?: readonly number[];
-  /** The settled id of the ensemble that the peer's data belongs to; absent until there is one. */
+  /** The id of the ensemble that this server's data belongs to; absent until it is settled. */
   readonly ensembleId?: string;
-  /** The reachable servers whose data belongs to another ensemble; absent when there is none. */
+  /** Reachable servers whose data belongs to another ensemble; absent if none. */
   readonly foreignServers?: readonly Pick<ForeignServer, 'sid' | 'ensembleId'>[];
-  /** Ids that are claimed from another address than the configured one; absent when none is. */
+  /** Server ids claimed from an address other than the configured one; absent if none. */
   readonly idConflicts?: readonly IdConflict[];
-  /** Its MQTT bridge; absent when it has none. */
+  /** This server's MQTT bridge; absent if not configured. */
   readonly mqtt?: BridgeReport;
 }
 
-/** Which servers vote, as this peer and others have it in their configurations. */
+/** The voter lists configured on this server and on the others. */
 export interface VotersView {
   readonly own: VoterList;
-  /** Those that have said that they have another list. */
+  /** Servers that reported a different list. */
   readonly others: readonly { readonly sid: number; readonly voters: VoterList }[];
-  /** The lists of which this peer needs a majority, too, before it serves. */
+  /** Earlier lists in which this server also needs a majority before it serves. */
   readonly remembered: readonly VoterList[];
 }
 
@@ -57,7 +56,7 @@ export function boardsText({ version, boards }: ServerView): string {
   return `${JSON.stringify(answer)}\n`;
 }
 
-/** `view` is what the peer knows at `timeMs`. */
+/** `view` is the server's state at `timeMs`. */
 export function boardsView(
   config: PeerConfig,
   view: EnsembleView,
@@ -76,7 +75,7 @@ export function boardsView(
   };
 }
 
-/** They follow from the configuration alone, and may take a while to find in a large ensemble. */
+/** Cached: the result depends only on the configuration and is slow for large ensembles. */
 function domainsOf(config: PeerConfig): DomainFindings {
   const known = FINDINGS.get(config);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * The answers to dump, dirs, wchs, wchc and wchp, in ZooKeeper's layout to the byte. Only where
- * ZooKeeper lists a hash table, the order is Picket's own: the oldest entry first.
+ * Output of dump, dirs, wchs, wchc and wchp, byte-compatible with ZooKeeper. Where ZooKeeper
+ * iterates over a hash table, Picket lists the oldest entry first.
  */
 import { NO_SESSION, type SessionId } from '../../core/session-id.ts';
 import type {
@@ -16,7 +16,7 @@ export function dirsText({ conf }: ServerView): string {
   return `datadir_size: ${conf.dataDirBytes}\nlogdir_size: ${conf.dataLogBytes}\n`;
 }
 
-/** In pieces, like the other long answers: there may be a hundred thousand lines. */
+/** Generated in chunks, like all long responses: it can have 100,000 lines. */
 export function* dumpText(view: ServerView): Generator<string> {
   yield 'SessionTracker dump:\n';
   yield* sessionsText(view.sessions);
@@ -52,7 +52,7 @@ function* sessionsText({ local, global }: SessionsView): Generator<string> {
     for (const [id, timeoutMs] of sessions) yield `${id}\t${timeoutMs}ms\n`;
     return;
   }
-  // A leader names the kind of sessions only where there are two kinds.
+  // A leader labels the session kind only if both kinds exist.
   if (local !== null) yield 'Global ';
   yield* sessionSetsText(global.sets);
 }
@@ -87,7 +87,7 @@ function connectionText(connection: ConnectionView): string {
   return `ip: ${addressText(connection)} sessionId: ${id}`;
 }
 
-/** Items that expire together, in the form in which ZooKeeper dumps its expiry queue. */
+/** Formats items grouped by expiry time, as ZooKeeper dumps its expiry queue. */
 function* setsText<T>(
   sets: ReadonlyArray<{ readonly expiresAtMs: number; readonly items: readonly T[] }>,
   textOf: (item: T) => string,

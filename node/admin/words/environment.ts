@@ -1,6 +1,6 @@
 /**
- * What `envi` says of the process and its board, read once. Names are ZooKeeper's where the meaning
- * is the same, with `node.` in place of `java.`.
+ * The process and board properties for `envi`. They use ZooKeeper's names where the meaning is the
+ * same, with `node.` in place of `java.`.
  */
 import os from 'node:os';
 import process from 'node:process';

@@ -1,7 +1,6 @@
 /**
- * The four-letter words of ZooKeeper's client port: text in, text out, line for line what ZooKeeper
- * 3.8 answers, because dashboards and scripts parse it. Reading the socket and closing it after the
- * answer is the client port's work.
+ * ZooKeeper's four-letter words. The output matches ZooKeeper 3.8 line for line, because dashboards
+ * and scripts parse it. The client port reads the word and closes the connection afterwards.
  */
 
 import type { ServerControl, ServerView } from '../view/view-types.ts';
@@ -11,11 +10,11 @@ import { mntrText } from './mntr.ts';
 import { roomText } from './room.ts';
 import { confText, consText, enviText, srvrText, statText } from './stat.ts';
 
-/** In pieces where it may be long; null: the connection ends without an answer. */
+/** A generator for long output. Null closes the connection without a response. */
 export type Answer = string | Generator<string> | null;
 
 export interface FourLetterServer {
-  /** Called once for a word that needs it. */
+  /** Called at most once per command. */
   readonly view: () => ServerView;
   readonly control: ServerControl;
   readonly whitelist: Whitelist;
@@ -52,24 +51,24 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['hash', hash],
 ]);
 
-/**
- * Every word that is not the beginning of a frame. Four bytes that are none of them are a length,
- * as ZooKeeper takes them.
- */
+/** As in ZooKeeper, any other first four bytes are parsed as a frame length. */
 export const FOUR_LETTER_WORDS: ReadonlySet<string> = new Set(COMMANDS.keys());
 
-/** Words of the configured list that no server has: a slip of the pen, most likely. */
+/** Warns about unknown words in the whitelist, which are probably typos. */
 export function unknownWordsWarning(configured: readonly string[]): string | undefined {
   const unknown = configured.filter((word) => word !== '*' && !FOUR_LETTER_WORDS.has(word));
   if (unknown.length === 0) return undefined;
   const known = [...FOUR_LETTER_WORDS].sort().join(', ');
-  return `4lw.commands.whitelist: ${unknown.join(', ')}: no such word; there are ${known}, and *`;
+  return (
+    `4lw.commands.whitelist: unknown command: ${unknown.join(', ')}; valid values are ` +
+    `${known}, and *`
+  );
 }
 
 /**
- * From the list in the configuration: `*` allows every word. `srvr`, `room` and `brds` are always
- * allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is `isro` where the
- * server may turn read-only.
+ * Builds the whitelist from the configuration; `*` allows every word. `srvr`, `room` and `brds` are
+ * always allowed (zkServer.sh, `picket cli` and `picket status` need them), and so is `isro` if
+ * read-only mode is enabled.
  */
 export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode = false): Whitelist {
   const words = new Set(configured);
@@ -80,8 +79,8 @@ export function fourLetterWhitelist(configured: Iterable<string>, readOnlyMode =
 }
 
 /**
- * The whole answer to one of FOUR_LETTER_WORDS; the connection closes after it. `argument` is what
- * was received with the word.
+ * The full response to one of FOUR_LETTER_WORDS, after which the connection closes. `argument`
+ * holds the bytes received after the word.
  */
 export function answerFourLetterWord(
   word: string,
@@ -101,7 +100,7 @@ function whileServing(textOf: (view: ServerView) => string | Generator<string>):
   };
 }
 
-/** Tools look for ZooKeeper's sentence, so the reason gets a line of its own. */
+/** Tools match ZooKeeper's exact message, so the reason goes on a separate line. */
 function srvr(server: FourLetterServer): string {
   const view = server.view();
   if (view.isServing) return srvrText(view);
@@ -128,7 +127,7 @@ function resetStatistics({ view, control }: FourLetterServer): string {
 
 const MASK_BYTES = 8;
 
-/** The mask follows the word as a signed 64-bit number; without it ZooKeeper hangs up, too. */
+/** A signed 64-bit mask follows the word. Without it, ZooKeeper also closes the connection. */
 function setTraceMask({ control }: FourLetterServer, argument: Uint8Array): string | null {
   if (argument.length < MASK_BYTES) return null;
   const bytes = new DataView(argument.buffer, argument.byteOffset, MASK_BYTES);
@@ -137,8 +136,8 @@ function setTraceMask({ control }: FourLetterServer, argument: Uint8Array): stri
 }
 
 /**
- * What was noted at every 128th zxid, as ZooKeeper prints it, and a line for the present one, so
- * that trees can be compared whenever they are at rest.
+ * The digest at every 128th zxid in ZooKeeper's format, plus the current digest, so that idle trees
+ * can always be compared.
  */
 function hash({ view, control }: FourLetterServer): string {
   if (!view().isServing) return NOT_SERVING;

@@ -1,11 +1,11 @@
 /**
- * Times as Java's Date.toString writes them, which is how zkCli and `dump` show them:
- * `Tue Nov 24 12:18:30 UTC 2026`, in the zone of the process.
+ * Formats times like Java's Date.toString, as zkCli and `dump` do: `Tue Nov 24 12:18:30 UTC 2026`,
+ * in the process's time zone.
  */
 
 /**
- * The abbreviations of zones are spread over the locales (`EST` is American, `CET` British
- * English): the first locale that has one for this zone wins.
+ * Each locale knows only some zone abbreviations (`EST` in en-US, `CET` in en-GB). The first locale
+ * that has one for this zone wins.
  */
 const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-NZ', 'en-IN', 'en-ZA', 'en-CA'];
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
@@ -14,7 +14,7 @@ const MONTHS = [
   ...['Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'],
 ];
 
-/** `timeMs`: milliseconds since 1970. A zone without an abbreviation is written `GMT+05:45`. */
+/** `timeMs` is in Unix milliseconds. A zone without an abbreviation appears as `GMT+05:45`. */
 export function formatJavaDate(timeMs: number): string {
   const date = new Date(timeMs);
   const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(':');

@@ -1,6 +1,6 @@
 /**
- * The answer to mntr: `zk_<key>` TAB value, a line each. The keys are ZooKeeper's, so that
- * collectors made for it work.
+ * Output of mntr: one `zk_<key>` TAB value per line. The keys match ZooKeeper's, so existing
+ * collectors work.
  */
 
 import { gaugesOf } from '../view/gauges.ts';
@@ -13,7 +13,7 @@ export function mntrText(view: ServerView): string {
   return lines.map(([name, text]) => `zk_${name}\t${text}\n`).join('');
 }
 
-/** The values that are no numbers. */
+/** The non-numeric values. */
 export function* mntrStates({ version, mode, conf: { quorum } }: ServerView): Generator<Line> {
   yield ['version', version];
   yield ['server_state', mode];
@@ -25,7 +25,7 @@ export function mntrNumbers(view: ServerView): Line[] {
   return values.map(([name, value]) => [name, numberText(name, value)]);
 }
 
-/** A double as Java prints one, to four places: 0.0, 2.5, 1.6667. */
+/** Formats a double like Java, rounded to four decimals: 0.0, 2.5, 1.6667. */
 export function formatDouble(value: number): string {
   const rounded = Math.round(value * 10_000) / 10_000;
   return Number.isInteger(rounded) ? rounded.toFixed(1) : String(rounded);
@@ -65,7 +65,7 @@ function* summaryValues(name: string, summary: SummaryView): Generator<Value> {
   yield [`sum_${name}`, summary.sum];
 }
 
-/** Averages and probabilities are doubles in ZooKeeper, everything else is whole. */
+/** ZooKeeper prints averages and probabilities as doubles, and everything else as integers. */
 function numberText(name: string, value: number): string {
   const isDouble = name.startsWith('avg_') || name === 'connection_drop_probability';
   return isDouble ? formatDouble(value) : String(Math.trunc(value));

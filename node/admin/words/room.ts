@@ -1,10 +1,10 @@
 /**
- * The answer to `room`, a word of Picket's own: how much of the memory for znodes and watches is in
- * use. A client only sees SystemError when it is full; `picket cli` asks here for the reason.
+ * The Picket-specific `room` command: memory usage and limits for znodes and watches. A client sees
+ * only SystemError at the limit, so `picket cli` uses this to explain the error.
  */
 import type { ServerView } from '../view/view-types.ts';
 
-/** Name, TAB, value: a line each, in bytes. */
+/** One name TAB value per line. Sizes are in bytes. */
 export function roomText({ room, mode }: ServerView): string {
   const { leader } = room;
   const lines = [

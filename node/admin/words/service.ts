@@ -1,6 +1,6 @@
 /**
- * The four-letter words of a running peer: takes a word from the client port and sends its answer
- * to the connection. A long answer is put together in slices, while other clients are served.
+ * Serves four-letter words on the client port. Long responses are time-sliced so that they do not
+ * block other clients.
  */
 import { InvariantError } from '../../core/invariant.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -26,7 +26,7 @@ export class FourLetterService {
     const onError = (error: unknown): void => this.fail(connection, word, error);
     try {
       const answer = answerFourLetterWord(word, argument, this.server);
-      if (answer === null) connection.close(`${word} came without its argument`);
+      if (answer === null) connection.close(`${word} is missing its argument`);
       else if (typeof answer === 'string') connection.answer(answer);
       else this.slices.add(new LongAnswer(connection, answer, onError));
     } catch (error) {
@@ -34,7 +34,7 @@ export class FourLetterService {
     }
   }
 
-  /** An error costs the request, not the server, unless it shows that the state is corrupt. */
+  /** An error fails only the request, unless it indicates corrupt state. */
   private fail(connection: ClientConnection, word: string, error: unknown): void {
     if (error instanceof InvariantError) throw error;
     const hidden = this.bursts.open(word);

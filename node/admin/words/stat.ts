@@ -1,15 +1,13 @@
-/**
- * The answers to srvr, stat, cons, conf and envi, in ZooKeeper's layout to the byte.
- */
+/** Output of srvr, stat, cons, conf and envi, byte-compatible with ZooKeeper. */
 import { OpCode } from '../../core/request/op-code.ts';
 import { formatZxid } from '../../core/zxid.ts';
 import type { ConnectionSessionView, ConnectionView, ServerView } from '../view/view-types.ts';
 import { formatDouble } from './mntr.ts';
 
-/** ZooKeeper's bit for "waits for something to read" among a channel's interests. */
+/** Java's SelectionKey.OP_READ. */
 const READ_INTEREST = 1;
 
-/** How `cons` abbreviates what a connection last did. */
+/** The abbreviations that `cons` prints for a connection's last operation. */
 const OPERATIONS: ReadonlyMap<OpCode, string> = new Map<OpCode, string>([
   [OpCode.ping, 'PING'],
   [OpCode.createSession, 'SESS'],
@@ -60,7 +58,7 @@ export function consText(view: ServerView): string {
   return `${lines.join('')}\n`;
 }
 
-/** No newline after the version that ends the membership, as in ZooKeeper. */
+/** As in ZooKeeper, there is no newline after the membership's version line. */
 export function confText({ conf, mode }: ServerView): string {
   const lines = [
     `clientPort=${conf.clientPort}`,
@@ -90,7 +88,7 @@ export function confText({ conf, mode }: ServerView): string {
   return [...lines, 'membership: ', conf.quorum.membership].join('\n');
 }
 
-/** Answered also while the server does not serve. */
+/** Also available while the server is not serving. */
 export function enviText({ version, environment }: ServerView): string {
   const lines = environment.map(([name, value]) => `${name}=${value}\n`).join('');
   return `Environment:\nzookeeper.version=${version}\n${lines}`;
@@ -120,7 +118,7 @@ function statisticsText(view: ServerView): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Up to the closing parenthesis. */
+/** Omits the closing parenthesis. */
 function briefText(connection: ConnectionView): string {
   const { isReading, queued, received, sent } = connection;
   const interests = isReading ? READ_INTEREST : 0;
@@ -133,7 +131,7 @@ export function addressText({ remoteAddress, remotePort }: ConnectionView): stri
   return `/${hostText(remoteAddress)}:${remotePort}`;
 }
 
-/** IPv4 seen through an IPv6 socket is shown as IPv4. */
+/** Shows IPv4-mapped IPv6 addresses as IPv4. */
 function hostText(address: string): string {
   const host = address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
   return host.includes(':') ? `[${host}]` : host;

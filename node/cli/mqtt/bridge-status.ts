@@ -1,4 +1,4 @@
-/** The part of `picket status` about the MQTT bridge, from what each server reports of its own. */
+/** The MQTT section of `picket status`, built from each server's bridge report. */
 import { serversText } from '../../core/boards/domains.ts';
 import type { BridgeReport } from '../../core/bridge-report.ts';
 import type { Answer } from '../status/ask-server.ts';
@@ -14,7 +14,7 @@ export function bridgesOf(
   answers: ReadonlyMap<number, Answer>,
   leaderSid: number | null,
 ): { mqtt?: Bridges } {
-  // Followers conclude the same from the cursor, but later and without knowing the cause.
+  // Followers infer this from the cursor too, but later and without the cause.
   const isApacheLed = leaderSid !== null && isApache(answers.get(leaderSid));
   const paused = {
     state: 'paused',
@@ -54,7 +54,7 @@ export function* bridgeNotes(
   }
 }
 
-/** Picket 0.1.0 answers like an Apache server, but names itself in the version. */
+/** Picket 0.1.0 responds like an Apache ZooKeeper server, except for its version string. */
 function isApache(answer: Answer | undefined): boolean {
   const [version = ''] = answer?.kind === 'plain' ? answer.lines : [];
   return version.startsWith('Zookeeper version') && !version.includes('picket');

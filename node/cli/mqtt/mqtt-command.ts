@@ -1,7 +1,7 @@
 /**
- * `picket mqtt status` and `picket mqtt take-over`: compare the ensemble that the cursor at the
- * broker names with that of a peer, and give the topic to the latter. `picket mqtt resync` makes
- * the leader publish all retained state again.
+ * The `picket mqtt` subcommands. `status` compares a server's ensemble id with the one in the
+ * broker's cursor, `take-over` assigns the topic to the server's ensemble, and `resync` makes the
+ * leader republish all retained state.
  */
 import process from 'node:process';
 import { ZooKeeperError } from '../../client/client-error.ts';
@@ -26,8 +26,8 @@ export async function runMqtt(action: Action, file: string, options: MqttOptions
   } catch (error) {
     if (error instanceof BrokerError) return fail(error.message, ExitCode.unexpected);
     if (error instanceof ZooKeeperError) {
-      const remedy = 'start it, or give the id from its log with --ensemble';
-      const problem = `the peer of ${file} does not tell its ensemble (${error.message})`;
+      const remedy = 'start it, or pass the id from its log with --ensemble';
+      const problem = `cannot get the ensemble id from the server in ${file} (${error.message})`;
       return fail(`${problem}; ${remedy}`, ExitCode.unexpected);
     }
     const isOfFile =
@@ -41,13 +41,15 @@ export async function runMqtt(action: Action, file: string, options: MqttOptions
 
 async function act(action: Action, file: string, { ensemble }: MqttOptions): Promise<number> {
   if (ensemble !== undefined && !isEnsembleId(ensemble)) {
-    return fail("--ensemble must be 16 hexadecimal digits, the field `ensemble` in the peer's log");
+    return fail(
+      "--ensemble must be 16 hexadecimal digits; see the `ensemble` field in the server's log",
+    );
   }
   const { mqtt, clientPort, clientPortAddress = 'localhost' } = loadOwnConfig(file);
-  if (mqtt === undefined) return fail(`${file} names no broker: set picket.mqtt.url`);
+  if (mqtt === undefined) return fail(`${file} has no MQTT broker: set picket.mqtt.url`);
   const own = ensemble ?? (await askEnsembleId({ host: clientPortAddress, port: clientPort }));
   if (own === undefined) {
-    const remedy = 'it gets one when a peer of this version with picket.mqtt.url leads';
+    const remedy = 'it gets one once the leader runs this version with picket.mqtt.url set';
     return fail(`this ensemble has no id yet; ${remedy}`, ExitCode.unexpected);
   }
   const client = await openCursor(mqtt);
@@ -55,18 +57,18 @@ async function act(action: Action, file: string, { ensemble }: MqttOptions): Pro
     const owner = client.cursor?.ensemble;
     const topic = `The topic ${mqtt.topic} at ${mqtt.url}`;
     if (action === 'resync' && (owner ?? own) === own) {
-      if (await client.resync(own)) return say(`${topic} has been published again.`);
-      return say(`${topic} is being published again; picket status shows when that is complete.`);
+      if (await client.resync(own)) return say(`${topic} has been republished.`);
+      return say(`${topic} is being republished; picket status shows the progress.`);
     }
     if (owner === own) return say(`${topic} belongs to this ensemble (${own}).`);
     if (action === 'take-over') {
       await client.giveTo(own);
       return say(`${topic} now belongs to this ensemble (${own}).`);
     }
-    if (owner === undefined) return say(`${topic} belongs to no ensemble yet.`);
+    if (owner === undefined) return say(`${topic} does not belong to any ensemble yet.`);
     say(`${topic} belongs to another ensemble (${owner}), so this one (${own}) publishes nothing.`);
-    say('To keep both, set another picket.mqtt.topic.');
-    say(`To replace the retained znodes of the other: ${takeOverCommand(file)}`);
+    say('To keep both, set a different picket.mqtt.topic.');
+    say(`To replace the other ensemble's retained znodes: ${takeOverCommand(file)}`);
     return ExitCode.invalidInvocation;
   } finally {
     await client.close();

@@ -1,23 +1,25 @@
-/** The names and options of `picket mqtt`. */
+/** Subcommands and options of `picket mqtt`. */
 import type { Command } from 'commander';
 import type { MqttOptions } from './mqtt-command.ts';
 
 const ACTIONS = [
-  ['status', 'say which ensemble has the topic at the broker'],
-  ['take-over', 'give the topic to this ensemble, which replaces the retained znodes of the other'],
-  ['resync', 'make the leader publish the retained state of every znode again'],
+  ['status', 'show which ensemble owns the MQTT topic'],
+  ['take-over', 'assign the topic to this ensemble and replace its retained znodes'],
+  ['resync', 'republish the retained state of every znode'],
 ] as const;
 
 export function addMqttCommands(program: Command, end: (exitCode: number) => void): void {
   const mqtt = program
     .command('mqtt')
-    .description('see or change who has the MQTT topic, or resync it');
+    .description('show or change the owner of the MQTT topic, or resync it')
+    .addHelpText('after', '\nExample:\n  picket mqtt status /etc/picket/zoo.cfg');
   for (const [action, description] of ACTIONS) {
     mqtt
       .command(action)
       .description(description)
-      .argument('[file]', 'the zoo.cfg of a peer that runs here', '/etc/picket/zoo.cfg')
-      .option('--ensemble <id>', "this ensemble's id from its log, if the peer cannot be asked")
+      .argument('[file]', 'zoo.cfg of a server on this machine', '/etc/picket/zoo.cfg')
+      .option('--ensemble <id>', 'ensemble id from the log, for when the server is unreachable')
+      .addHelpText('after', `\nExample:\n  picket mqtt ${action} /etc/picket/zoo.cfg`)
       .action(async (file: string, options: MqttOptions) => {
         const { runMqtt } = await import('./mqtt-command.ts');
         end(await runMqtt(action, file, options));

@@ -1,4 +1,4 @@
-/** What commands ask a peer and a broker to find out whether the peer's ensemble has its topic. */
+/** Queries a server and a broker to find out whether the server's ensemble owns its topic. */
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import type { MqttConfig } from '../../config/peer-config.ts';

@@ -1,4 +1,4 @@
-/** Asks the HTTP ports of peers as a program does: with any headers, and none of a browser's. */
+/** An HTTP client for the servers' ports. It allows any headers and adds no browser headers. */
 import http from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { digestOf } from '../../../node/sessions/authentication.ts';
@@ -7,7 +7,7 @@ import { until } from '../system/processes.ts';
 
 export const SUPER_LOGIN = 'super:open sesame';
 
-/** Lines of zoo.cfg that give each peer an admin port of its own, and a super user. */
+/** zoo.cfg lines that give each server a separate admin port and a super user. */
 export const ADMIN_CONFIG = [
   'admin.enableServer=true',
   'admin.serverPort=0',
@@ -27,7 +27,7 @@ export interface HttpAnswer {
   readonly text: string;
 }
 
-/** The port that the peer's last start has named in its log. */
+/** The admin port that the server logged at its last start. */
 export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<number> {
   return until(`the admin port of peer ${sid}`, 30_000, () => {
     const port = [...ensemble.log(sid, 10_000).matchAll(/"adminPort":(\d+)/g)].at(-1)?.[1];
@@ -35,7 +35,7 @@ export function adminPortOf(ensemble: PicketEnsemble, sid: number): Promise<numb
   });
 }
 
-/** Resolves when the headers have come; the body waits until somebody reads it. */
+/** Resolves when the headers arrive, without consuming the body. */
 export function open(
   port: number,
   path: string,

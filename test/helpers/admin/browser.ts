@@ -1,7 +1,4 @@
-/**
- * Chromium without a window, for the tests of pages. It is the system's own, and asks nothing of
- * the network by itself.
- */
+/** Launches the system's headless Chromium for browser tests, with no background networking. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -14,7 +11,7 @@ export function chromiumPath(): string | undefined {
     .find((file) => fs.existsSync(file));
 }
 
-/** Every name that ends in `.test` leads to loopback, and no other name leads anywhere. */
+/** Names that end in `.test` resolve to loopback. All other names fail to resolve. */
 export async function openBrowser(): Promise<Browser> {
   const executablePath = chromiumPath();
   if (executablePath === undefined) throw new Error('chromium is not in PATH');

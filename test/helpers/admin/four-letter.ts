@@ -1,13 +1,13 @@
 /**
- * Four-letter words: sends one to a client port and reads the answers that tests ask about. Source
- * of the formats: ZooKeeper administrator's guide, "The Four Letter Words".
+ * Sends four-letter words to a client port and parses the responses. The formats come from the
+ * ZooKeeper administrator's guide, "The Four Letter Words".
  */
 import net from 'node:net';
 
 const ANSWER_TIMEOUT_MS = 3_000;
 
 export interface ServerReport {
-  /** `3.8.0-…` as printed behind `Zookeeper version:`. */
+  /** `3.8.0-…`, as printed after `Zookeeper version:`. */
   readonly version: string;
   /** leader, follower, observer, standalone or read-only. */
   readonly mode: string;
@@ -17,7 +17,7 @@ export interface ServerReport {
   readonly nodeCount: number;
 }
 
-/** The whole answer to a word, or '' when nobody listens or the answer does not end in time. */
+/** The full response, or '' if the connection fails or times out. */
 export function fourLetter(
   port: number,
   word: string,
@@ -43,7 +43,7 @@ export function fourLetter(
   });
 }
 
-/** Reads an answer to `srvr` or `stat`; undefined while the server does not serve. */
+/** Parses `srvr` or `stat` output; undefined if the server is not serving. */
 export function parseSrvr(answer: string): ServerReport | undefined {
   const field = (name: string): string | undefined =>
     new RegExp(`^${name}: (.*)$`, 'm').exec(answer)?.[1]?.trim();
@@ -60,7 +60,7 @@ export function parseSrvr(answer: string): ServerReport | undefined {
   };
 }
 
-/** Reads an answer to `mntr`: `zk_<key>\t<value>` lines. */
+/** Parses `mntr` output: `zk_<key>\t<value>` lines. */
 export function parseMntr(answer: string): Map<string, string> {
   const values = new Map<string, string>();
   for (const line of answer.split('\n')) {
@@ -70,7 +70,7 @@ export function parseMntr(answer: string): Map<string, string> {
   return values;
 }
 
-/** `srvr` of a client port, or undefined while it does not serve. */
+/** The parsed `srvr` output; undefined if the server is not serving. */
 export async function serverReport(port: number): Promise<ServerReport | undefined> {
   return parseSrvr(await fourLetter(port, 'srvr'));
 }

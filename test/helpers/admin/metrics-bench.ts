@@ -1,6 +1,4 @@
-/**
- * A peer's metrics without the peer: the observer of its core on virtual time, and what it hears.
- */
+/** A fixture for PeerMetrics on virtual time, with builders for its inputs and outputs. */
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output, Role } from '../../../node/core/zab/outputs.ts';
 import { MetricsRegistry } from '../../../node/metrics/metrics.ts';
@@ -15,7 +13,6 @@ export function setUp() {
   return { metrics, clock, pass, observer: new PeerMetrics(metrics, clock) };
 }
 
-/** How many, and their sum. */
 export function sumOf({ count, sum }: Summary): [count: number, sum: number] {
   return [count, sum];
 }
@@ -28,7 +25,7 @@ export function message(message: Extract<Input, { type: 'message' }>['message'])
   return { type: 'message', link: 1, message };
 }
 
-/** Counters other than 0. */
+/** The non-zero counters. */
 export function counted({ counters }: MetricsRegistry): Record<string, number> {
   return Object.fromEntries(Object.entries(counters).filter(([, value]) => value !== 0));
 }

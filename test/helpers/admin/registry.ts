@@ -1,4 +1,6 @@
-/** Peers with a registry each, and calls to them on a new connection each. */
+/**
+ * Starts servers with the service registry enabled, and calls it with one connection per request.
+ */
 import http from 'node:http';
 import { PicketEnsemble, type PicketOptions } from '../servers/picket.ts';
 import { claimPorts, until } from '../system/processes.ts';
@@ -34,12 +36,12 @@ export class RegistryCaller {
     return this.call('PUT', path, body);
   }
 
-  /** The ids of the instances of a service; undefined if the look-up is refused. */
+  /** The instance ids of a service; undefined if the lookup fails. */
   async ids(service: string): Promise<string[] | undefined> {
     return (await this.get(service)).body.instances?.map(({ id }: { id: string }) => id);
   }
 
-  /** What a stream has sent so far. */
+  /** Opens a stream. `text` accumulates its output. */
   async live(path: string): Promise<{ text: string; close(): void }> {
     const response = await this.send('GET', `${path}?live`);
     const heard = { text: '', close: () => response.destroy() };
@@ -57,7 +59,7 @@ export class RegistryCaller {
   }
 }
 
-/** Resolves when every registry has listed itself. */
+/** Resolves when every registry has registered itself. */
 export async function startRegistries(count: number, options: PicketOptions = {}) {
   const ports = await claimPorts(count);
   const firstSid = options.members?.[0]?.sid ?? 1;

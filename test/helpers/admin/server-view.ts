@@ -1,6 +1,6 @@
 /**
- * What four-letter words and metrics are made from, as Apache's servers were when their answers
- * were captured: leader and follower of three, and a standalone server, with one session each.
+ * ServerView fixtures that match the ZooKeeper servers whose output was captured: the leader and a
+ * follower of a three-server ensemble, and a standalone server, with one session each.
  */
 import type {
   ConnectionSessionView,
@@ -24,7 +24,7 @@ export const NO_METRICS: MetricsView = {
   detailedSets: [],
 };
 
-/** Writes down what it is asked to do. */
+/** Records its calls. */
 export class RecordingControl implements ServerControl {
   readonly asked: string[] = [];
   traceMask = 306n;
@@ -52,7 +52,7 @@ server.3=127.0.0.1:23303:23403:participant
 server.9=127.0.0.1:23309:23409:observer
 version=0`;
 
-/** A connection that has just asked a four-letter word: read from once, and no longer. */
+/** A connection that has just sent a four-letter word. The server has stopped reading from it. */
 export function asker(remotePort: number): ConnectionView {
   const counts = { queued: 0, received: 1, sent: 0 };
   const remote = { remoteAddress: '127.0.0.1', remotePort };

@@ -1,4 +1,4 @@
-/** Peers with their page open, a user called Ana, and the page's calls as a script makes them. */
+/** Web UI test fixtures: server configuration, a user named Ana, and an API client. */
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import { type AclList, Perms } from '../../../node/core/tree/acl/acl.ts';
 import { digestOf } from '../../../node/sessions/authentication.ts';
@@ -12,7 +12,7 @@ export const ONLY_ANA: AclList = [
   { perms: Perms.all, id: { scheme: 'digest', id: digestOf(ANA, 'sha1') } },
 ];
 
-/** Ana's client at server 1. Her znode /ana makes her login count. */
+/** Ana's client on server 1. The ACL of /ana makes her login valid. */
 export async function anasClient(ensemble: Ensemble): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString: hostPort(ensemble.server(1)) });
   await client.connect();
@@ -34,7 +34,7 @@ export class PageCaller {
     this.options = options;
   }
 
-  /** The fields of the answer, and its `status`. */
+  /** Returns the response fields and `status`. */
   async call(method: string, call: string, body?: unknown) {
     const sent = body === undefined ? {} : { body: JSON.stringify(body) };
     const { status, text } = await ask(this.port, `/api/${call}`, {
@@ -53,7 +53,7 @@ export class PageCaller {
     return this.call('PUT', call, body);
   }
 
-  /** What the stream has sent so far. */
+  /** Opens a stream. `text` accumulates its output. */
   async live(path: string): Promise<{ text: string; close(): void }> {
     const response = await open(this.port, `/api/live?path=${path}`, this.options);
     if (response.statusCode !== 200) throw new Error(`the stream got ${response.statusCode}`);

@@ -1,6 +1,6 @@
 /**
- * Stands before an MQTT broker, and drops what mosquitto 2.0.16 and newer drop when a subscription
- * fills the queue of a client: the rest of the retained messages, and the answers behind them.
+ * An MQTT proxy that imitates mosquitto 2.0.16 and newer when a subscription fills a client's
+ * queue: it drops the remaining retained messages and the acks that follow them.
  */
 import { once } from 'node:events';
 import net from 'node:net';
@@ -47,7 +47,7 @@ export class FullQueueRelay {
   }
 }
 
-/** Infinite while the fixed header is incomplete. */
+/** The length of the first packet; Infinity while its fixed header is incomplete. */
 export function packetBytes(bytes: Buffer): number {
   let length = 0;
   for (const [i, byte] of bytes.subarray(1, 5).entries()) {

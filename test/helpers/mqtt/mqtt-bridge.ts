@@ -1,7 +1,6 @@
 /**
- * What the tests of the MQTT bridge share: brokers, listeners and bridges that are stopped after
- * each test, bounds short enough for a test, and the question whether a broker retains the state of
- * a tree.
+ * Shared MQTT bridge test helpers: brokers, listeners and bridges with automatic cleanup, short
+ * timeouts, and assertions on the broker's retained state.
  */
 import assert from 'node:assert/strict';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
@@ -76,7 +75,7 @@ export function startBridge(
   return made;
 }
 
-/** Peer 1 leads, and has published the whole tree. */
+/** Starts a bridge that leads as server 1, and waits until it has published the whole tree. */
 export async function leadingBridge(
   url: string,
   tree: FakeTree,
@@ -88,7 +87,7 @@ export async function leadingBridge(
   return bridge;
 }
 
-/** A standalone server process with a bridge, which can be started again with other keys. */
+/** A standalone server process with a bridge. It can be restarted with different settings. */
 export class BridgedServer {
   readonly home = new ServerHome();
   port = 0;
@@ -122,7 +121,7 @@ export function picket(...words: string[]): Promise<ServerEnd> {
   return endOf(new Program(process.execPath, [MAIN, ...words]));
 }
 
-/** Waits until `picket status` prints this, however its lines are wrapped. */
+/** Waits until the output of `picket status` matches, ignoring line wrapping. */
 export async function statusShows(server: string, pattern: RegExp): Promise<void> {
   let text = '';
   await until(String(pattern), WAIT_MS, async () => {
@@ -143,7 +142,10 @@ export async function published(made: MqttBridge, zxid: number): Promise<void> {
   await until('all to be published', WAIT_MS, () => made.status().publishedTo >= zxid);
 }
 
-/** Then everything before it is processed too; aedes sends a PUBACK before it processes. */
+/**
+ * Waits until the cursor is retained, and with it all earlier messages. A PUBACK is not enough:
+ * aedes sends it before processing the message.
+ */
 export async function cursorAt(url: string, zxid: number, base = 'picket'): Promise<void> {
   await until('the cursor to follow', WAIT_MS, async () => {
     const text = (await retained(url, `${base}/cursor`)).get(`${base}/cursor`);
@@ -152,7 +154,7 @@ export async function cursorAt(url: string, zxid: number, base = 'picket'): Prom
   });
 }
 
-/** What the broker retains is exactly the state of `tree`. */
+/** Asserts that the broker's retained state equals `tree`. */
 export async function assertRetainedEquals(url: string, tree: FakeTree): Promise<void> {
   const topics = await retained(url, 'picket/state/#');
   const expected = [...tree.znodes.keys()].map((path) => stateTopic('picket', path));

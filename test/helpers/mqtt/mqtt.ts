@@ -1,6 +1,6 @@
 /**
- * For tests of the MQTT bridge: brokers on loopback, a listener that records what it hears, and a
- * small committed tree whose changes every bridge of a pretended ensemble observes.
+ * MQTT test doubles: brokers on loopback, a recording listener, and a fake committed tree that all
+ * bridges of a simulated ensemble observe.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -24,15 +24,15 @@ import { claimPorts, Program, until } from '../system/processes.ts';
 const WAIT_MS = 15_000;
 
 /**
- * What each aedes broker retains, kept by listening at the broker: a subscriber of aedes cannot
- * tell when it has been given everything. By broker, and by the address where it listens.
+ * The retained messages of each aedes broker, by broker and by URL. They are tracked inside the
+ * broker, because a subscriber cannot tell when aedes has sent them all.
  */
 const retainedBy = new WeakMap<Aedes, Map<string, string>>();
 const retainedAt = new Map<string, Map<string, string>>();
 
 export const quietLog: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
-/** An aedes broker; its retained state lives as long as the object `aedes`. */
+/** An aedes broker. Its retained state lasts as long as the `aedes` object. */
 export class TestBroker {
   readonly port: number;
   readonly aedes: Aedes;
@@ -66,7 +66,7 @@ export class TestBroker {
     return `mqtt://127.0.0.1:${this.port}`;
   }
 
-  /** Off the network, all connections cut; `aedes` still holds what is retained. */
+  /** Closes the listener and all connections. `aedes` keeps its retained messages. */
   async cut(): Promise<void> {
     const closed = new Promise((resolve) => this.server.close(resolve));
     for (const socket of this.sockets) socket.destroy();
@@ -106,12 +106,12 @@ export function mosquittoMissing(): string | false {
 export interface Mosquitto {
   readonly url: string;
   readonly port: number;
-  /** Of each connection so far, but for those of the test's own listeners. */
+  /** The client id of each connection so far, excluding the test's listeners. */
   readonly clientIds: () => string[];
   readonly stop: () => Promise<void>;
 }
 
-/** On a claimed port of loopback, with `more` configuration; undefined where it is missing. */
+/** Starts mosquitto on loopback with extra configuration lines; undefined if not installed. */
 export async function startMosquitto(...more: string[]): Promise<Mosquitto | undefined> {
   if (MOSQUITTO_PROGRAM === undefined) return undefined;
   const [port = 0] = await claimPorts(1);
@@ -151,7 +151,7 @@ export interface HeardEvent {
   readonly reason?: string;
 }
 
-/** Hears everything, in order, from now on (and what the broker retains). */
+/** Records the retained messages and all later messages, in order. */
 export class Listener {
   readonly heard: Heard[] = [];
   private readonly client: MqttClient;
@@ -171,14 +171,14 @@ export class Listener {
     });
   }
 
-  /** The events under `<base>/event`, in the order heard. */
+  /** The events under `<base>/event`, in arrival order. */
   events(base = 'picket'): HeardEvent[] {
     return this.heard
       .filter(({ topic }) => topic === `${base}/event` || topic.startsWith(`${base}/event/`))
       .map(({ payload }) => JSON.parse(payload) as HeardEvent);
   }
 
-  /** The zxids of the events of changes, in the order heard. */
+  /** The zxids of change events, in arrival order. */
   zxids(): number[] {
     return this.events()
       .filter(({ event }) => event !== 'resync')
@@ -194,7 +194,7 @@ export class Listener {
   }
 }
 
-/** What a broker retains at this moment under `filter`, a topic or a prefix and `/#`. */
+/** The broker's retained messages under `filter`, which is a topic or a prefix plus `/#`. */
 export async function retained(url: string, filter: string): Promise<Map<string, string>> {
   const prefix = filter.replace(/\/#$/, '');
   const known = retainedAt.get(url);
@@ -211,7 +211,7 @@ async function retainedAsSubscribed(url: string, filter: string): Promise<Map<st
     if (topic === 'probe') isEnded = true;
     else if (packet.retain) topics.set(topic, payload.toString('utf8'));
   });
-  // mosquitto sends retained messages in the order of the subscriptions: the probe's is the last.
+  // mosquitto sends retained messages in subscription order, so the probe arrives last.
   await client.publishAsync('probe', 'x', { qos: 1, retain: true });
   await client.subscribeAsync(filter, { qos: 1 });
   await client.subscribeAsync('probe', { qos: 1 });
@@ -271,7 +271,7 @@ export class FakeTree implements TreeSource {
     this.transaction((zxid) => paths.map((path, index) => this.change(path, data, zxid, index)));
   }
 
-  /** Takes READ away from `world:anyone`, or gives it back. */
+  /** Revokes or grants READ for `world:anyone`. */
   setPrivate(path: string, isPrivate: boolean): void {
     const node = this.znodes.get(path);
     if (node === undefined) throw new Error(`there is no ${path}`);

@@ -22,7 +22,7 @@ test('a scrape that cannot read the view gets status 500, and the next one works
   t.after(() => port.close());
   const url = `http://127.0.0.1:${port.port}/metrics`;
   assert.equal((await fetch(url, { signal: AbortSignal.timeout(20_000) })).status, 500);
-  assert.equal(log.count(/metrics port/), 1);
+  assert.equal(log.count(/cannot collect the metrics/), 1);
   isFailing = false;
   assert.match(await (await fetch(url)).text(), /znode_count/);
 });

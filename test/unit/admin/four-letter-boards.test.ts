@@ -1,4 +1,4 @@
-/** The word `brds`, and the gauges of the boards, from what a peer knows of them. */
+/** The `brds` command and the board gauges. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
@@ -24,19 +24,19 @@ function answer(word: string, view: ServerView, allowed: readonly string[] = [])
 }
 
 describe('brds', () => {
-  it('is one line of JSON with all that the peer knows, its version and its time', () => {
+  it('is one line of JSON with the ensemble view, the version and the time', () => {
     const text = answer('brds', { ...LEADER, version: 'v', boards: boardsView(ensemble()) });
     assert.match(text, /^\{.*\}\n$/);
     assert.deepEqual(JSON.parse(text), { version: 'v', ...boardsView(ensemble()) });
   });
 
-  it('is answered while there is no leader, and whatever the whitelist says', () => {
+  it('works without a leader and regardless of the whitelist', () => {
     const boards = boardsView(ensemble({ leaderSid: null, mayFail: null }));
     const text = answer('brds', { ...LEADER, isServing: false, boards }, ['ruok']);
     assert.equal(JSON.parse(text).leaderSid, null);
   });
 
-  it('has what the configuration says of groups and failure domains', () => {
+  it('includes the configured groups and failure domains', () => {
     const readText = (file: string): string | undefined => (file === '/d/myid' ? '1' : undefined);
     const load = (more: string) => {
       const servers = [1, 2, 3].map((sid) => `server.${sid}=h${sid}:1:2\n`).join('');
@@ -56,13 +56,13 @@ describe('brds', () => {
   });
 });
 
-describe('the gauges of the boards', () => {
+describe('the board gauges', () => {
   const gauges = (view: EnsembleView): (string | undefined)[] => {
     const values = parseMntr(answer('mntr', { ...LEADER, boards: boardsView(view) }, ['*']));
     return ['zk_board_health', 'zk_boards_that_may_fail'].map((name) => values.get(name));
   };
 
-  it('say how this board is', () => {
+  it('report the health of this board', () => {
     const healths = (['sound', 'degraded', 'failed', null] as const).map((health) => {
       const boards = [board(1, { health }), board(2, { health: 'failed' })];
       return gauges(ensemble({ boards }))[0];
@@ -70,7 +70,7 @@ describe('the gauges of the boards', () => {
     assert.deepEqual(healths, ['0', '1', '2', undefined]);
   });
 
-  it('say how many more may fail where this server leads, and only there', () => {
+  it('report the failure tolerance on the leader only', () => {
     assert.deepEqual(gauges(ensemble({ askedSid: 2, mayFail: 0 })), ['0', '0']);
     assert.deepEqual(gauges(ensemble()), ['0', undefined]);
     assert.deepEqual(gauges(ensemble({ leaderSid: null, mayFail: null })), ['0', undefined]);

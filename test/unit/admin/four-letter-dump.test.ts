@@ -1,7 +1,7 @@
 /**
- * The words that show sessions and watches and those that change something, against what Apache
- * ZooKeeper 3.8 answered: three servers and a standalone one, a client on each with watches on
- * three paths, ephemerals below /app and /other.
+ * Compares the session, watch and reset commands with output captured from Apache ZooKeeper 3.8:
+ * three servers and a standalone one, each with a client that watches three paths, and ephemerals
+ * under /app and /other.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -22,7 +22,7 @@ import {
   STANDALONE,
 } from '../../helpers/admin/server-view.ts';
 
-// Dates are written in the zone of the process; the captures are from one in UTC.
+// Dates use the process's time zone, and the captures were made in UTC.
 Object.assign(process.env, { TZ: 'UTC' });
 
 const FIXTURE = new URL(
@@ -33,7 +33,7 @@ const apache: Readonly<Record<string, Readonly<Record<string, string>>>> = JSON.
   fs.readFileSync(FIXTURE, 'utf8'),
 );
 
-/** What Apache's server answered. */
+/** The output captured from ZooKeeper. */
 function captured(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);
@@ -55,7 +55,7 @@ function ask(
   return typeof answer === 'string' || answer === null ? answer : [...answer].join('');
 }
 
-/** Sessions are written as in the captures. */
+/** Takes a session id as the captures print it. */
 function session(hex: bigint): SessionId {
   return SessionId.fromBigInt(hex);
 }
@@ -64,7 +64,7 @@ function at(hour: number, minute: number, second: number): number {
   return Date.UTC(2026, 10, 24, hour, minute, second);
 }
 
-/** A server with one client, which watches and owns what the captured ones did. */
+/** A server with one client that has the same watches as the captured one. */
 function watched(base: ServerView, id: SessionId): ServerView {
   const paths = ['/app', '/other', '/nope'];
   return {
@@ -90,7 +90,7 @@ const ephemerals: ServerView['ephemerals'] = [
 ];
 
 describe('dump', () => {
-  it("is Apache's to the byte on a leader and a standalone server, which track sessions", () => {
+  it('matches ZooKeeper exactly on a leader and a standalone server, which track expiry', () => {
     const leader: ServerView = {
       ...LEADER,
       sessions: {
@@ -113,7 +113,7 @@ describe('dump', () => {
     assert.equal(ask('dump', standalone), captured('standalone', 'dump'));
   });
 
-  it("is Apache's to the byte on a follower, which knows the sessions", () => {
+  it('matches ZooKeeper exactly on a follower, which only lists sessions', () => {
     const sessions = [S1, S2, S3].map((id) => [id, 10_000] as const);
     const follower: ServerView = {
       ...FOLLOWER,
@@ -124,7 +124,7 @@ describe('dump', () => {
     assert.equal(ask('dump', follower), captured('follower', 'dump'));
   });
 
-  it('lists local sessions before the global ones, as Apache does where they are enabled', () => {
+  it('lists local sessions before global ones, as ZooKeeper does if they are enabled', () => {
     const local = [{ expiresAtMs: at(15, 18, 6), ids: [S1, S2] }];
     const sessionsOf = (view: ServerView): string => {
       const text = ask('dump', view);
@@ -144,7 +144,7 @@ describe('dump', () => {
     );
   });
 
-  it('counts sets and members, and puts connections that expire together in one', () => {
+  it('counts sets and members, and groups connections by expiry time', () => {
     const [one, two] = connections(S1, 1, 2, at(1, 0, 0));
     assert.ok(one !== undefined && two !== undefined);
     const later = { ...one, expiresAtMs: at(2, 0, 0) };
@@ -159,7 +159,7 @@ describe('dump', () => {
 });
 
 describe('wchs, wchc, wchp and dirs', () => {
-  it("are Apache's to the byte", () => {
+  it('match ZooKeeper exactly', () => {
     for (const [name, base, id] of [
       ['standalone', STANDALONE, ALONE],
       ['leader', LEADER, S3],
@@ -173,7 +173,7 @@ describe('wchs, wchc, wchp and dirs', () => {
     assert.equal(ask('dirs', STANDALONE), captured('standalone', 'dirs'));
   });
 
-  it('say nothing of watches where there are none', () => {
+  it('list nothing if there are no watches', () => {
     assert.equal(ask('wchs', LEADER), '0 connections watching 0 paths\nTotal watches:0\n');
     assert.equal(ask('wchc', LEADER), '\n');
     assert.equal(ask('wchp', LEADER), '\n');
@@ -181,7 +181,7 @@ describe('wchs, wchc, wchp and dirs', () => {
 });
 
 describe('crst and srst', () => {
-  it("do it and say so in Apache's words", () => {
+  it("reset statistics and print ZooKeeper's confirmation", () => {
     const control = new RecordingControl();
     assert.equal(ask('crst', LEADER, control), captured('leader', 'crst'));
     assert.equal(ask('srst', LEADER, control), captured('leader', 'srst'));
@@ -190,7 +190,7 @@ describe('crst and srst', () => {
 });
 
 describe('gtmk and stmk', () => {
-  it('keep a mask of 64 bits with a sign', () => {
+  it('store a signed 64-bit mask', () => {
     const control = new RecordingControl();
     assert.equal(ask('gtmk', LEADER, control), captured('leader', 'gtmk'));
     const mask = Buffer.from('0000000000000103', 'hex');
@@ -199,7 +199,7 @@ describe('gtmk and stmk', () => {
     assert.equal(ask('stmk', LEADER, control, Buffer.alloc(9, 0xff)), '-1');
   });
 
-  it('hang up on a word without its mask', () => {
+  it('close the connection if the mask is missing', () => {
     const control = new RecordingControl();
     assert.equal(ask('stmk', LEADER, control, Buffer.alloc(7)), null);
     assert.equal(control.traceMask, 306n);
@@ -207,13 +207,13 @@ describe('gtmk and stmk', () => {
 });
 
 describe('hash', () => {
-  it('is each zxid in hexadecimal and its digest as a signed number', () => {
+  it('prints each zxid in hex and its digest as a signed number', () => {
     assert.equal(ask('hash', LEADER), '100000080: -5\n100000083: 4886718345\n');
   });
 });
 
-describe('a server that does not serve', () => {
-  it('says so and changes nothing', () => {
+describe('a server that is not serving', () => {
+  it('returns an error and changes nothing', () => {
     const view = { ...LEADER, isServing: false };
     const control = new RecordingControl();
     for (const word of ['dirs', 'dump', 'wchs', 'wchc', 'wchp', 'crst', 'srst']) {

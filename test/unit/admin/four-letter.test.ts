@@ -1,6 +1,6 @@
 /**
- * Four-letter words against what Apache ZooKeeper 3.8 answered in the same state (captured from a
- * standalone server, and from leader and follower of three, with one session each).
+ * Compares four-letter words with output captured from Apache ZooKeeper 3.8 in the same state: a
+ * standalone server, and the leader and a follower of three, with one session each.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -31,7 +31,7 @@ const apache: Readonly<Record<string, Answers>> = JSON.parse(
   fs.readFileSync(new URL('apache-3.8.json', FIXTURES), 'utf8'),
 );
 
-/** What Apache's server answered. */
+/** The output captured from ZooKeeper. */
 function captured(server: string, word: string): string {
   const text = apache[server]?.[word];
   assert.ok(text !== undefined, `no capture of ${word} from ${server}`);
@@ -49,31 +49,31 @@ function answer(word: string, view: ServerView, whitelist = ALL): string {
 }
 
 describe('srvr and stat', () => {
-  it("are Apache's to the byte, on a leader", () => {
+  it('match ZooKeeper exactly on a leader', () => {
     assert.equal(answer('srvr', LEADER), captured('leader', 'srvr'));
     const connections = [client(50066, 6, {}), asker(50094)];
     const later = { ...LEADER, connections, packetsReceived: 11, packetsSent: 10 };
     assert.equal(answer('stat', later), captured('leader', 'stat'));
   });
 
-  it("are Apache's to the byte, on a follower", () => {
+  it('match ZooKeeper exactly on a follower', () => {
     assert.equal(answer('srvr', FOLLOWER), captured('follower', 'srvr'));
   });
 
-  it('give zktop what it looks for, with our version', () => {
+  it("can be parsed by zktop with Picket's version string", () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-11-24 12:00 UTC';
     const lines = answer('stat', { ...LEADER, version }).split('\n');
     assert.match(lines[0] ?? '', /.*: (\d+\.\d+\.\d+)-.*/);
     assert.equal(lines[lines.indexOf('Clients:') + LEADER.connections.length + 1], '');
   });
 
-  it('say when only read-only clients are served', () => {
+  it('report read-only mode', () => {
     const lines = answer('srvr', { ...FOLLOWER, mode: 'read-only' }).split('\n');
     assert.equal(lines[1], 'READ-ONLY mode; serving only read-only clients');
     assert.ok(lines.includes('Mode: read-only'));
   });
 
-  it('have nothing of a quorum while there is none', () => {
+  it('omit quorum details in read-only mode', () => {
     const view = { ...FOLLOWER, mode: 'read-only' as const };
     assert.match(answer('conf', view), /\nelectionPort=\d+\nquorumPort=\d+\npeerType=0\n$/);
     const mntr = answer('mntr', view);
@@ -83,14 +83,14 @@ describe('srvr and stat', () => {
 });
 
 describe('cons', () => {
-  it("is Apache's to the byte", () => {
+  it('matches ZooKeeper exactly', () => {
     const session = LEADER_SESSION;
     const established = { session, establishedMs: 1_795_522_666_817 };
     const connections = [client(50066, 6, established), asker(50120)];
     assert.equal(answer('cons', { ...LEADER, connections }), captured('leader', 'cons'));
   });
 
-  it('leaves out lcxid before the first request', () => {
+  it('omits lcxid before the first request', () => {
     const session = { ...LEADER_SESSION, lastOp: undefined, lastCxid: -1, lastZxid: -1 };
     const line = answer('cons', { ...LEADER, connections: [client(1, 0, { session })] });
     assert.match(line, /,lop=NA,est=0,to=10000,lzxid=0xffffffffffffffff,lresp=/);
@@ -107,7 +107,7 @@ describe('cons', () => {
 });
 
 describe('conf', () => {
-  it("is Apache's to the byte, in an ensemble and standalone", () => {
+  it('matches ZooKeeper exactly, in an ensemble and standalone', () => {
     assert.equal(answer('conf', LEADER), captured('leader', 'conf'));
     assert.equal(answer('conf', STANDALONE), captured('standalone', 'conf'));
   });
@@ -116,9 +116,7 @@ describe('conf', () => {
 describe('mntr', () => {
   const quantile = (q: number): number => q * 1000;
 
-  /**
-   * What ZooKeeper counts inside its Java pipeline comes after the gauges and is left to metrics.
-   */
+  /** Parses only the gauges. The pipeline metrics that follow them are tested separately. */
   function gaugesOf(text: string): Map<string, string> {
     const lines = text.trimEnd().split('\n');
     const end = lines.findIndex((line) => line.startsWith('zk_proposal_count'));
@@ -126,7 +124,7 @@ describe('mntr', () => {
     return new Map(pairs.map(([key = '', value = '']) => [key, value]));
   }
 
-  it("has Apache's gauges with its values and formats, on a leader", () => {
+  it("matches the values and formats of ZooKeeper's gauges on a leader", () => {
     const expected = gaugesOf(captured('leader', 'mntr'));
     const view = { ...LEADER, packetsReceived: 12, packetsSent: 11 };
     const ours = gaugesOf(answer('mntr', view));
@@ -134,14 +132,14 @@ describe('mntr', () => {
     assert.ok(expected.size > 30);
   });
 
-  it("has exactly Apache's keys on a follower and a standalone server", () => {
+  it("has exactly ZooKeeper's keys on a follower and a standalone server", () => {
     const keys = (text: string): string[] => [...gaugesOf(text).keys()].sort();
     assert.deepEqual(keys(answer('mntr', FOLLOWER)), keys(captured('follower', 'mntr')));
     const standalone = keys(captured('standalone', 'mntr'));
     assert.deepEqual(keys(answer('mntr', STANDALONE)), standalone);
   });
 
-  it('begins with version and state, and ends with the further metrics', () => {
+  it('starts with version and state, and ends with counters and summaries', () => {
     const fsyncs: SummaryView = { count: 3, sum: 12.9, min: 0.4, avg: 4.3, max: 9.7, quantile };
     const reads: SummaryView = { count: 2, sum: 9, min: 1, avg: 4.5, max: 8, quantile };
     const metrics = {
@@ -172,14 +170,14 @@ describe('mntr', () => {
     ]);
   });
 
-  it('prints doubles as Java does, to four places', () => {
+  it('prints doubles as Java does, to four decimals', () => {
     const cases = [0, 1.66666, 2.5, 4, 0.00001];
     assert.deepEqual(cases.map(formatDouble), ['0.0', '1.6667', '2.5', '4.0', '0.0']);
   });
 });
 
 describe('envi', () => {
-  it('is answered in the layout kazoo parses, serving or not', () => {
+  it('uses the layout that kazoo parses, whether serving or not', () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-11-24';
     const view = { ...LEADER, version, isServing: false };
     const expected = `Environment:\nzookeeper.version=${version}\nhost.name=pi2\nos.name=Linux\n`;
@@ -199,8 +197,8 @@ describe('envi', () => {
   });
 });
 
-describe('a server that does not serve', () => {
-  it('answers as Apache does', () => {
+describe('a server that is not serving', () => {
+  it('responds as ZooKeeper does', () => {
     const view = { ...LEADER, isServing: false };
     for (const word of ['ruok', 'srvr', 'stat', 'mntr', 'conf', 'cons', 'isro']) {
       assert.equal(answer(word, view), captured('notServing', word), word);
@@ -217,15 +215,15 @@ describe('ruok and isro', () => {
 });
 
 describe('the whitelist', () => {
-  it('names the words that there are none of', () => {
+  it('warns about unknown words', () => {
     assert.equal(unknownWordsWarning(['srvr', '*', 'mntr']), undefined);
     assert.match(
       unknownWordsWarning(['rouk', 'srvr', 'x']) ?? '',
-      /: rouk, x: no such word; .*ruok/,
+      /: unknown command: rouk, x; .*ruok/,
     );
   });
 
-  it('always has srvr, room and brds, and isro only where the server may turn read-only', () => {
+  it('always has srvr, room and brds, and has isro if read-only mode is enabled', () => {
     const words = [...FOUR_LETTER_WORDS];
     const allowed = (list: string[], readOnly = false): string[] => {
       const whitelist = fourLetterWhitelist(list, readOnly);
@@ -237,14 +235,14 @@ describe('the whitelist', () => {
     assert.deepEqual(allowed(['*']), words);
   });
 
-  it("refuses in Apache's words", () => {
+  it("rejects with ZooKeeper's message", () => {
     assert.equal(
       answer('conf', LEADER, fourLetterWhitelist([])),
       'conf is not executed because it is not in the whitelist.\n',
     );
   });
 
-  it("knows ZooKeeper's words, `room` and `brds`, and takes nothing else for one", () => {
+  it("knows exactly ZooKeeper's words plus `room` and `brds`", () => {
     const words =
       'brds conf cons crst dirs dump envi gtmk hash isro mntr room ruok srst srvr stat stmk';
     const known = [...words.split(' '), 'wchc', 'wchp', 'wchs'];

@@ -1,4 +1,4 @@
-/** Prometheus' text as ZooKeeper's provider writes it, over HTTP. */
+/** The Prometheus endpoint, in the text format of ZooKeeper's provider. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { PrometheusPort } from '../../../node/admin/prometheus.ts';
@@ -31,7 +31,7 @@ function summaryOf(...values: number[]): Summary {
 }
 
 describe('the metrics port', () => {
-  it('shows gauges, counters and summaries under the names of mntr', async () => {
+  it('exports gauges, counters and summaries under their mntr names', async () => {
     const view: ServerView = {
       ...LEADER,
       metrics: {
@@ -90,7 +90,7 @@ describe('the metrics port', () => {
     );
   });
 
-  it('reads the server anew at every scrape', async () => {
+  it('reads fresh values on every scrape', async () => {
     let view = LEADER;
     const { ask } = await serve(() => view);
     assert.match(await (await ask('/metrics')).text(), /^synced_followers 2$/m);
@@ -100,7 +100,7 @@ describe('the metrics port', () => {
     assert.doesNotMatch(text, /synced_followers/);
   });
 
-  it('adds memory and event loop of the process', async () => {
+  it('adds process memory and event-loop metrics', async () => {
     const { ask } = await serve(() => LEADER, true);
     const text = await (await ask('/metrics')).text();
     assert.match(text, /^process_resident_memory_bytes \d+$/m);
@@ -108,7 +108,7 @@ describe('the metrics port', () => {
     assert.match(text, /^process_open_fds \d+$/m);
   });
 
-  it('has the heap under the names that alerts ask a JVM for', async () => {
+  it('exports the heap under the JVM metric names that alerts use', async () => {
     const { ask } = await serve(() => LEADER, true);
     const sampleOf = async (sample: string): Promise<number> => {
       const line = (await (await ask('/metrics')).text())
@@ -121,7 +121,7 @@ describe('the metrics port', () => {
     assert.ok(used > 1e6 && used < rss, `${used} of ${rss} bytes`);
     assert.ok((await sampleOf('jvm_memory_bytes_max{area="heap"}')) > used);
     assert.ok((await sampleOf('jvm_memory_pool_bytes_used{pool="old_space"}')) < used);
-    // The collector has to run, and whoever watches it has to have heard of it.
+    // Allocate until a collection has run and the GC observer has reported it.
     for (let collections = 0; !(collections > 0); ) {
       for (let garbage = 0; garbage < 200; garbage += 1) new Array(10_000).fill({});
       collections = await sampleOf('jvm_gc_collection_seconds_count{gc="minor"}');
@@ -129,7 +129,7 @@ describe('the metrics port', () => {
     assert.ok((await sampleOf('jvm_gc_collection_seconds_sum{gc="minor"}')) > 0);
   });
 
-  it('answers nothing else', async () => {
+  it('rejects other paths and methods', async () => {
     const { ask } = await serve(() => LEADER);
     assert.equal((await ask('/')).status, 404);
     assert.equal((await ask('/metrics', 'POST')).status, 405);
@@ -137,7 +137,7 @@ describe('the metrics port', () => {
     assert.deepEqual([head.status, await head.text()], [200, '']);
   });
 
-  it('says which port is taken, and how to move it', async () => {
+  it('reports a port in use and names the setting to change', async () => {
     const { metrics, log } = await serve(() => LEADER);
     const at = { host: '127.0.0.1', port: metrics.port };
     const second = new PrometheusPort({ ...at, hasProcessMetrics: false, view: () => LEADER, log });

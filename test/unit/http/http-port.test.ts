@@ -1,4 +1,4 @@
-/** An HTTP port with a small site on loopback: who the caller is, forged requests, and limits. */
+/** An HTTP port with a test site on loopback: authentication, forged requests and limits. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { OutgoingHttpHeaders } from 'node:http';
@@ -53,7 +53,7 @@ async function start(
 }
 
 describe('the caller of an HTTP port', () => {
-  it('has its address, but none through a proxy', async (t) => {
+  it('is identified by its address, except through a proxy', async (t) => {
     const { json, port } = await start(t);
     assert.deepEqual((await json({})).ids, [{ scheme: 'ip', id: '127.0.0.1' }]);
     assert.equal((await json({ headers: PROXIED })).address, '0.0.0.0');
@@ -63,7 +63,7 @@ describe('the caller of an HTTP port', () => {
     assert.match(String(bareProxy.received), /"address":"0.0.0.0"/);
   });
 
-  it('logs in only as somebody whom an ACL names', async (t) => {
+  it('can log in only as a user named in an ACL', async (t) => {
     const { json, port } = await start(t);
     const authorization = Buffer.from(`digest ${ANA}`).toString('latin1');
     for (const call of [loggedIn(ANA), { headers: { authorization } }]) {
@@ -75,13 +75,13 @@ describe('the caller of an HTTP port', () => {
     }
   });
 
-  it('is the super user over loopback only, and elsewhere learns nothing', async (t) => {
+  it('can be the super user only over loopback, and elsewhere gets the generic error', async (t) => {
     const { json } = await start(t);
     assert.equal((await json(loggedIn(SUPER_LOGIN))).isSuper, true);
     assert.deepEqual(await json(loggedIn(SUPER_LOGIN, PROXIED)), await json(loggedIn('super:x')));
   });
 
-  it('has ten guesses a minute, which lock nobody else out', async (t) => {
+  it('gets ten failed logins a minute, which lock nobody else out', async (t) => {
     const { status, timers } = await start(t);
     for (let i = 0; i < 10; i += 1) {
       assert.equal(await status(loggedIn(ANA, PROXIED)), 200);
@@ -100,7 +100,7 @@ describe('the caller of an HTTP port', () => {
     assert.equal(await status(loggedIn(ANA)), 200);
   });
 
-  it('reads a refusal as a sentence in a browser, and as JSON in Java', async (t) => {
+  it('gets errors as plain text in a browser, and as JSON in Java', async (t) => {
     const { port, json } = await start(t);
     const headers = { host: 'other.test', accept: 'text/html, */*' };
     const { error } = await json({ headers });
@@ -109,7 +109,7 @@ describe('the caller of an HTTP port', () => {
     assert.equal(shown.headers['content-type'], 'text/plain; charset=utf-8');
   });
 
-  it('is refused under a foreign name or origin', async (t) => {
+  it('is rejected with a foreign host name or origin', async (t) => {
     const { status } = await start(t);
     const cases: Array<[status: number, headers: OutgoingHttpHeaders, path?: string]> = [
       [200, { host: 'BOARD1.home.arpa.:8080' }],
@@ -139,11 +139,11 @@ describe('the caller of an HTTP port', () => {
 });
 
 describe('an HTTP port', () => {
-  it('answers errors with a sentence, and keeps its own to the log', async (t) => {
+  it('returns an error message, and keeps internal details in the log', async (t) => {
     const { port, status, log } = await start(t);
     assert.equal(await status({}, '/gone'), 404);
     const { text, headers } = await ask(port, '/bug', { headers: { 'x-ingress-path': '/a' } });
-    assert.match(text, /^\{"error":"The request has failed; the log/);
+    assert.match(text, /^\{"error":"The request failed; see this server's log/);
     assert.match(String(headers['content-security-policy']), /frame-ancestors 'none'$/);
     assert.equal(log.count(/^error/), 1);
   });
@@ -159,10 +159,10 @@ describe('an HTTP port', () => {
     slow.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 90\r\n\r\n[1,');
     await until('a refusal', 5000, async () => (await status(put(100))) === 503);
     slow.socket.destroy();
-    await until('room', 5000, async () => (await status(put(100))) === 200);
+    await until('capacity', 5000, async () => (await status(put(100))) === 200);
   });
 
-  it('sends events, and drops a reader that does not read them', async (t) => {
+  it('sends events, and drops a subscriber that does not read them', async (t) => {
     const { port, status, streams } = await start(t, { streamsMax: 1, heldBytesMax: 2 ** 40 });
     const reader = await open(port, '/live');
     const [stream] = streams;
@@ -178,7 +178,7 @@ describe('an HTTP port', () => {
     reader.destroy();
   });
 
-  it('closes a connection that pipelines too much, with all its streams', async (t) => {
+  it('closes a connection that pipelines too many requests, with all its streams', async (t) => {
     const { port, streams } = await start(t, { pipelinedMax: 3 });
     const request = 'GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n';
     const socket = await RawSocket.connect(port);
@@ -195,14 +195,14 @@ describe('an HTTP port', () => {
     assert.match(String(socket.received), /^HTTP\/1.1 408/);
   });
 
-  it('closes a silent connection, but not one that waits for its answer', async (t) => {
+  it('closes an idle connection, but not one that is waiting for its response', async (t) => {
     const { port, status } = await start(t, { idleTimeoutMs: 1000, headersTimeoutMs: 60_000 });
     const silent = await RawSocket.connect(port);
     assert.equal(await status({}, '/slow'), 200);
     await silent.closed();
   });
 
-  it('gives one address half of its connections', async (t) => {
+  it('limits one address to half of its connections', async (t) => {
     const { port, status } = await start(t, {}, { connectionsMax: 4 });
     const call = { headers: { connection: 'keep-alive' } };
     const readers = [await open(port, '/live', call), await open(port, '/live', call)];
@@ -210,11 +210,11 @@ describe('an HTTP port', () => {
     assert.deepEqual(kept, ['keep-alive', 'close']);
     await assert.rejects(status({}));
     for (const reader of readers) reader.destroy();
-    await until('room', 5000, () => status({}).catch(() => undefined));
+    await until('capacity', 5000, () => status({}).catch(() => undefined));
   });
 
-  it('asks for a restart if its files have gone', async (t) => {
+  it('asks for a restart if its files were removed', async (t) => {
     const { json } = await start(t, {}, { open: () => Promise.reject(new Error('not found')) });
-    assert.match((await json({})).error, /upgraded while the peer ran, restart it/);
+    assert.match((await json({})).error, /upgraded while this server was running, restart it/);
   });
 });

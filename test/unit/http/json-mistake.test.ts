@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jsonMistake } from '../../../node/http/json-mistake.ts';
 
-test('the cause and the position of a mistake are named', () => {
+test('reports the cause and position of a syntax error', () => {
   const mistakes: [string, RegExp][] = [
     ['{"a":1,}', /^line 1, column 7: remove the trailing comma$/],
     ['{"a":[1,\r\n 2,\r\n]}', /^line 2, column 3: remove the trailing comma$/],
@@ -26,13 +26,13 @@ test('the cause and the position of a mistake are named', () => {
     ['{"a":"x}', /column 6: this string has no closing quote/],
     ['{"a":\u00a01}', /invisible character/],
     ['{"a":1', /ends before the closing }/],
-    ['{}{}', /column 3: remove what follows/],
+    ['{}{}', /column 3: remove the text after/],
     ['['.repeat(1_000_000), /ends before the closing ]/],
   ];
   for (const [text, cause] of mistakes) assert.match(jsonMistake(text) ?? '', cause);
 });
 
-test('it finds a mistake exactly where JSON.parse throws', () => {
+test('finds an error exactly when JSON.parse throws', () => {
   const pieces = ['{', '}', '[', ']', ',', ':', '"a"', '"', '\\', '-0.5e1', 'null', ' '];
   const check = (text: string, more: number): void => {
     let isValid = true;

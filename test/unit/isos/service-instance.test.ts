@@ -8,7 +8,7 @@ import {
   registrationOf,
 } from '../../../node/isos/service-instance.ts';
 
-test('without a uriSpec the endpoint is made of address and port', () => {
+test('without a uriSpec, the endpoint is built from address and port', () => {
   const endpointOf = (fields: object) => decodeInstance('i', fields).endpoint;
   assert.equal(endpointOf({ address: 'pi3', port: 80, uriSpec: null }), 'http://pi3:80');
   assert.equal(endpointOf({ address: 'fd00::1', port: 80, sslPort: 81 }), 'https://[fd00::1]:81');
@@ -31,7 +31,7 @@ test('a znode with any other data is an instance without an endpoint', () => {
   }
 });
 
-test('a registration reads back as it was sent, or each renewal would write', () => {
+test('a registration round-trips, so that renewals do not write', () => {
   const endpoint = 'https://[fd00::1]/{x}?ä';
   for (const data of [
     { payload: null },
@@ -63,6 +63,6 @@ test('a renewal replaces what 0.2.0 stored in a form that Java cannot read', () 
   }
 });
 
-test('a host with an umlaut is accepted however often it renews', () => {
+test('a host with an umlaut is still accepted after many renewals', () => {
   for (let i = 0; i < 30_000; i += 1) registrationOf({ endpoint: 'http://küche.local:80/' });
 });

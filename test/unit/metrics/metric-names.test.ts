@@ -1,7 +1,7 @@
 /**
- * The names of our metrics against those that Apache ZooKeeper 3.8 answers (captured from a
- * standalone server and three of an ensemble), and against what public dashboards and alert rules
- * ask for. docs/monitoring.md has each with its kind, and what is missing.
+ * Compares Picket's metric names with those captured from Apache ZooKeeper 3.8 (standalone and a
+ * three-server ensemble) and those used by public dashboards and alert rules. docs/monitoring.md
+ * lists each metric with its kind, and the missing ones.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -27,19 +27,19 @@ function fixture<T>(name: string): Readonly<Record<string, T>> {
   return JSON.parse(fs.readFileSync(new URL(`test/fixtures/${name}`, ROOT), 'utf8'));
 }
 
-/** `value`; `summary`, which has an average and so on; `detailed`, which has percentiles too. */
+/** Kinds: `value`, `summary` (count, sum, min, avg, max) and `detailed` (adds percentiles). */
 const apache = fixture<string>('four-letter/apache-3.8-metrics.json');
 const queries = fixture<readonly string[]>('dashboard-queries.json');
 
 const page = fs.readFileSync(new URL('docs/monitoring.md', ROOT), 'utf8');
 
-/** Each metric of the page with its kind; a row that has several may have a kind for each. */
+/** Each metric in the manual with its kind. A row with several metrics may list several kinds. */
 function kindsInManual(): Map<string, string> {
   const kinds = new Map<string, string>();
   for (const [names, kind = ''] of rowsOf(page, 'metric')) {
     const each = kind.split(', ');
     for (const [index, name] of codesIn(names).entries()) {
-      assert.equal(kinds.has(name), false, `${name} is there twice`);
+      assert.equal(kinds.has(name), false, `${name} is listed twice`);
       kinds.set(name, each[index] ?? each[0] ?? '');
     }
   }
@@ -54,7 +54,7 @@ function view(): ServerView {
   return { ...LEADER, metrics: metricsView({ metrics, clientPort: { stats: new PortStats() } }) };
 }
 
-/** Those of a card that says all it can of itself, and of a board with its sensors. */
+/** The gauges of an SD card that reports full wear data, and of a board with sensors. */
 async function boardGauges(): Promise<Pick<ServerView, 'flash' | 'board'>> {
   const timers = new ManualTimers();
   const log = new RecordingLog();
@@ -101,7 +101,7 @@ const CARD = {
   usedPercent: 10,
 };
 
-/** How mntr shows a metric, if it does. */
+/** The kind of each metric in mntr output. */
 function kindsIn(text: string): Map<string, string> {
   const names = [...parseMntr(text).keys()].map((key) => key.slice('zk_'.length));
   const all = new Set(names);
@@ -142,7 +142,7 @@ function samplesIn(text: string): Set<string> {
 describe('the metrics', () => {
   const missing = new Set(rowsOf(page, 'not there').flatMap(([names]) => codesIn(names)));
 
-  it("are ZooKeeper's in mntr, but for those that the manual lists", () => {
+  it("match ZooKeeper's in mntr, except for those that the manual lists as missing", () => {
     const ours = kindsIn(mntrText(view()));
     const expected = Object.entries(apache).filter(([name]) => !missing.has(name));
     assert.ok(expected.length > 130);
@@ -150,29 +150,29 @@ describe('the metrics', () => {
     assert.deepEqual(shown, expected);
   });
 
-  it('stand in the tables of the manual with their kind, and no others', async () => {
+  it('match the tables in the manual exactly, including their kinds', async () => {
     const mqtt = { state: 'publishing', reason: '', lag: 0, resyncs: 1 } as const;
     const boards = { ...boardsView(ensemble({ askedSid: 2 })), mqtt };
     const product = kindsIn(mntrText({ ...view(), ...(await boardGauges()), boards }));
-    // No numbers: the version, and what the server is.
+    // These values are not numeric.
     for (const name of ['version', 'server_state', 'peer_state']) product.delete(name);
     assert.deepEqual([...kindsInManual()].sort(), [...product].sort());
   });
 
-  it('that the manual lists as missing are so, and known to somebody', async () => {
+  it('listed as missing are absent, and known to ZooKeeper or a dashboard', async () => {
     const shown = new Set([...kindsIn(mntrText(view())).keys(), ...samplesIn(await scrape())]);
     const asked = new Set(Object.values(queries).flat());
     for (const name of missing) {
-      assert.equal(shown.has(name), false, `${name} is there`);
-      assert.ok(name in apache || asked.has(name), `${name} is no metric of ZooKeeper's`);
+      assert.equal(shown.has(name), false, `${name} is exported`);
+      assert.ok(name in apache || asked.has(name), `${name} is not a ZooKeeper metric`);
     }
   });
 
   for (const [who, names] of Object.entries(queries)) {
-    it(`asked for by ${who} are there for Prometheus`, async () => {
+    it(`used by ${who} are exported to Prometheus`, async () => {
       const samples = samplesIn(await scrape());
       const absent = names.filter((name) => !samples.has(name) && !missing.has(familyOf(name)));
-      // Collections of garbage show when there has been one.
+      // GC metrics appear only after the first collection.
       assert.deepEqual(
         absent.filter((name) => name !== 'jvm_gc_collection_seconds_sum'),
         [],
@@ -181,7 +181,7 @@ describe('the metrics', () => {
   }
 });
 
-/** What the manual calls the samples of a summary. */
+/** The manual's name for the summary that a sample belongs to. */
 function familyOf(sample: string): string {
   return sample.replace(/_(?:sum|count)$/, '');
 }

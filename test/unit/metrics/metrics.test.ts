@@ -1,4 +1,4 @@
-/** What a peer counts: from the inputs and outputs of its core, and from its tree and watches. */
+/** Metrics derived from the core's inputs and outputs, the tree and its watches. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
@@ -9,8 +9,8 @@ import { Replica } from '../../../node/replica/replica.ts';
 import { counted, message, role, setUp } from '../../helpers/admin/metrics-bench.ts';
 import { create, remove, setData, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
-describe('the counts of a peer', () => {
-  it('time an election, what followed it, and how long nobody was served', () => {
+describe('peer metrics', () => {
+  it('time the election, the synchronization and the total unavailability', () => {
     const { metrics, observer } = setUp();
     observer.output(role('looking'), 1000);
     observer.stepped(PeerState.looking, 1000);
@@ -26,7 +26,7 @@ describe('the counts of a peer', () => {
     assert.deepEqual(counted(metrics), { looking_count: 1 });
   });
 
-  it('tell the roles apart', () => {
+  it('distinguish roles', () => {
     const { metrics, observer } = setUp();
     for (const name of ['leading', 'observing'] as const) {
       observer.output(role('looking'), 0);
@@ -40,7 +40,7 @@ describe('the counts of a peer', () => {
     assert.equal(metrics.counters.looking_count, 2);
   });
 
-  it('know how a leader synchronised, and what a learner received', () => {
+  it('count synchronizations by type, and the messages that a learner received', () => {
     const { metrics, observer } = setUp();
     observer.output({ type: 'sendSnapshot', link: 1 }, 0);
     observer.output({ type: 'send', link: 1, message: { type: 'diff', zxid: 1 } }, 0);
@@ -58,7 +58,7 @@ describe('the counts of a peer', () => {
     });
   });
 
-  it('take a clock that is ahead for no delay', () => {
+  it('clamp a negative delay to zero', () => {
     const { metrics, observer } = setUp();
     observer.applied(-50, false, false);
     observer.applied(30, true, false);
@@ -68,7 +68,7 @@ describe('the counts of a peer', () => {
     assert.deepEqual(counted(metrics), { commit_count: 1 });
   });
 
-  it('are set back all at once', () => {
+  it('are all reset together', () => {
     const { metrics, observer } = setUp();
     observer.output(role('looking'), 0);
     observer.applied(1, true, false);
@@ -78,8 +78,8 @@ describe('the counts of a peer', () => {
   });
 });
 
-describe('the counts of a port', () => {
-  it('are set back all at once', () => {
+describe('port metrics', () => {
+  it('are all reset together', () => {
     const stats = new PortStats();
     stats.received = 1;
     stats.sent = 2;
@@ -91,8 +91,8 @@ describe('the counts of a port', () => {
   });
 });
 
-describe('the counts of a tree', () => {
-  it("are ZooKeeper's bytes by namespace", () => {
+describe('tree metrics', () => {
+  it('count bytes per namespace as ZooKeeper does', () => {
     const metrics = new MetricsRegistry();
     metrics.noteRead('/app', 1);
     metrics.noteRead('/app/e1', 0);
@@ -102,7 +102,7 @@ describe('the counts of a tree', () => {
     assert.equal(read_per_namespace.byKey.get('app')?.sum, 4 + 1 + 68 + 7 + 68);
   });
 
-  it('follow its changes and the watches that fire', () => {
+  it('count changes and fired watches', () => {
     const driver = new TreeDriver();
     const metrics = new MetricsRegistry();
     const replica = new Replica(driver.tree, null, metrics);
@@ -126,7 +126,7 @@ describe('the counts of a tree', () => {
     assert.deepEqual([written?.count, written?.min], [3, 2]);
   });
 
-  it('go on when a snapshot takes the place of the tree', () => {
+  it('keep counting after a snapshot replaces the tree', () => {
     const metrics = new MetricsRegistry();
     const replica = new Replica(new DataTree(), null, metrics);
     const driver = new TreeDriver();

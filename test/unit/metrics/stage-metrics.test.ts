@@ -1,4 +1,4 @@
-/** How long a request takes in each stage of its way, and what waits there. */
+/** Latency and queue metrics for each stage of the request pipeline. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -20,7 +20,7 @@ import { FakeSocket } from '../../helpers/clients/client-bench.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 import { create, TreeDriver } from '../../helpers/tree/tree-driver.ts';
 
-/** A transaction to which the leader gave its time at this moment. */
+/** A transaction with the leader timestamp `wallMs`. */
 function txnAt({ wallMs }: { wallMs: number }): Uint8Array {
   const header = { session: NO_SESSION, cxid: 1, zxid: 1, timeMs: wallMs };
   return encodeTxn(new JuteWriter(), header, { type: OpCode.delete, path: '/a' });
@@ -31,11 +31,11 @@ function append(token: number, ...txns: (readonly [zxid: number, txn: Uint8Array
   return { type: 'append', records, committed: 0, token };
 }
 
-describe('the way of a proposal', () => {
+describe('a proposal', () => {
   it("is timed on a learner from the leader's timestamp", () => {
     const { metrics, clock, pass, observer } = setUp();
     const txn = txnAt({ wallMs: clock.wallMs() });
-    // While it is brought up to date it gets what is old.
+    // Transactions received during synchronization are old and are not timed.
     observer.input(message({ type: 'proposal', zxid: 1, txn }), clock.nowMs());
     observer.output(append(1, [1, txn]), 0);
     observer.input({ type: 'durable', token: 1 }, clock.nowMs());
@@ -75,7 +75,7 @@ describe('the way of a proposal', () => {
     observer.input(message({ type: 'ack', zxid: 5 }), clock.nowMs());
     pass(2);
     observer.input({ type: 'durable', token: 1 }, clock.nowMs());
-    // Neither is a proposal of this leader, though the ring has a place for both.
+    // This leader proposed neither zxid, although both map to ring slots.
     observer.input(message({ type: 'ack', zxid: 5 + 4096 }), clock.nowMs());
     observer.input(message({ type: 'ack', zxid: 2 ** 32 }), clock.nowMs());
     const { byKey } = metrics.peers.ack_latency;
@@ -91,7 +91,7 @@ describe('the way of a proposal', () => {
     assert.equal(byKey.get('3')?.count, 1);
   });
 
-  it('counts the learners that are brought up to date at one time', () => {
+  it('counts concurrent learner synchronizations', () => {
     const { metrics, clock, observer } = setUp();
     const { inflight_diff_count, inflight_snap_count } = metrics.summaries;
     const diffTo = (link: number) =>
@@ -108,7 +108,7 @@ describe('the way of a proposal', () => {
     assert.deepEqual(counted(metrics), { diff_count: 3, snap_count: 1 });
   });
 
-  it('is timed before and while its transaction is made', () => {
+  it('is timed in the queue and during preparation', () => {
     const { metrics, clock, pass } = setUp();
     const preparer = { pendingChanges: 0 };
     const meter = new PrepMeter(metrics, clock, preparer);
@@ -155,7 +155,7 @@ describe('a batch of commits', () => {
   it('is timed transaction by transaction', () => {
     const { metrics, clock, pass, observer } = setUp();
     const entry = { zxid: 1, txn: new Uint8Array(1) };
-    // It brings a peer up to date, and is no measure of anything.
+    // A batch applied during synchronization is not timed.
     observer.output({ type: 'apply', entries: [entry] }, 0);
     observer.output(role('following'), 0);
     const cameMs = clock.monotonicMs();
@@ -190,7 +190,7 @@ describe('the queue of a session', () => {
   };
   const read: Pending = { kind: 'ping', xid: 2, startMs: 0 };
 
-  it('counts what waits, here and in all', () => {
+  it('counts queued requests, per session and in total', () => {
     const metrics = new MetricsRegistry();
     const { queues, summaries } = metrics;
     const [one, other] = [new SessionQueue({ metrics, tree }), new SessionQueue({ metrics, tree })];
@@ -215,7 +215,7 @@ describe('the queue of a session', () => {
     assert.deepEqual(sumOf(summaries.read_commit_proc_issued), [1, 1]);
   });
 
-  it('counts a read that waits for as many requests as its reply is large', () => {
+  it('weights a queued read by the size of its reply', () => {
     const driver = new TreeDriver();
     const queue = new SessionQueue({ metrics: new MetricsRegistry(), tree: driver.tree });
     const readOf = (path: string): Pending => {
@@ -227,7 +227,7 @@ describe('the queue of a session', () => {
     queue.push(readOf('/big'));
     assert.equal(queue.weight, 1, 'it need not wait');
     queue.shift();
-    // What is not there yet may be what the write makes.
+    // The queued write could create the missing znode.
     for (const item of [{ ...write, body: Buffer.alloc(512) }, readOf('/big'), readOf('/new')]) {
       queue.push(item);
     }
@@ -239,7 +239,7 @@ describe('the queue of a session', () => {
     assert.equal(queue.weight, 0);
   });
 
-  it('is in no count any more when its client has gone', () => {
+  it('is removed from all totals when its client disconnects', () => {
     const metrics = new MetricsRegistry();
     const { queues } = metrics;
     const queue = new SessionQueue({ metrics, tree });
@@ -254,8 +254,8 @@ describe('the queue of a session', () => {
   });
 });
 
-describe('the watch for pauses', () => {
-  it('notes how late its timer comes, until it is ended', () => {
+describe('the pause monitor', () => {
+  it('records how late its timer fires, until it is stopped', () => {
     const clock = new VirtualClock();
     const pauses = new Summary();
     let lateMs = 0;
@@ -275,7 +275,7 @@ describe('the watch for pauses', () => {
   });
 });
 
-/** One whose end takes until `closed`. */
+/** A socket that does not finish closing until `closed` is called. */
 class SlowSocket extends FakeSocket {
   override destroy(): void {
     this.destroyed = true;
@@ -287,11 +287,11 @@ class SlowSocket extends FakeSocket {
   }
 }
 
-/** A handler that nobody is to call. */
+/** A handler that must not be called. */
 const unexpected = (): never => assert.fail();
 
-describe('the end of a link', () => {
-  it('is timed by the side that ends it', () => {
+describe('closing a link', () => {
+  it('is timed by the side that closes it', () => {
     const clock = new VirtualClock();
     const closings: number[] = [];
     const open = (): [SlowSocket, QuorumLink] => {

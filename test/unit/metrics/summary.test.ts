@@ -10,7 +10,7 @@ function summaryOf(values: readonly number[]): Summary {
   return summary;
 }
 
-/** The exact quantile: what `part` of the values do not exceed. */
+/** The exact quantile. */
 function exact(values: readonly number[], part: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.max(1, Math.ceil(part * sorted.length)) - 1] ?? 0;
@@ -22,12 +22,12 @@ describe('a summary', () => {
     assert.deepEqual([count, sum, min, avg, max, new Summary().quantile(0.5)], [0, 0, 0, 0, 0, 0]);
   });
 
-  it('keeps count, sum, least, most and average exactly', () => {
+  it('keeps count, sum, minimum, maximum and average exactly', () => {
     const { count, sum, min, avg, max } = summaryOf([4, 0.5, 10.5, 1]);
     assert.deepEqual([count, sum, min, avg, max], [4, 16, 0.5, 4, 10.5]);
   });
 
-  it('has exact quantiles of small values', () => {
+  it('has exact quantiles for small values', () => {
     const values = Array.from({ length: 32 }, (_, i) => i);
     const summary = summaryOf(values);
     for (const q of [0.001, 0.25, 0.5, 0.95, 0.999, 1]) {
@@ -35,7 +35,7 @@ describe('a summary', () => {
     }
   });
 
-  it('has quantiles of any values to within a sixteenth', () => {
+  it('has quantiles accurate to a sixteenth for any values', () => {
     const prng = new Prng(7);
     for (let round = 0; round < 50; round += 1) {
       const range = 2 ** (1 + prng.below(31));
@@ -49,13 +49,13 @@ describe('a summary', () => {
     }
   });
 
-  it('takes what is larger than it distinguishes as the largest', () => {
+  it('puts out-of-range values in the last bucket', () => {
     const summary = summaryOf([1, 2 ** 40]);
     assert.equal(summary.max, 2 ** 40);
     assert.ok(summary.quantile(1) >= 2 ** 30);
   });
 
-  it('lets its quantiles follow the recent values', () => {
+  it('bases its quantiles on recent values', () => {
     const summary = new Summary();
     for (let i = 0; i < 100_000; i += 1) summary.note(1);
     for (let i = 0; i < 50_000; i += 1) summary.note(20);
@@ -64,7 +64,7 @@ describe('a summary', () => {
     assert.equal(summary.min, 1);
   });
 
-  it('forgets everything on reset', () => {
+  it('clears everything on reset', () => {
     const summary = summaryOf([5, 6]);
     summary.reset();
     assert.deepEqual(summary, new Summary());
@@ -72,7 +72,7 @@ describe('a summary', () => {
 });
 
 describe('a set of summaries', () => {
-  it('has one for each key, and one for those past the limit', () => {
+  it('has one per key, and one for all keys past the limit', () => {
     const set = new SummarySet();
     for (let i = 0; i < LIMITS.metricKeysMax + 10; i += 1) set.note(`key${i}`, 1);
     set.note('key0', 3);
@@ -83,7 +83,7 @@ describe('a set of summaries', () => {
 });
 
 describe('sizes', () => {
-  it('are -1 before the first one and after a reset', () => {
+  it('are -1 before the first sample and after a reset', () => {
     const sizes = new SizeStats();
     assert.deepEqual({ ...sizes }, { last: -1, min: -1, max: -1 });
     for (const bytes of [5, 0, 7, 6]) sizes.note(bytes);

@@ -1,4 +1,4 @@
-/** What `picket status` makes of a leader that answers only `srvr`. */
+/** The bridge state in `picket status` when the leader supports only `srvr`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bridgesOf } from '../../../node/cli/mqtt/bridge-status.ts';
@@ -15,7 +15,7 @@ function stateUnder(version: string): string | undefined {
   return bridgesOf(answers, 2).mqtt?.[0]?.state;
 }
 
-test('an Apache leader pauses the bridge, and a leader of Picket 0.1.0 does not', () => {
+test('a ZooKeeper leader pauses the bridge, and a Picket 0.1.0 leader does not', () => {
   assert.equal(stateUnder('3.8.0-2, built on 2023-02-09'), 'paused');
   assert.equal(stateUnder('3.9.5-picket-0.1.0, built on 2026-01-01'), 'standby');
 });

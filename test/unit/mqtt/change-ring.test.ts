@@ -23,7 +23,7 @@ function zxids(ring: ChangeRing): number[] {
   return out;
 }
 
-test('keeps what fits, by count, and says from where on', () => {
+test('evicts by count and reports the covered range', () => {
   const ring = new ChangeRing(4, 1e6);
   assert.equal(ring.coveredAfter, undefined);
   ring.reset(10);
@@ -37,7 +37,7 @@ test('keeps what fits, by count, and says from where on', () => {
   assert.equal(ring.at(ring.first - 1), undefined);
 });
 
-test('keeps what fits, by bytes', () => {
+test('evicts by bytes', () => {
   const ring = new ChangeRing(1000, 2000);
   for (let zxid = 1; zxid <= 20; zxid += 1) ring.push(change(zxid, 0, 400));
   assert.ok(ring.byteCount <= 2000);
@@ -51,14 +51,14 @@ test('never keeps half a transaction', () => {
   for (let index = 0; index < 3; index += 1) ring.push(change(1, index));
   ring.push(change(2));
   assert.deepEqual([zxids(ring), ring.coveredAfter], [[2], 1]);
-  // A transaction larger than the ring leaves nothing, and its rest is not taken for a whole.
+  // A transaction larger than the ring empties it, and its remaining changes are ignored.
   for (let index = 0; index < 9; index += 1) ring.push(change(3, index));
   assert.deepEqual([zxids(ring), ring.coveredAfter], [[], 3]);
   ring.push(change(4));
   assert.deepEqual([zxids(ring), ring.coveredAfter], [[4], 3]);
 });
 
-test('what the tree had already is ignored; going back voids', () => {
+test('ignores changes already in the tree, and clears on an out-of-order change', () => {
   const ring = new ChangeRing(8, 1e6);
   ring.reset(5);
   ring.push(change(5));

@@ -75,12 +75,12 @@ test('data: null, empty, text, binary, too long', () => {
   assert.deepEqual([control.data, control.encoding], ['YQA=', 'base64']);
   const long = dataOf(new Uint8Array(MAX + 1));
   assert.deepEqual([long.data, long.dataOmitted, long.dataLength], [null, true, MAX + 1]);
-  // The ring forgets data that is too long; its Stat tells.
+  // The ring drops oversized data, but the Stat still has its length.
   const forgotten = JSON.parse(encodeState({ path: '/a', data: null, stat: stat(9) }, MAX));
   assert.equal(forgotten.dataLength, 9);
 });
 
-test('any data comes back as it was', () => {
+test('any data round-trips', () => {
   const prng = new Prng(7);
   for (let i = 0; i < 500; i += 1) {
     const bytes = prng.bytes(prng.below(6));
@@ -136,7 +136,7 @@ test('events', () => {
   });
 });
 
-test('cursor there and back; anything else is none', () => {
+test('a cursor round-trips, and invalid payloads are rejected', () => {
   for (const isResyncing of [false, true]) {
     const zxid = makeZxid(2 ** 21 - 1, 2 ** 32 - 1);
     const cursor = { zxid, epoch: 2 ** 21 - 1, sid: 3, isResyncing };

@@ -1,4 +1,4 @@
-/** A leader that publishes on after another has begun: what of it arrives late must not stay. */
+/** Late messages from a deposed leader must not stay retained. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeZxid } from '../../../node/core/zxid.ts';
@@ -10,7 +10,7 @@ import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const CURSOR = 'picket/cursor';
 
-/** Peer 1 leads in epoch 1 and has sent a change; the broker has answered nothing yet. */
+/** Server 1 leads epoch 1 and has sent a change that the broker has not acknowledged yet. */
 class Bench {
   readonly sent: { topic: string; payload: string; onAck: () => void }[] = [];
   readonly clock = new VirtualClock();
@@ -55,14 +55,14 @@ class Bench {
     this.events?.onMessage(CURSOR, Buffer.from(encodeCursor(cursor)), isRetained);
   }
 
-  /** Cursors of epoch 1 behind the change. */
+  /** The number of epoch 1 cursors sent after the change. */
   get lastWords(): number {
     const change = this.sent.findLastIndex(({ topic }) => topic === 'picket/event/a');
     return this.sent.slice(change + 1).filter(({ topic }) => topic === CURSOR).length;
   }
 }
 
-test('it says so behind what is on its way, once', () => {
+test('a deposed leader sends one cursor after its in-flight messages', () => {
   const bench = new Bench();
   assert.equal(bench.lastWords, 0);
   bench.hear(2, 2);
@@ -70,7 +70,7 @@ test('it says so behind what is on its way, once', () => {
   assert.equal(bench.lastWords, 1);
 });
 
-test('also when it has stopped to lead before it hears of the other', () => {
+test('it also does so if it stepped down before seeing the new leader', () => {
   const bench = new Bench();
   bench.bridge.unlead();
   assert.equal(bench.lastWords, 0);
@@ -78,7 +78,7 @@ test('also when it has stopped to lead before it hears of the other', () => {
   assert.equal(bench.lastWords, 1);
 });
 
-test('but not when the broker has taken all that it sent', () => {
+test('it sends none if the broker has acknowledged everything', () => {
   const bench = new Bench();
   bench.bridge.unlead();
   for (const { onAck } of bench.sent) onAck();

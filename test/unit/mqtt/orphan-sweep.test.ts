@@ -1,6 +1,4 @@
-/**
- * The sweep for retained state of znodes that are gone, on a link and a clock of the test's own.
- */
+/** The orphan sweep, with a fake link and a virtual clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerLink } from '../../../node/mqtt/broker-link.ts';
@@ -10,7 +8,7 @@ import { OrphanSweep } from '../../../node/mqtt/orphan-sweep.ts';
 import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-/** A broker that answers at once and says nothing by itself. */
+/** A broker that acknowledges immediately and sends nothing unprompted. */
 class Bench {
   readonly znodes = new Set<string>();
   readonly filters = new Set<string>();
@@ -54,7 +52,7 @@ class Bench {
   }
 }
 
-test('state of a znode that is gone is cleared, of one that is there it stays', () => {
+test('clears the state of a deleted znode and keeps that of an existing one', () => {
   const bench = new Bench();
   bench.znodes.add('/b');
   bench.hear('/a');
@@ -63,11 +61,11 @@ test('state of a znode that is gone is cleared, of one that is there it stays', 
   assert.equal(bench.sweep.takeOrphan(), undefined);
 });
 
-test('a znode that is made again before its topic is cleared keeps its state', () => {
+test('a znode that is recreated before its topic is cleared keeps its state', () => {
   const bench = new Bench();
   bench.hear('/a');
   bench.hear('/c');
-  // Its new state is published before the orphans are taken, and clearing would take it away.
+  // Its new state is published before the orphans are taken, so clearing would erase it.
   bench.znodes.add('/a');
   assert.deepEqual(
     [bench.sweep.takeOrphan(), bench.sweep.takeOrphan()],
@@ -75,7 +73,7 @@ test('a znode that is made again before its topic is cleared keeps its state', (
   );
 });
 
-test('it ends when the broker has been quiet for a while, and not with orphans left', () => {
+test('ends once the broker is idle and no orphans remain', () => {
   const bench = new Bench({ sweepQuietMs: 100 });
   bench.clock.time.runFor(60);
   bench.hear('/a');
@@ -86,7 +84,7 @@ test('it ends when the broker has been quiet for a while, and not with orphans l
   assert.deepEqual([bench.sweep.isActive, bench.filters.size], [false, 0]);
 });
 
-test('with more orphans than it remembers it looks again', () => {
+test('lists again if there are more orphans than its limit', () => {
   const bench = new Bench({ sweepOrphansMax: 1, sweepQuietMs: 100 });
   bench.hear('/a');
   bench.hear('/b');

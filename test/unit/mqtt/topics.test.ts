@@ -12,7 +12,7 @@ import {
 
 const BASE = 'site/picket';
 
-/** Characters that a znode path may hold and MQTT, percent-encoding or a broker may trip over. */
+/** Characters that are valid in znode paths but special to MQTT, percent-encoding or brokers. */
 const CHARACTERS = [
   ...['a', 'B', '7', '-', '.', '_', ' ', '"', "'", '\\', '@', '$', '%', '+', '#', '&', '=', '?'],
   ...['2', '5', 'F', '\u00e9', '\u0416', '\u6f22', '\ufdd0', '\uf900', '\uffef', '\u2028'],
@@ -30,14 +30,14 @@ function randomPath(prng: Prng): string {
   return `/${segments.join('/')}`;
 }
 
-test('ordinary paths read as they are', () => {
+test('ordinary paths are unchanged', () => {
   assert.equal(stateTopic('picket', '/'), 'picket/state');
   assert.equal(eventTopic('picket', '/'), 'picket/event');
   assert.equal(stateTopic('picket', '/osgi/x y'), 'picket/state/osgi/x y');
   assert.equal(eventTopic('picket', '/a/lock-0000000001'), 'picket/event/a/lock-0000000001');
 });
 
-test('what MQTT forbids is percent-encoded, and nothing else', () => {
+test('only characters that MQTT forbids are percent-encoded', () => {
   assert.equal(stateTopic('p', '/a+b/#/50%'), 'p/state/a%2Bb/%23/50%25');
   assert.equal(stateTopic('p', '/\u0085'), 'p/state/%C2%85');
   assert.equal(stateTopic('p', '/$SYS/\u00e9'), 'p/state/$SYS/\u00e9');
@@ -65,7 +65,7 @@ test('random paths: injective, reversible, legal', () => {
   }
 });
 
-test('a path too long or too deep becomes a hash; the limits themselves do not', () => {
+test('a path that is too long or too deep is hashed, but one at the limit is not', () => {
   const fits = `/${'\u6f22'.repeat((TOPIC_BYTES_MAX - 'p/state/'.length) / 3)}`;
   assert.equal(Buffer.byteLength(stateTopic('p', fits)), TOPIC_BYTES_MAX - 1);
   assert.equal(topicToPath('p', stateTopic('p', fits)), fits);
@@ -77,12 +77,12 @@ test('a path too long or too deep becomes a hash; the limits themselves do not',
   assert.notEqual(hashed, stateTopic('p', `${deep}/z`));
 });
 
-test('lone surrogates, which no MQTT string can hold, do not meet', () => {
+test('lone surrogates, which are invalid in MQTT strings, do not collide', () => {
   assert.notEqual(stateTopic('p', '/\ud800'), stateTopic('p', '/\ud801'));
   assert.match(stateTopic('p', '/\ud800'), /@sha256/);
 });
 
-test('a topic that no path has is not taken for one', () => {
+test('a non-canonical topic maps to no path', () => {
   for (const topic of [
     'p/state/',
     'p/state/a%2b',
@@ -98,7 +98,7 @@ test('a topic that no path has is not taken for one', () => {
   }
 });
 
-test('a base that no topic can begin with is refused by name', () => {
+test('an invalid base topic is rejected with the key name', () => {
   for (const base of ['', '/a', 'a/', 'a//b', 'a+', '#', '$SYS', 'a\0', 'x'.repeat(257)]) {
     assert.throws(() => checkBase(base), /picket\.mqtt\.topic/, base);
   }

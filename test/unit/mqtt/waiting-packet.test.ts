@@ -7,7 +7,7 @@ import { encodeCursor } from '../../../node/mqtt/envelope.ts';
 import { FakeTree, quietLog } from '../../helpers/mqtt/mqtt.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-test('a message that waits to be sent alone loses its data when the ACL is closed', () => {
+test('a message queued to be sent alone loses its data if the ACL is restricted', () => {
   const [tree, clock] = [new FakeTree(), new VirtualClock()];
   const cursor = { zxid: tree.zxid, epoch: 1, sid: 1, isResyncing: false, appliesAcls: true };
   let sent: { payload: string; onAck: () => void }[] = [];

@@ -1,6 +1,6 @@
 /**
- * Calls to the peer that served the page, by relative URLs, and the login that goes with them. The
- * login lives in `sessionStorage`: a cookie would also be sent to every other port of the board.
+ * API client for the server that served the web UI, using relative URLs. Credentials are kept in
+ * `sessionStorage`, because a cookie would also be sent to every other port on the board.
  */
 import { batch, signal } from '@preact/signals';
 import type { Me } from '../answers.ts';
@@ -9,7 +9,7 @@ import { base64Of, utf8Of } from './data/bytes.ts';
 export type Query = Readonly<Record<string, string | number>>;
 
 export class CallError extends Error {
-  /** 0 where no answer came. */
+  /** 0 if there was no response. */
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -18,16 +18,16 @@ export class CallError extends Error {
   }
 }
 
-/** Behind a proxy, the pages of several ensembles may share one origin. */
+/** Behind a proxy, the web UIs of several ensembles can share one origin. */
 const LOGIN_KEY = `picket login ${location.pathname}`;
 
-const NO_LONGER_KNOWN = 'No ACL in the tree names your user with this password any more.';
+const NO_LONGER_KNOWN = 'Your user and password no longer match any ACL.';
 
 export const authorization = signal(storage()?.getItem(LOGIN_KEY) ?? null);
 export const me = signal<Me>({ user: null, isWritable: false });
-/** Set where the server, and not the reader, has ended the login. */
+/** Set if the server, rather than the user, ended the login. */
 export const whyLoggedOut = signal<string | null>(null);
-/** Counts up when everything on the screen is to be read again. */
+/** Incremented to reload everything on screen. */
 export const revision = signal(0);
 
 export function refresh(): void {
@@ -62,7 +62,7 @@ export function logOut(): void {
   });
 }
 
-/** Throws CallError with the server's sentence. */
+/** Throws CallError with the server's error message. */
 export async function request(
   call: string,
   query: Query,
@@ -72,20 +72,20 @@ export async function request(
   const search = new URLSearchParams(Object.entries(query).map(([key, it]) => [key, String(it)]));
   const headers = login === null ? {} : { Authorization: login };
   const response = await fetch(`api/${call}?${search}`, { ...init, headers }).catch(() => {
-    const doubt = init.method === undefined ? '' : ', so the change may or may not have been made';
-    throw new CallError(0, `The server does not answer${doubt}`);
+    const doubt = init.method === undefined ? '' : '; the change may or may not have been applied';
+    throw new CallError(0, `The server is not responding${doubt}`);
   });
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));
-  // With a login that is refused, not even the boards would be shown.
+  // Rejected credentials would fail every request, even those for the boards view.
   if ([401, 429].includes(response.status) && login !== null && login === authorization.peek()) {
     logOut();
     whyLoggedOut.value = response.status === 401 ? NO_LONGER_KNOWN : (error ?? '');
   }
-  throw new CallError(response.status, error ?? `The server answers with ${response.status}`);
+  throw new CallError(response.status, error ?? `The server returned status ${response.status}`);
 }
 
-/** Null where the browser forbids storage: the login then lasts until the page is reloaded. */
+/** Null if the browser blocks storage. The login then lasts until the next reload. */
 function storage(): Storage | null {
   try {
     return sessionStorage;

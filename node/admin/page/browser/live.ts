@@ -1,29 +1,29 @@
-/** What the peer says by itself, as signals: its boards, and what changes where the reader is. */
+/** Exposes the server's live stream as signals: board state and changes in the viewed subtree. */
 import { batch, signal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
 import type { Boards, Live, LiveZnode, Me } from '../answers.ts';
 import { get, me, revision } from './api.ts';
 import { follow } from './stream.ts';
 
-/** The peer sends its boards every five seconds. */
+/** The server sends board state every five seconds. */
 const SILENCE_MS = 12_000;
 const MARKS_MAX = 1000;
 
 export const boards = signal<Boards | null>(null);
-/** Why nothing is heard of the peer; null while it answers. */
+/** Why the server is unreachable; null while connected. */
 export const outage = signal<string | null>(null);
 export const eventSerial = signal(0);
-/** The state of the znode that `useLive` names; null until the peer has said. */
+/** The state of the znode passed to `useLive`; null until the server reports it. */
 export const liveZnode = signal<LiveZnode | null>(null);
-/** Paths at or below that znode which have changed since the screen was read. */
+/** Paths in that subtree that changed since the view was loaded. */
 export const changedPaths = signal<readonly string[]>([]);
 
-/** The id of the newest change there, even if it came while the tab was hidden. */
+/** The id of the newest change in that subtree, even if the tab was hidden at the time. */
 export const newestChange = signal<string | null>(null);
 
 const livePath = signal<string | null>(null);
 
-/** Hears the changes at and below `path` while the component is shown. */
+/** Subscribes to changes in the subtree at `path` while the component is mounted. */
 export function useLive(path: string): void {
   useLayoutEffect(() => {
     livePath.value = path;
@@ -35,7 +35,7 @@ export function useLive(path: string): void {
 
 export function startLive(): void {
   follow(() => {
-    // The stream begins anew with each reading of the screen, so it tells only what that lacks.
+    // The stream restarts whenever the view reloads, so it reports only newer changes.
     const [path] = [livePath.value, revision.value];
     liveZnode.value = null;
     newestChange.value = null;

@@ -1,7 +1,6 @@
 /**
- * Entry of the browser's side of the page: the frame with tabs and login, around one of the views.
- *
- * Must never put a name or data into the document other than as text.
+ * Browser entry point of the web UI: the tabs and login around the current view.
+ * Znode names and data must only ever be inserted into the document as text.
  */
 import { render, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -21,7 +20,7 @@ function App(): VNode {
   const main = useRef<HTMLElement>(null);
   useEffect(() => {
     document.title = `${path === '/' ? view.title : printable(path)} · Picket`;
-    // The link that led here may be gone, and the keyboard would begin at the top again.
+    // If the clicked link was removed, keyboard focus would restart at the top of the document.
     if (name !== '' && document.activeElement === document.body) main.current?.focus();
     scrollTo(0, 0);
   }, [view, path]);
@@ -41,7 +40,7 @@ function App(): VNode {
       </header>
       {outage.value !== null && (
         <p class="outage" role="alert">
-          {sentence(outage.value)} What you see may be out of date. Trying again…
+          {sentence(outage.value)} This view may be out of date. Reconnecting…
         </p>
       )}
       <main ref={main} tabIndex={-1}>

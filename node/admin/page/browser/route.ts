@@ -1,6 +1,6 @@
 /**
- * Where the reader is: `#/VIEW/PATH?SEARCH`. It all stands behind the `#`, so the page works under
- * any path of a proxy, and bookmarks and the back button work too.
+ * Hash routing: `#/VIEW/PATH?SEARCH`. It works under any proxy path, with bookmarks and with the
+ * back button.
  */
 import { signal } from '@preact/signals';
 
@@ -29,7 +29,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // Typed by hand, with a bare percent sign.
+    // A manually typed URL can contain a bare percent sign.
     return text;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Server-sent events from the peer, read with `fetch` because `EventSource` cannot send a login. A
- * hidden tab has no stream, because a browser opens only six connections to a host.
+ * Reads server-sent events with `fetch`, because `EventSource` cannot send credentials. Hidden tabs
+ * close their streams, because browsers allow only six connections per host.
  */
 import { effect, signal } from '@preact/signals';
 import { authorization, CallError, type Query, request } from './api.ts';
@@ -10,7 +10,7 @@ const RETRY_MS = 2000;
 export interface Stream {
   readonly call: string;
   readonly query: Query;
-  /** After so long without a byte it counts as lost: a board without power closes nothing. */
+  /** Idle timeout. A board that loses power does not close its connections. */
   readonly silenceMs: number;
   readonly onConnect?: (signal: AbortSignal) => Promise<void>;
   readonly onEvent: (name: string, json: string) => void;
@@ -22,7 +22,7 @@ document.addEventListener('visibilitychange', () => {
   isVisible.value = !document.hidden;
 });
 
-/** Begins anew after a login, and when a signal changes that `streamOf` reads. Returns its end. */
+/** Reconnects after a login, or when a signal read by `streamOf` changes. Returns a disposer. */
 export function follow(streamOf: () => Stream): () => void {
   return effect(() => {
     const [stream] = [streamOf(), authorization.value];
@@ -37,7 +37,7 @@ async function stayConnected(stream: Stream, ended: AbortSignal): Promise<void> 
   while (!ended.aborted) {
     const problem = await listen(stream, ended).catch((error: unknown) => error);
     if (ended.aborted) return;
-    stream.onLost(problem instanceof CallError ? problem.message : 'The server does not answer');
+    stream.onLost(problem instanceof CallError ? problem.message : 'The server is not responding');
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }

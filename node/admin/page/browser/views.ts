@@ -1,4 +1,4 @@
-/** The views of the page, in the order of their tabs. The first is the default. */
+/** The views of the web UI in tab order. The first is the default. */
 import type { FunctionComponent } from 'preact';
 import { BoardsView } from './boards/boards-view.tsx';
 import { HappenedView } from './happened/happened-view.tsx';
@@ -6,7 +6,7 @@ import { RegistryView } from './registry/registry-view.tsx';
 import { TreeView } from './tree/tree-view.tsx';
 
 export interface View {
-  /** In the address: `#/NAME/PATH`. */
+  /** Used in the URL: `#/NAME/PATH`. */
   readonly name: string;
   readonly title: string;
   readonly Body: FunctionComponent<{ readonly path: string }>;
@@ -15,6 +15,6 @@ export interface View {
 export const VIEWS: readonly [View, ...View[]] = [
   { name: 'boards', title: 'Boards', Body: BoardsView },
   { name: 'tree', title: 'Tree', Body: TreeView },
-  { name: 'happened', title: 'What happened', Body: HappenedView },
+  { name: 'happened', title: 'History', Body: HappenedView },
   { name: 'registry', title: 'Registry', Body: RegistryView },
 ];

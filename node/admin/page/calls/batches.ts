@@ -1,6 +1,6 @@
 /**
- * Writes through the caller's inner client, in as few transactions as fit. What fits into one
- * happens whole or not at all; a failure in a later one says how much was done.
+ * Writes through the caller's in-process client in as few transactions as possible. Each
+ * transaction is atomic. If a later one fails, the error reports how many znodes were written.
  */
 import { ZooKeeperError } from '../../../client/client-error.ts';
 import type { MultiOp } from '../../../core/request/requests.ts';
@@ -11,7 +11,7 @@ import { HttpError } from '../../../http/http-error.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import type { Call } from './call.ts';
 
-/** Headers, lengths and versions around one operation, and around an entry of its ACL, at most. */
+/** Upper bounds on the encoding overhead of one operation and of one ACL entry. */
 const OP_BYTES = 64;
 const ENTRY_BYTES = 12;
 
@@ -29,20 +29,20 @@ export async function writeAll(call: Call, ops: readonly MultiOp[]): Promise<voi
     } catch (error) {
       const refusal = error instanceof ZooKeeperError ? refusalOf(error) : error;
       if (done === 0 || !(refusal instanceof HttpError)) throw refusal;
-      const progress = `Only the first ${done} of ${ops.length} znodes were done.`;
+      const progress = `Only the first ${done} of ${ops.length} znodes were processed.`;
       throw new HttpError(refusal.status, `${progress} ${refusal.message}`);
     }
     done += batch.length;
   }
 }
 
-/** Returns its size. The client port would answer a larger request by closing the connection. */
+/** Returns the encoded size. The client port would close the connection on a larger request. */
 export function expectFits(call: Call, { path, data, acl }: Sized): number {
   const bytesMax = call.page.runtime.config.juteMaxBufferBytes;
   let bytes = OP_BYTES + Buffer.byteLength(path) + (data?.length ?? 0);
   for (const { id } of acl ?? []) bytes += ENTRY_BYTES + Buffer.byteLength(id.scheme + id.id);
   if (bytes <= bytesMax) return bytes;
-  throw new HttpError(413, `Writing ${path} takes ${bytes} bytes; jute.maxbuffer is ${bytesMax}.`);
+  throw new HttpError(413, `Writing ${path} needs ${bytes} bytes; jute.maxbuffer is ${bytesMax}.`);
 }
 
 function batchesOf(call: Call, ops: readonly MultiOp[]): MultiOp[][] {

@@ -1,4 +1,4 @@
-/** The calls below `api/`, by name and method. docs/web-ui-api.md describes each. */
+/** The routes under `api/`, by name and method. docs/web-ui-api.md describes each. */
 import { HttpError } from '../../../http/http-error.ts';
 import type { Me } from '../answers.ts';
 import { boardsOf } from '../looking/boards.ts';
@@ -9,7 +9,7 @@ import { getChildren, getSearch, getZnode } from './read.ts';
 import { exportSubtree, importSubtree } from './transfer.ts';
 import { createZnode, setAcl, setData } from './write.ts';
 
-/** What a call returns is sent as JSON. Every method but GET needs a login. */
+/** A handler's result is sent as JSON. Every method except GET requires a login. */
 type CallTable = Readonly<Record<string, Readonly<Record<string, (call: Call) => unknown>>>>;
 
 export const CALLS: CallTable = {
@@ -34,17 +34,20 @@ function getMe({ caller, page }: Call): Me {
   return { user: caller.user, isWritable: page.runtime.config.http.admin?.page !== 'read' };
 }
 
-/** A path that no znode can have is simply missing: the boards are still to be heard. */
+/** An invalid path is treated as a missing znode, so the stream still delivers board state. */
 function openStream({ exchange, page, rights, query }: Call): void {
   page.live.add(exchange.events(), rights, query.get('path') || null);
 }
 
-/** The registry's own advice, to ask for less, cannot be followed on the page. */
+/** Replaces the registry's 413 message, whose advice does not apply to the web UI. */
 async function followRegistry({ page, exchange }: Call): Promise<void> {
   try {
     await page.registry.live(exchange);
   } catch (error) {
     if (!(error instanceof HttpError) || error.status !== 413) throw error;
-    throw new HttpError(413, 'The registry is too large for this view; open /ISoS under Tree.');
+    throw new HttpError(
+      413,
+      'The registry is too large for this view; open /ISoS in the Tree tab.',
+    );
   }
 }

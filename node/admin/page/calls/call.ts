@@ -1,4 +1,4 @@
-/** One call of the page: who asks, its parameters, and its ways to the tree. */
+/** One API request of the web UI: its caller, its parameters and its access to the tree. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { Exchange } from '../../../http/exchange.ts';
@@ -14,7 +14,7 @@ import { runScan, type Scan, STEP_UNITS } from '../looking/scan.ts';
 import type { PageParts } from '../page-parts.ts';
 import { checkedPath, type Fields, fieldsOf } from './values.ts';
 
-/** Shared by all calls of a peer. */
+/** Shared by all requests to this server. */
 export interface PageState extends PageParts {
   readonly live: LiveStreams;
   readonly registry: Registry;
@@ -22,8 +22,8 @@ export interface PageState extends PageParts {
 }
 
 const NO_QUORUM =
-  'This server has no quorum, so it does not show the tree. ' +
-  'With readonlymode.enabled=true in zoo.cfg it would show what it last knew.';
+  'This server has no quorum, so the tree is unavailable. Set readonlymode.enabled=true in ' +
+  'zoo.cfg to see the last known state.';
 
 export class Call {
   readonly exchange: Exchange;
@@ -44,14 +44,14 @@ export class Call {
     return checkedPath(this.text('path'), 'path');
   }
 
-  /** Never ZooKeeper's -1 for any version: the page writes only over what was read. */
+  /** Rejects ZooKeeper's wildcard -1: every write from the web UI is conditional. */
   get version(): number {
     const text = this.text('version');
     if (text === String(Number(text) | 0) && text !== '-1') return Number(text);
-    throw new HttpError(400, 'The parameter version must be the number that was read.');
+    throw new HttpError(400, 'The parameter version must be the version that was read.');
   }
 
-  /** Refused whenever clients may not read either. Whoever uses it has to ask `rights`. */
+  /** Throws whenever clients cannot read either. Callers must check ACLs with `rights`. */
   get tree(): DataTree {
     this.expectService();
     return this.page.runtime.replica.tree;
@@ -72,35 +72,35 @@ export class Call {
     return fieldsOf(await this.exchange.jsonBody(PAGE_LIMITS.subtreeBytesMax), 'The body', known);
   }
 
-  /** Valid until the next `await`. Anybody may learn whether a znode exists, as from `exists`. */
+  /** Valid until the next `await`. As with `exists`, anyone may learn whether a znode exists. */
   existing(path: string): Znode {
     const node = this.tree.get(path);
-    if (node === undefined) throw new HttpError(404, `There is no znode ${path}.`);
+    if (node === undefined) throw new HttpError(404, `The znode ${path} does not exist.`);
     return node;
   }
 
   readable(path: string): Znode {
     const node = this.existing(path);
     if (this.rights.mayRead(node.acl)) return node;
-    throw new HttpError(403, `You may not read ${path}; log in as a user whom its ACL allows to.`);
+    throw new HttpError(403, `Permission denied for ${path}; log in as a user with read access.`);
   }
 
-  /** Ends early when the caller goes. `size` is a guess of its units of work. */
+  /** Aborts if the caller disconnects. `size` is the estimated number of work units. */
   scan<T>(size: number, scanOf: (tree: DataTree) => Scan<T>): Promise<T> {
     const { tree, exchange, page } = this;
     const check = (): void => {
       if (!exchange.isClosed && page.runtime.replica.tree === tree) return;
-      throw new HttpError(503, 'This server has taken a new tree from its leader; ask again.');
+      throw new HttpError(503, 'This server loaded a new tree from its leader; try again.');
     };
     const run = (): Promise<T> => runScan(page.runtime.clients.slices, scanOf(tree), size, check);
     return size <= STEP_UNITS ? run() : this.oneOf('scans', run);
   }
 
-  /** Runs large work unless too much of its kind is under way. */
+  /** Runs an expensive operation, or throws 503 if too many of its kind are running. */
   async oneOf<T>(kind: keyof PageState['running'], work: () => Promise<T>): Promise<T> {
     const { running } = this.page;
     if (running[kind] >= PAGE_LIMITS[`${kind}Max`]) {
-      const message = `This server is busy with ${running[kind]} such requests; try again.`;
+      const message = `This server is busy with ${running[kind]} similar requests; try again.`;
       throw new HttpError(503, message, { 'Retry-After': '1' });
     }
     running[kind] += 1;

@@ -1,4 +1,4 @@
-/** The calls about remembered changes: the list, one with its values, and its undo. */
+/** API handlers for the change history: list changes, show one, and undo one. */
 import { createRequest } from '../../../client/create-request.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { CreateMode, type CreateRequest } from '../../../core/request/requests.ts';
@@ -19,16 +19,16 @@ import type { Call } from './call.ts';
 import { contentOf, entriesOf } from './values.ts';
 import { expectNoLockOut } from './write.ts';
 
-/** Deletes of one session that follow each other so closely count as one recursive delete. */
+/** Deletes by one session at most this far apart count as one recursive delete. */
 const TOGETHER_MS = 2000;
 
-/** A change among the others. Valid until the next `await`. */
+/** A change with its context. Valid until the next `await`. */
 interface Found {
   readonly change: RecordedChange;
   readonly history: History;
-  /** The later changes of its path, the oldest first. */
+  /** Later changes to the same path, oldest first. */
   readonly later: readonly RecordedChange[];
-  /** What stands at its path now. */
+  /** The current znode at that path. */
   readonly node: Znode | undefined;
 }
 
@@ -50,7 +50,7 @@ export function getChange(call: Call): ChangeDetail {
   const next = later.find((each) => each.kind === replacing || each.kind === 'deleted');
   const acls = [change.oldAcl, next?.oldAcl, node?.acl];
   const isAdmin = acls.every((acl) => !acl || call.rights.may(acl, Perms.admin));
-  /** As they were before a change; without one, as they are now. */
+  /** The values before the given change, or the current values if none is given. */
   const valuesOf = (before?: RecordedChange): Values => {
     if (kind !== 'acl') {
       return contentOf(before ? call.page.changes.oldData(before) : (node?.dataView ?? null));
@@ -88,10 +88,10 @@ export async function undo(call: Call): Promise<void> {
     await writeAll(call, [{ type: OpCode.setData, path, data, version }]);
   } else {
     const below = deletedBelow(call, found);
-    // On a busy tree the peer forgets changes while the caller reads about them.
+    // On a busy tree, changes can be evicted between the preview and the undo.
     if (below.length < Number(call.query.get('below'))) {
-      const left = `remembers only ${below.length} of the znodes below by now`;
-      throw new HttpError(409, `Nothing was undone: this server ${left}.`);
+      const left = `now has only ${below.length} of the deleted descendants`;
+      throw new HttpError(409, `Nothing was undone: the history ${left}.`);
     }
     const creates = [change, ...below].map((each) => createOf(call, each));
     await writeAll(call, creates);
@@ -103,7 +103,7 @@ function summaryOf(change: RecordedChange): Change {
   return { id: idOf(change), kind, path, timeMs, zxid: formatZxid(zxid), session: String(session) };
 }
 
-/** A hidden change gets the same answer as a forgotten one. */
+/** A change that the caller may not see gets the same response as an evicted one. */
 function find(call: Call): Found {
   const { tree, rights, path } = call;
   const id = call.text('id');
@@ -111,7 +111,7 @@ function find(call: Call): Found {
   const named = history.changes.filter((each) => each.path === path && idOf(each) === id);
   const [change] = history.visible(rights, path, named);
   if (change === undefined) {
-    throw new HttpError(404, 'This server has forgotten that change, or you may not see it.');
+    throw new HttpError(404, 'That change is no longer in the history, or you may not see it.');
   }
   const later = history.changes.filter((each) => each.serial > change.serial && each.path === path);
   return { change, history, later: later.reverse(), node: tree.get(path) };
@@ -120,20 +120,22 @@ function find(call: Call): Found {
 function obstacleOf({ tree }: Call, { change, later, node }: Found): string | null {
   const { kind, path } = change;
   if (kind === 'deleted') {
-    if (isEphemeral(change)) return 'It was ephemeral: only its own client can create it again.';
-    if (node !== undefined) return 'The znode has been created again since.';
+    if (isEphemeral(change)) return 'The znode was ephemeral: only its client can recreate it.';
+    if (node !== undefined) return 'The znode has already been recreated.';
     const parent = parentOf(path);
-    return tree.get(parent) ? null : `Its parent is gone too: undo the delete of ${parent} first.`;
+    return tree.get(parent)
+      ? null
+      : `Its parent was also deleted: undo the delete of ${parent} first.`;
   }
   if (node === undefined || later.some((each) => each.kind === 'deleted')) {
-    return 'The znode has been deleted since.';
+    return 'The znode has since been deleted.';
   }
   if (kind !== 'created') return null;
-  if (isEphemeral(change)) return 'It is ephemeral, and goes when the session of its client ends.';
-  return node.numChildren > 0 ? 'It has children now: open it to delete it with them.' : null;
+  if (isEphemeral(change)) return 'The znode is ephemeral and is deleted when its session ends.';
+  return node.numChildren > 0 ? 'The znode now has children: open it to delete the subtree.' : null;
 }
 
-/** What went with a deleted znode, parents first. */
+/** The descendants that were deleted together with a znode, parents first. */
 function deletedBelow({ rights }: Call, { change, history }: Found): RecordedChange[] {
   const below: RecordedChange[] = [];
   const paths = new Set([change.path]);
@@ -149,7 +151,7 @@ function deletedBelow({ rights }: Call, { change, history }: Found): RecordedCha
   return below;
 }
 
-/** Whether the peer has forgotten changes that came shortly before this one. */
+/** Whether changes from shortly before this one may have been evicted. */
 function beginsMemory({ page }: Call, history: History, { timeMs }: RecordedChange): boolean {
   const oldestMs = history.changes.at(-1)?.timeMs ?? timeMs;
   return page.changes.hasForgotten && timeMs - oldestMs <= TOGETHER_MS;

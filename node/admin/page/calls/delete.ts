@@ -1,4 +1,7 @@
-/** The recursive delete: it takes only what was counted, and begins only if all of it may go. */
+/**
+ * Recursive delete. It starts only if the subtree is unchanged since it was counted and the caller
+ * may delete all of it.
+ */
 import { OpCode } from '../../../core/request/op-code.ts';
 import type { DeleteRequest } from '../../../core/request/requests.ts';
 import { Perms } from '../../../core/tree/acl/acl.ts';
@@ -34,7 +37,7 @@ interface Plan extends Omit<SubtreeCount, 'count'> {
 
 async function planOf(call: Call): Promise<Plan> {
   if (SPECIAL_PATHS.includes(call.path)) {
-    throw new HttpError(400, `The znode ${call.path} is the server's own and cannot be deleted.`);
+    throw new HttpError(400, `The znode ${call.path} is internal and cannot be deleted.`);
   }
   const ops: DeleteRequest[] = [];
   const ephemerals: string[] = [];
@@ -50,7 +53,7 @@ async function planOf(call: Call): Promise<Plan> {
     const { path, version } = node;
     if (!isReadable || !call.rights.may(node.parent.acl, Perms.delete)) {
       const verb = isReadable ? 'delete' : 'read';
-      throw new HttpError(403, `Nothing is deleted, because you may not ${verb} ${path}.`);
+      throw new HttpError(403, `Nothing was deleted: you lack permission to ${verb} ${path}.`);
     }
     ops.push({ type: OpCode.delete, path, version });
     if (node.isEphemeral) ephemerals.push(path);

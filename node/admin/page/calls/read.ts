@@ -1,4 +1,4 @@
-/** The calls that read the tree: one znode, a page of its children, a search below it. */
+/** API handlers that read the tree: one znode, a page of its children, or a search. */
 import { ownerKind, ttlOf } from '../../../core/tree/owner.ts';
 import { formatZxid } from '../../../core/zxid.ts';
 import { HttpError } from '../../../http/http-error.ts';
@@ -51,7 +51,7 @@ export function getSearch(call: Call): Promise<Rows> {
   const { path, rights } = call;
   const text = call.text('text');
   if (text.length > searchCharsMax) {
-    throw new HttpError(400, `Search for a text of at most ${searchCharsMax} characters.`);
+    throw new HttpError(400, `The search text is limited to ${searchCharsMax} characters.`);
   }
   const size = call.tree.nodeCount + call.readable(path).descendantBytes / BYTES_A_UNIT;
   return call.scan(size, (tree) => search(tree, rights, path, text, rowsMax));

@@ -1,4 +1,4 @@
-/** Goes through a subtree in slices, parents first, as far as the caller may list it. */
+/** Time-sliced walk over the part of a subtree that the caller may list, parents first. */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
@@ -10,7 +10,7 @@ import type { Call } from './call.ts';
 
 const { subtreeZnodesMax, subtreeBytesMax } = PAGE_LIMITS;
 
-/** `visit` says whether to go on below a znode; `remedy` is for a subtree that is too large. */
+/** `visit` returns whether to descend. `remedy` ends the error for an oversized subtree. */
 export function walkSubtree(
   call: Call,
   remedy: string,
@@ -19,9 +19,9 @@ export function walkSubtree(
   const paths = [call.path];
   const count = 1 + call.readable(call.path).descendants;
   const tooLarge = (what: string): HttpError => {
-    return new HttpError(413, `This subtree has ${what}, too much for the page; ${remedy}.`);
+    return new HttpError(413, `This subtree is too large for the web UI (${what}); ${remedy}.`);
   };
-  if (count > subtreeZnodesMax) throw tooLarge(`${count} znodes (limit: ${subtreeZnodesMax})`);
+  if (count > subtreeZnodesMax) throw tooLarge(`${count} znodes, limit ${subtreeZnodesMax}`);
 
   function* walk(tree: DataTree): Scan<void> {
     let chars = 0;
@@ -33,7 +33,8 @@ export function walkSubtree(
         for (const { name } of node.children()) {
           chars += path.length + name.length;
           if (chars > subtreeBytesMax) throw tooLarge(`over ${subtreeBytesMax} bytes of paths`);
-          if (paths.push(childPath(path, name)) > subtreeZnodesMax) throw tooLarge('grown');
+          if (paths.push(childPath(path, name)) > subtreeZnodesMax)
+            throw tooLarge('it grew during the scan');
         }
       }
       const bytes = path.length + node.dataLength;

@@ -1,6 +1,6 @@
 /**
- * A subtree as JSON, and back. An import creates znodes and replaces data; it never deletes, and
- * never changes the ACL of a znode that exists.
+ * Subtree export and import as JSON. An import creates znodes and replaces data. It never deletes a
+ * znode or changes the ACL of an existing one.
  */
 import { createHash } from 'node:crypto';
 import { createRequest } from '../../../client/create-request.ts';
@@ -22,15 +22,15 @@ import { walkSubtree } from './subtree-walk.ts';
 import { aclIn, checkedPath, contentOf, dataIn, entriesOf, fieldsOf } from './values.ts';
 
 const { subtreeBytesMax, subtreeZnodesMax } = PAGE_LIMITS;
-const REMEDY = 'export it in parts, or take a backup of the whole tree';
-/** An import makes more than its file holds: whole paths, and inherited ACLs. */
+const REMEDY = 'export it in parts, or back up the whole tree';
+/** An import writes more than its file size, because of absolute paths and inherited ACLs. */
 const WRITTEN_BYTES_MAX = 2 * subtreeBytesMax;
 
 export function exportSubtree(call: Call): Promise<Export> {
   const prefixLength = childPath(call.path, '').length;
   const znodes: ExportedZnode[] = [];
   const skipped: string[] = [];
-  // Counted as the body of an import, so that every export can be imported.
+  // Measured like an import body, so that every export can be imported.
   let bytes = JSON.stringify({ znodes }).length;
   return call.oneOf('subtrees', async () => {
     await walkSubtree(call, REMEDY, (node, isReadable) => {
@@ -50,13 +50,13 @@ export function exportSubtree(call: Call): Promise<Export> {
       znodes.push(znode);
       bytes += Buffer.byteLength(JSON.stringify(znode)) + 1;
       if (bytes <= subtreeBytesMax) return true;
-      throw new HttpError(413, `This subtree takes over ${subtreeBytesMax} bytes; ${REMEDY}.`);
+      throw new HttpError(413, `This subtree exceeds ${subtreeBytesMax} bytes; ${REMEDY}.`);
     });
     return { znodes, skipped };
   });
 }
 
-/** Hashes need ADMIN. Without it, `auth` takes the users' place: whoever imports the file. */
+/** Exporting hashes needs ADMIN. Otherwise digest ids become `auth`, meaning the importing user. */
 function exportedAcl({ rights }: Call, acl: AclList): AclList {
   if (rights.may(acl, Perms.admin)) return acl;
   return acl.map((it) =>
@@ -64,7 +64,7 @@ function exportedAcl({ rights }: Call, acl: AclList): AclList {
   );
 }
 
-/** Without the parameter `plan` it only says what it would do. */
+/** Without the `plan` parameter, this is a dry run. */
 export async function importSubtree(call: Call): Promise<ImportPlan> {
   const { znodes } = await call.body('znodes', 'skipped');
   if (!Array.isArray(znodes) || znodes.length > subtreeZnodesMax) {
@@ -91,7 +91,7 @@ function* planOf(call: Call, znodes: readonly unknown[]): Scan<{ ops: MultiOp[];
   let written = 0;
   for (const [index, value] of znodes.entries()) {
     const { path, data, flags, acl: given } = znodeIn(call, value, `znodes[${index}]`);
-    if (acls.has(path)) throw new HttpError(400, `znodes[${index}] names ${path} a second time.`);
+    if (acls.has(path)) throw new HttpError(400, `znodes[${index}] repeats the path ${path}.`);
     const node = call.tree.get(path) && call.readable(path);
     const parentAcl = acls.get(parentOf(path)) ?? call.existing(parentOf(path)).acl;
     const acl = node?.acl ?? given ?? parentAcl;
@@ -107,7 +107,10 @@ function* planOf(call: Call, znodes: readonly unknown[]): Scan<{ ops: MultiOp[];
     const bytes = expectFits(call, { path, data, acl });
     written += bytes;
     if (written > WRITTEN_BYTES_MAX) {
-      throw new HttpError(413, `This makes over ${WRITTEN_BYTES_MAX} bytes; import it in parts.`);
+      throw new HttpError(
+        413,
+        `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it into parts.`,
+      );
     }
     yield 4 * WorkUnits.znode + bytes / BYTES_A_UNIT;
   }
@@ -127,7 +130,7 @@ function znodeIn(call: Call, value: unknown, field: string): Imported {
   const fields = fieldsOf(value, field, ['path', 'text', 'base64', 'isContainer', 'acl']);
   const { path: below, isContainer, acl: entries } = fields;
   if (typeof below !== 'string' || below.startsWith('/')) {
-    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the top.`);
+    throw new HttpError(400, `${field}.path must be relative, like "a/b", or "" for the root.`);
   }
   const acl =
     entries === undefined
@@ -145,5 +148,5 @@ function znodeIn(call: Call, value: unknown, field: string): Imported {
 }
 
 function forbidden(verb: string, path: string): HttpError {
-  return new HttpError(403, `Nothing is imported, because you may not ${verb} ${path}.`);
+  return new HttpError(403, `Nothing was imported: you lack permission to ${verb} ${path}.`);
 }

@@ -1,4 +1,4 @@
-/** Paths, data and ACLs between the JSON of a call and the tree. `field` names them in errors. */
+/** Converts paths, data and ACLs between API JSON and the tree. `field` labels error messages. */
 import { isValidId } from '../../../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../../../core/tree/acl/acl.ts';
 import { PATH_LENGTH_MAX, validatePath } from '../../../core/tree/path.ts';
@@ -21,11 +21,14 @@ export function entriesOf(acl: AclList): AclEntry[] {
   return acl.map(({ id: { scheme, id }, perms }) => ({ scheme, id, perms }));
 }
 
-/** An unknown field is refused: with `data` written for `text`, the znode would be emptied. */
+/** Rejects unknown fields: otherwise sending `data` instead of `text` would empty the znode. */
 export function fieldsOf(value: unknown, field: string, known: readonly string[]): Fields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
   if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as Fields;
-  throw new HttpError(400, `${field} must be an object with no fields but ${known.join(', ')}.`);
+  throw new HttpError(
+    400,
+    `${field} must be an object with only these fields: ${known.join(', ')}.`,
+  );
 }
 
 export function checkedPath(path: string, field: string): string {
@@ -34,7 +37,7 @@ export function checkedPath(path: string, field: string): string {
     ? `path has over ${PATH_LENGTH_MAX} characters`
     : validatePath(path, false);
   if (problem === null) return path;
-  throw new HttpError(400, `The value of ${field} cannot name a znode: the ${problem}.`);
+  throw new HttpError(400, `The value of ${field} is not a valid znode path: the ${problem}.`);
 }
 
 export function dataIn({ text, base64 }: Fields, field: string): Data {
@@ -44,10 +47,10 @@ export function dataIn({ text, base64 }: Fields, field: string): Data {
     const data = Buffer.from(base64, 'base64');
     if (data.toString('base64') === base64) return data;
   }
-  throw new HttpError(400, `${field} must have either a string text or a valid base64.`);
+  throw new HttpError(400, `${field} must have either text (a string) or valid base64.`);
 }
 
-/** With an `algorithm`, an entry may give a user and a password in place of their hash. */
+/** If `algorithm` is set, an entry may contain a user and password instead of a hash. */
 export function aclIn(value: unknown, field: string, algorithm: string | null): AclList {
   const { aclEntriesMax } = PAGE_LIMITS;
   if (!Array.isArray(value) || value.length > aclEntriesMax) {
@@ -66,8 +69,8 @@ export function aclIn(value: unknown, field: string, algorithm: string | null): 
       throw new HttpError(400, `${name} needs a scheme, an id, and perms from 0 to 31.`);
     }
     if (scheme === 'ip' && !isValidId({ scheme, id })) {
-      const remedy = 'write it like 192.168.1.7, or a range like 192.168.1.0/24';
-      throw new HttpError(400, `In ${name}, "${id.slice(0, 50)}" is no address; ${remedy}.`);
+      const remedy = 'use a form like 192.168.1.7 or 192.168.1.0/24';
+      throw new HttpError(400, `In ${name}, "${id.slice(0, 50)}" is not an IP address; ${remedy}.`);
     }
     if (password === undefined) return { perms, id: { scheme, id } };
     if (algorithm === null) throw new HttpError(400, `${name} needs a hash, not a password.`);

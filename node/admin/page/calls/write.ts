@@ -1,4 +1,4 @@
-/** The calls that change one znode. */
+/** API handlers that modify one znode. */
 import { createRequest } from '../../../client/create-request.ts';
 import { OpCode } from '../../../core/request/op-code.ts';
 import { fixupAcl } from '../../../core/tree/acl/access.ts';
@@ -10,7 +10,7 @@ import { expectFits, writeAll } from './batches.ts';
 import type { Call } from './call.ts';
 import { aclIn, dataIn } from './values.ts';
 
-/** With its parent's ACL, so that what is added to a closed subtree is closed too. */
+/** The znode inherits its parent's ACL, so that a protected subtree stays protected. */
 export async function createZnode(call: Call): Promise<void> {
   const { path } = call;
   const data = dataIn(await call.body('text', 'base64'), 'The body');
@@ -42,9 +42,9 @@ export function expectNoLockOut({ rights }: Call, acl: AclList): void {
   throw new HttpError(400, `This ACL would lock you out; ${remedy}.`);
 }
 
-/** A znode that was deleted and created again may have the very version that was read. */
+/** A deleted and recreated znode can have the same version, so compare czxid too. */
 function expectSameZnode(call: Call): void {
   const { path, query } = call;
   if (!query.has('czxid') || query.get('czxid') === formatZxid(call.readable(path).czxid)) return;
-  throw new HttpError(409, `Somebody has deleted ${path} and created it anew; read it again.`);
+  throw new HttpError(409, `The znode ${path} was deleted and recreated; reload it.`);
 }

@@ -1,4 +1,4 @@
-/** The boards as the page shows them, from what this peer knows without asking another. */
+/** Builds the web UI's board state from this server's local knowledge. */
 import { lethalText, sharedText } from '../../../core/boards/domains.ts';
 import type { PeerRuntime } from '../../../runtime/peer-runtime.ts';
 import type { ServerView } from '../../view/view-types.ts';

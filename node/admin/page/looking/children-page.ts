@@ -1,6 +1,6 @@
 /**
- * One page of a znode's children, in the order of their names. The tree keeps them in the order of
- * creation, so every name is looked at, and only the few that may belong on the page become texts.
+ * One page of a znode's children, sorted by name. The tree stores children in creation order, so
+ * this scans every name but decodes only the candidates for the page.
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { childPath } from '../../../core/tree/path.ts';
@@ -43,7 +43,7 @@ class FirstNames implements NameSink {
   private readonly after: string;
   private readonly count: number;
   private names: string[] = [];
-  /** Enough names come before this one. No name contains U+FFFF. */
+  /** Exclusive upper bound: enough names sort before it. No name contains U+FFFF. */
   private before = '\uffff';
 
   constructor(after: string, count: number) {

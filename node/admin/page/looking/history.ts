@@ -1,9 +1,8 @@
 /**
- * Which of the remembered changes a caller may see. The caller names a znode, the top. A change at
- * or below it is shown only if every znode from the top down to the changed one has been readable
- * for that caller all the time, from just before the change until now.
- *
- * Valid until the next transaction. What does not depend on the caller is worked out once.
+ * Filters the change history by ACL. The caller names a subtree root, `top`. A change in that
+ * subtree is visible only if the caller could read every znode from `top` down to the changed one
+ * continuously, from just before the change until now.
+ * Valid until the next transaction. Results that do not depend on the caller are cached.
  */
 import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
@@ -12,22 +11,22 @@ import { formatZxid } from '../../../core/zxid.ts';
 import type { ChangeMemory, RecordedChange } from '../memory/change-memory.ts';
 import type { Rights } from './rights.ts';
 
-/** A path that has, or has had, another ACL than the open one. */
+/** A path that has or had an ACL other than the open one. */
 interface Guard {
   readonly pathLength: number;
-  /** Each ACL with the serial number of the change that ended it; Infinity for the present one. */
+  /** Maps each ACL to the serial number of the change that ended it; Infinity if current. */
   readonly acls: ReadonlyMap<AclList, number>;
   readonly above: Guard | null;
 }
 
 /**
- * Looking up all ancestors of very deep paths would hold the peer up. Past this many characters,
- * changes count as hidden. That also keeps the recursion within about a thousand calls.
+ * Looking up all ancestors of very deep paths would block the event loop. Past this many
+ * characters, changes count as hidden. This also limits the recursion to about 1000 calls.
  */
 const LOOKED_UP_CHARS_MAX = 1_000_000;
 
 export class History {
-  /** The newest first. */
+  /** Newest first. */
   readonly changes: readonly RecordedChange[];
   private readonly tree: DataTree;
   private readonly oldAcls = new Map<string, Map<AclList, number>>();
@@ -44,7 +43,7 @@ export class History {
     }
   }
 
-  /** Those of `changes` that the caller may see, in their order. */
+  /** Yields the changes that the caller may see, in order. */
   *visible(rights: Rights, top: string, changes = this.changes): Generator<RecordedChange> {
     const judged = new Map<Guard, number>();
     const lastHiddenBy = (guard: Guard | null): number => {
@@ -65,7 +64,7 @@ export class History {
     }
   }
 
-  /** The nearest at or above `path`: null for none, undefined where finding out takes too long. */
+  /** The nearest guard at or above `path`: null if none, undefined if over the lookup budget. */
   private guardOf(path: string): Guard | null | undefined {
     const known = this.guards.get(path);
     if (known !== undefined) return known;
@@ -82,7 +81,7 @@ export class History {
   }
 }
 
-/** With the zxid, because serial numbers begin anew when the peer starts again. */
+/** Includes the zxid, because serial numbers reset when the server restarts. */
 export function idOf({ zxid, serial }: RecordedChange): string {
   return `${formatZxid(zxid)}-${serial}`;
 }

@@ -1,16 +1,16 @@
 /**
- * Finds a text in names and data, ignoring case. An ASCII text is matched on the stored bytes by
- * the automaton of Knuth, Morris and Pratt: one step a byte whatever the data are, and no copy.
+ * Case-insensitive substring search in names and data. ASCII patterns run as a Knuth-Morris-Pratt
+ * automaton on the stored bytes: one step per byte for any input, and no copying.
  */
 import { isAscii } from 'node:buffer';
 import type { Znode } from '../../../core/tree/table/znode.ts';
 import type { NameSink } from '../../../core/tree/table/znode-table.ts';
 
 export class Needle implements NameSink {
-  /** Bytes and characters that it has looked at. */
+  /** Work done so far, in bytes scanned. */
   looked = 0;
   private readonly text: string;
-  /** The next state at `256 * state + byte`; null unless the text is ASCII. */
+  /** Transition table, indexed by `256 * state + byte`; null for a non-ASCII pattern. */
   private readonly states: Uint8Array | null;
   private isFound = false;
 
@@ -69,7 +69,7 @@ export class Needle implements NameSink {
   }
 }
 
-/** To decode and fold a character takes as long as to match so many bytes. */
+/** Cost of decoding and case-folding one character, relative to matching one byte. */
 const DECODING_COST = 4;
 
 function statesOf(text: string): Uint8Array {

@@ -1,4 +1,4 @@
-/** What a caller may do under an ACL, by the function that judges every client. */
+/** A caller's permissions under an ACL, using the same check as the client port. */
 import type { Ids } from '../../../core/request/requests.ts';
 import { checkAcl } from '../../../core/tree/acl/access.ts';
 import { type AclList, OPEN_ACL_UNSAFE, Perms } from '../../../core/tree/acl/acl.ts';
@@ -28,7 +28,7 @@ export class Rights {
     return perms;
   }
 
-  /** For a znode whose parent the caller may list. Like `exists`, its stat needs READ. */
+  /** The caller must be allowed to list the parent. As with `exists`, the stat needs READ. */
   rowOf(node: Znode): Row {
     const { path, dataLength: bytes, numChildren: children, isEphemeral } = node;
     return { path, stat: this.mayRead(node.acl) ? { bytes, children, isEphemeral } : null };

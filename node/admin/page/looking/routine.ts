@@ -1,6 +1,6 @@
 /**
- * The peers list themselves in the registry whenever they start. Among the changes of the whole
- * tree that would bury what people have changed, so it shows only from /ISoS down.
+ * Servers register themselves in the service registry on every start. That would bury user changes
+ * in the history of /, so these changes appear only in the history of /ISoS and below.
  */
 import { isWithin, OWN_SERVICE } from '../../../isos/paths.ts';
 import type { RecordedChange } from '../memory/change-memory.ts';

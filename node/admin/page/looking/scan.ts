@@ -1,15 +1,15 @@
-/** Long reads of the page, done in the same slices as those of clients. */
+/** Runs the web UI's long reads on the same time-slicing scheduler as client reads. */
 import type { SlicedWork } from '../../../sessions/sliced-work.ts';
 
-/** Yields the units of work that it has done. The tree may change at each yield. */
+/** Yields the work units done. The tree can change at each yield. */
 export type Scan<T> = Generator<number, T>;
 
-/** How much a scan does between two yields, about. */
+/** Approximate work units between two yields. */
 export const STEP_UNITS = 2000;
-/** To compare or copy so many bytes is one of `WorkUnits`. */
+/** Bytes compared or copied per work unit (see `WorkUnits`). */
 export const BYTES_A_UNIT = 32;
 
-/** `size` guesses all units. `check` runs before each slice, and ends the scan by throwing. */
+/** `size` estimates the total units. `check` runs before each slice and throws to abort. */
 export function runScan<T>(
   slices: SlicedWork,
   scan: Scan<T>,
@@ -41,7 +41,7 @@ function checkedStep<T>(scan: Scan<T>, check: () => void): IteratorResult<number
   try {
     check();
   } catch (error) {
-    // Thrown within the scan, so that it closes what it holds.
+    // Throw into the generator so that it releases its resources.
     return scan.throw(error);
   }
   return scan.next();

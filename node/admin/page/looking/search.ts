@@ -1,9 +1,8 @@
 /**
- * The search through names and data below a znode. It goes through the rows of the tree as they lie
- * in memory, which is several times quicker than descending.
- *
- * Must never look at a name or at data that the caller could not get by listing its way down from
- * that znode: even the time of a search would tell something of them.
+ * Searches names and data in a subtree. It scans the znode table in storage order, which is several
+ * times faster than a tree traversal.
+ * Must never examine a name or data that the caller could not reach by listing down from the
+ * subtree root: even the search time would leak information.
  */
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import type { Znode } from '../../../core/tree/table/znode.ts';
@@ -44,11 +43,11 @@ export function* search(
   return { rows: byPath(rows), hasMore: false };
 }
 
-/** The znodes whose names a caller can learn, starting at `top`. Valid until the tree changes. */
+/** The znodes that the caller can reach by listing from `top`. Valid until the tree changes. */
 class Reach {
   private readonly rights: Rights;
   private readonly topRow: number | undefined;
-  /** By row: whether the znode and all between it and the top may be listed. */
+  /** By row: whether the znode and all its ancestors up to `top` can be listed. */
   private readonly listable = new Map([[0, false]]);
 
   constructor(top: Znode | undefined, rights: Rights) {

@@ -1,9 +1,8 @@
 /**
- * The last changes of the tree, each with what stood there before. Every write passes through here,
- * so a change reuses a slot and copies its old data into one ring of bytes.
- *
- * Must never have a gap between its oldest change and the tree: what a change wrote, and who could
- * read the znode since, are worked out from the later changes.
+ * The recent changes to the tree, each with its previous value. This is on the hot path of every
+ * write, so slots are reused and old data is copied into a single ring buffer.
+ * Must never have a gap between its oldest change and the current tree: the value that a change
+ * wrote, and who could read the znode afterwards, are derived from later changes.
  */
 import { NO_SESSION, type SessionId } from '../../../core/session-id.ts';
 import { aclBytes } from '../../../core/tree/acl/access.ts';
@@ -26,16 +25,16 @@ class Slot {
   timeMs = 0;
   session: SessionId = NO_SESSION;
   owner: SessionId = NO_SESSION;
-  /** The ACL that this change has replaced or deleted; null for the other kinds. */
+  /** The ACL that this change replaced or deleted; null for other kinds. */
   oldAcl: AclList | null = null;
   dataAt = 0;
-  /** -1 for null data, and where the change has left the data alone. */
+  /** -1 if the old data was null or the change did not affect the data. */
   dataLength = -1;
   bytes = 0;
 }
 
 export class ChangeMemory implements ChangeRecorder {
-  /** The serial number that the next change gets. */
+  /** The serial number of the next change. */
   end = 0;
   private start = 0;
   private readonly countMax: number;
@@ -44,7 +43,7 @@ export class ChangeMemory implements ChangeRecorder {
   private bytes = 0;
   private ring = new Uint8Array(0);
   private ringAt = 0;
-  /** Measuring a long ACL anew for each of many deleted znodes would hold the peer up. */
+  /** Cache: remeasuring a long ACL for each of many deleted znodes would block the event loop. */
   private measured = { acl: OPEN_ACL_UNSAFE, bytes: aclBytes(OPEN_ACL_UNSAFE) };
 
   constructor(
@@ -85,12 +84,12 @@ export class ChangeMemory implements ChangeRecorder {
     return this.start > 0;
   }
 
-  /** What a change takes of the memory, with the old data and the old ACL that it keeps. */
+  /** The memory that a change uses, including its old data and old ACL. */
   sizeOf(path: string, dataLength: number, oldAcl: AclList | null): number {
     return 2 * path.length + dataLength + this.bytesOf(oldAcl);
   }
 
-  /** Whether so many changes of this size in all can be remembered at once. */
+  /** Whether `count` changes with a total size of `bytes` fit. */
   canHold(count: number, bytes: number): boolean {
     return count <= this.countMax && bytes <= this.bytesMax;
   }
@@ -99,13 +98,13 @@ export class ChangeMemory implements ChangeRecorder {
     while (this.start < this.end) this.forgetOldest();
   }
 
-  /** From the newest back to the serial number `since`. */
+  /** Yields changes from the newest back to serial number `since`. */
   *newestFirst(since = 0): Generator<RecordedChange> {
     const oldest = Math.max(since, this.start);
     for (let serial = this.end - 1; serial >= oldest; serial -= 1) yield this.slotOf(serial);
   }
 
-  /** A copy of the data that a change has replaced or deleted. */
+  /** A copy of the data that a change replaced or deleted. */
   oldData({ dataAt, dataLength }: RecordedChange): Data {
     if (dataLength < 0) return null;
     const head = this.ring.subarray(dataAt, dataAt + dataLength);

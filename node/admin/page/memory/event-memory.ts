@@ -1,9 +1,9 @@
 /**
- * The last faults, elections and warnings that this peer has seen. Warnings have a list of their
- * own, because any client can cause them and would otherwise push the faults out.
- *
- * Everybody who reaches the page reads these. So of a log line only the message is kept, and
- * a message that names a znode has to give it as the fact `path`, which is cut out here.
+ * The recent faults, elections and warnings seen by this server. Warnings have a separate list,
+ * because any client can trigger them and could otherwise evict the faults.
+ * Anyone with access to the web UI can read these. Therefore only the message of a log line is
+ * kept, and a message that names a znode must also pass it as the `path` field so it can be
+ * redacted.
  */
 import type { BoardView, EnsembleView } from '../../../core/boards/board-report.ts';
 import type { Log } from '../../../core/log-sink.ts';
@@ -13,17 +13,17 @@ import { PAGE_LIMITS } from '../limits.ts';
 
 const TEXT_CHARS_MAX = 400;
 const OFFLINE = 'went offline';
-/** A new leader counts a board as offline until it has joined, which takes less than this. */
+/** A new leader reports a board as offline until it joins, which takes less than this. */
 const JOINING_MS = 3000;
 
 export class EventMemory {
-  /** Counts up with each event. */
+  /** Incremented on each event. */
   serial = 0;
   private readonly wallMs: () => number;
   private readonly ofBoards: PeerEvent[] = [];
   private readonly warnings: PeerEvent[] = [];
   private leaderSid: number | null = null;
-  /** What was last wrong with each board that has been heard of; empty for nothing. */
+  /** The last problem of each board seen so far; empty if healthy. */
   private readonly troubles = new Map<number, string>();
 
   constructor(wallMs: () => number = Date.now) {
@@ -34,7 +34,7 @@ export class EventMemory {
     return [...this.warnings, ...this.ofBoards].reverse().sort((a, b) => b.timeMs - a.timeMs);
   }
 
-  /** A log that writes to `log`, and whose warnings and errors are remembered here. */
+  /** Wraps `log` so that its warnings and errors are also recorded here. */
   hearing(log: Log): Log {
     const heard = (level: 'warn' | 'error'): Log['warn'] => {
       return (message, facts) => {
@@ -55,7 +55,7 @@ export class EventMemory {
     };
   }
 
-  /** Notes this start, and the fault that ended an earlier run. */
+  /** Records this start, and the fault that halted the previous incarnation, if any. */
   started(faults: FaultMemory | undefined): void {
     const fault = faults?.read() ?? null;
     if (faults !== undefined && fault !== null) {
@@ -65,11 +65,11 @@ export class EventMemory {
     this.note('recovery', 'This server started');
   }
 
-  /** Takes each new picture of the ensemble, and notes what differs from the last. */
+  /** Compares a new ensemble view with the previous one and records the differences. */
   boards({ boards, leaderSid }: EnsembleView): void {
     for (const board of boards) this.board(board);
     if (leaderSid === this.leaderSid) return;
-    const lost = `Server ${this.leaderSid} no longer leads; an election began`;
+    const lost = `Server ${this.leaderSid} is no longer the leader; election started`;
     this.note('election', leaderSid === null ? lost : `Server ${leaderSid} was elected leader`);
     this.leaderSid = leaderSid;
   }
@@ -78,16 +78,16 @@ export class EventMemory {
     const { sid, role, health, reason } = board;
     const before = this.troubles.get(sid);
     const trouble = troubleOf(board, before);
-    // A board that was never heard of has not failed: it starts a little later than this one.
+    // A board that was never seen has not failed: it is probably still starting.
     if (trouble === null || (before === undefined && role === 'offline' && health === null)) return;
     this.troubles.set(sid, trouble);
     if (trouble === (before ?? '')) return;
     if (before === OFFLINE && this.takeBackOffline(sid) && trouble === '') return;
-    if (trouble === '') this.note('recovery', `Server ${sid} is well again`);
+    if (trouble === '') this.note('recovery', `Server ${sid} recovered`);
     else this.note('fault', `Server ${sid} ${trouble}${reason === '' ? '' : `: ${reason}`}`);
   }
 
-  /** Removes the note that a board went offline, if it was only late for a new leader. */
+  /** Retracts an offline event if the board was only slow to join a new leader. */
   private takeBackOffline(sid: number): boolean {
     const { ofBoards } = this;
     const index = ofBoards.findLastIndex(({ text }) => text === `Server ${sid} ${OFFLINE}`);
@@ -118,12 +118,12 @@ export class EventMemory {
   }
 }
 
-/** Empty for a sound board; null where nothing is known, as during an election. */
+/** Empty for a healthy board; null if the state is unknown, as during an election. */
 function troubleOf({ role, health }: BoardView, before = OFFLINE): string | null {
   if (health === 'failed') return 'stopped';
-  if (health === 'degraded') return 'began to fail';
+  if (health === 'degraded') return 'is degraded';
   if (role === 'offline') return OFFLINE;
-  // A server of Apache ZooKeeper tells no health, so it counts as well when it is there.
+  // Apache ZooKeeper servers do not report health, so they count as healthy once connected.
   const hasCome = before === OFFLINE && (role === 'following' || role === 'observing');
   return health !== null || hasCome ? '' : null;
 }

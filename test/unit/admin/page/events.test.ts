@@ -8,7 +8,7 @@ import { SetFaults } from '../../../helpers/boards/set-board.ts';
 
 const OFFLINE = { role: 'offline', health: null } as const;
 
-test('faults and elections are told once each, and joining late is no fault', () => {
+test('faults and elections are recorded once, and joining late is not a fault', () => {
   let nowMs = 0;
   const events = new EventMemory(() => nowMs);
   const see = (afterMs: number, leaderSid: number | null, third: Partial<BoardView> = {}): void => {
@@ -28,16 +28,16 @@ test('faults and elections are told once each, and joining late is no fault', ()
     events.newestFirst().map(({ text }) => text),
     [
       'Server 1 was elected leader',
-      'Server 2 no longer leads; an election began',
-      'Server 3 is well again',
+      'Server 2 is no longer the leader; election started',
+      'Server 3 recovered',
       'Server 3 went offline',
-      'Server 3 began to fail: 84 °C',
+      'Server 3 is degraded: 84 °C',
       'Server 2 was elected leader',
     ],
   );
 });
 
-test('a flood of warnings is bounded, and leaves the fault of the last run', () => {
+test('a flood of warnings is bounded and does not evict the previous halt', () => {
   const events = new EventMemory(() => 100_000);
   const faults = new SetFaults(() => 70);
   faults.write({ cause: 'heat', reason: 'hot', atSeconds: 10, times: 1, returnedAtSeconds: null });

@@ -4,12 +4,12 @@ import { BROWSER_FILES } from '../../../../node/admin/page/browser-files.js';
 import { CALLS } from '../../../../node/admin/page/calls/call-table.ts';
 import { filesIn, readFile } from '../../../tidy/source-files.ts';
 
-test('the whole page takes at most 60 KB, compressed', () => {
+test('the whole web UI is at most 60 KB compressed', () => {
   const bytes = BROWSER_FILES.reduce((sum, { gzip }) => sum + Buffer.byteLength(gzip, 'base64'), 0);
   assert.ok(bytes > 10_000 && bytes <= 60_000, `${bytes} bytes`);
 });
 
-test('no file of the page makes HTML of a text', () => {
+test('no web UI file turns a string into HTML', () => {
   const files = filesIn('node/admin/page/browser', '.ts', '.tsx');
   const unsafe = files.filter(({ text }) =>
     /(inner|outer|adjacent)HTML|document\.write/i.test(text),
@@ -21,7 +21,7 @@ test('no file of the page makes HTML of a text', () => {
   );
 });
 
-test('the manual lists exactly the calls of the page', () => {
+test('the manual lists exactly the routes of the web UI API', () => {
   const calls = Object.entries(CALLS).flatMap(([name, methods]) =>
     Object.keys(methods).map((method) => `${method} ${name}`),
   );

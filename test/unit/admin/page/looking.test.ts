@@ -43,7 +43,7 @@ function word(random: Prng, letters: string, lengthMax: number): string {
   ).join('');
 }
 
-test('the pages of children are all names in order, each once', () => {
+test('paging through children returns each name once, in order', () => {
   const { tree, write } = recorded();
   const random = new Prng(1);
   const paths = [...new Set(Array.from({ length: 900 }, () => `/p/${word(random, 'abAü台', 6)}`))];
@@ -55,7 +55,7 @@ test('the pages of children are all names in order, each once', () => {
   assert.deepEqual(listed, paths.sort());
 });
 
-test('a search finds what includes() finds in names and data, in any case', () => {
+test('a search matches like a case-insensitive includes() on names and data', () => {
   const { tree, write } = recorded();
   const random = new Prng(2);
   const letters = 'aaaabbABüÜ台';
@@ -77,7 +77,7 @@ test('a search finds what includes() finds in names and data, in any case', () =
   }
 });
 
-test('a search finds only what listing and reading would, from where it starts', () => {
+test('a search finds only what the caller could list and read from its root', () => {
   const { tree, write } = recorded();
   write(create('/shut', 0, ONLY_ANA), setData('/shut', 'key'), create('/key', 0, ONLY_ANA));
   write(create('/shut/open'), create('/shut/open/key'));
@@ -88,7 +88,7 @@ test('a search finds only what listing and reading would, from where it starts',
   assert.deepEqual(pathsOf(search(tree, STRANGER, '/shut/open', 'key', 9)), ['/shut/open/key']);
 });
 
-test('a search under way heeds a new ACL, and ends when its caller goes', async () => {
+test('a running search respects a new ACL, and aborts if its caller disconnects', async () => {
   const { tree, write } = recorded();
   write(create('/p'), ...Array.from({ length: 5000 }, (_, i) => create(`/p/${i}`)));
   const scan = search(tree, STRANGER, '/', 'key', 9);
@@ -103,7 +103,7 @@ test('a search under way heeds a new ACL, and ends when its caller goes', async 
   assert.equal(slices.length, 0);
 });
 
-test('history shows a change exactly if its path was readable ever since just before it', () => {
+test('history shows a change iff its path has been readable since just before it', () => {
   const paths = ['/a', '/a/b', '/a/b/c', '/a/d', '/ab'];
   const { tree, memory, write } = recorded(new ChangeMemory(30));
   const random = new Prng(3);
@@ -111,7 +111,7 @@ test('history shows a change exactly if its path was readable ever since just be
     top === '/' || `${path}/`.startsWith(`${top}/`);
   const shutNow = (): string[] =>
     paths.filter((path) => tree.get(path)?.acl[0]?.id.scheme === 'digest');
-  /** Each change, with the znodes that have been shut at some time since. */
+  /** Each change, with the znodes that were restricted at any time since. */
   const model: { path: string; serial: number; shut: Set<string> }[] = [];
   let shown = 0;
   while (model.length < 1000) {
@@ -144,7 +144,7 @@ test('history shows a change exactly if its path was readable ever since just be
   assert.ok(shown > 1000);
 });
 
-test('old data come back whole from a memory that stays within its bytes', () => {
+test('old data is returned intact while the history stays within its byte limit', () => {
   const { replica, memory, write } = recorded(new ChangeMemory(100, 500));
   const random = new Prng(4);
   const texts = ['first'];

@@ -1,4 +1,4 @@
-/** A verdict on the ensemble, then a card for each board, those in trouble first. */
+/** The ensemble's health summary, then a card for each board, least healthy first. */
 import type { VNode } from 'preact';
 import type { BoardRole, BoardView } from '../../../../core/boards/board-report.ts';
 import { durationText } from '../../../../core/boards/board-words.ts';
@@ -12,10 +12,10 @@ import { stateOf, TONES, verdictOf } from './verdict.ts';
 const ROLES: Readonly<Record<BoardRole, string>> = {
   leading: 'Leader',
   following: 'Follower',
-  observing: 'Observer, does not vote',
-  looking: 'Looks for a leader',
-  waiting: 'Waits until its board is well',
-  offline: 'Takes no part',
+  observing: 'Observer (non-voting)',
+  looking: 'Looking for a leader',
+  waiting: 'Waiting to rejoin',
+  offline: 'Not participating',
 };
 
 export function BoardsView(): VNode {
@@ -23,8 +23,8 @@ export function BoardsView(): VNode {
   if (view === null) return <p class="empty late">Loading…</p>;
   const lost = {
     tone: 'unknown',
-    title: `No news from server ${view.askedSid}`,
-    text: 'Below is what it said last. The page of another board may know more.',
+    title: `Lost connection to server ${view.askedSid}`,
+    text: 'Showing the last known state. Try the web UI of another server.',
   };
   const { tone, title, text } = outage.value === null ? verdictOf(view) : lost;
   const rank = (board: BoardView): number => TONES.indexOf(stateOf(board, view).tone);
@@ -43,7 +43,7 @@ export function BoardsView(): VNode {
       </div>
       {view.risks.length > 0 && (
         <section class="card">
-          <h2>What must not fail</h2>
+          <h2>Single points of failure</h2>
           {view.risks.map((risk) => (
             <p key={risk}>{sentence(risk)}</p>
           ))}
@@ -57,29 +57,29 @@ function BoardCard({ board, view }: { board: BoardView; view: Boards }): VNode {
   const { sid, host, role, reason, sinceMs, celsius, card, facts, behind } = board;
   const { tone, title } = stateOf(board, view);
   const { rejoinsAtMs } = board;
-  // Another server that has failed is known only by its dying gasp.
+  // For another server, a dying gasp is the only source of the failed state.
   const isPast = board.health === 'failed' && sid !== view.askedSid && reason !== '';
   const why =
-    (isPast ? `when it stopped: ${reason}` : reason) ||
-    (tone === 'bad' ? 'Nothing is heard of it: check its power and its cable' : '');
+    (isPast ? `halt reason: ${reason}` : reason) ||
+    (tone === 'bad' ? 'No contact. Check its power supply and network cable' : '');
   const { supply, ...hardware } = facts;
   return (
     <article class={`card board ${tone}`} aria-label={`Server ${sid}`}>
       <div class="bar">
         <h2>Server {sid}</h2>
-        {sid === view.leaderSid && view.boards.length > 1 && <span class="pill info">Leads</span>}
+        {sid === view.leaderSid && view.boards.length > 1 && <span class="pill info">Leader</span>}
         <span class="pill">{title}</span>
       </div>
       <p class="quiet host">
         {printable(host)}
-        {sid === view.askedSid && ' · serves this page'}
+        {sid === view.askedSid && ' · this server'}
       </p>
       {why !== '' && (
         <p class="reason">
           {sentence(why)}{' '}
           {sinceMs !== null && (
             <span>
-              Began <Ago timeMs={sinceMs} />.
+              Started <Ago timeMs={sinceMs} />.
             </span>
           )}
           {typeof rejoinsAtMs === 'number' &&
@@ -89,9 +89,9 @@ function BoardCard({ board, view }: { board: BoardView; view: Boards }): VNode {
       <dl>
         <Fact name="Role" text={role && ROLES[role]} />
         <Fact name="Temperature" text={celsius === null ? null : `${Math.round(celsius)} °C`} />
-        <Fact name="Supply" text={supply} />
-        <Fact name="Card" text={card && cardText(card)} />
-        <Fact name="Its tree" text={behind === null ? null : lagText(behind)} />
+        <Fact name="Power supply" text={supply} />
+        <Fact name="SD card" text={card && cardText(card)} />
+        <Fact name="Replication" text={behind === null ? null : lagText(behind)} />
       </dl>
       {Object.keys(hardware).length > 0 && (
         <p class="quiet">{printable(Object.values(hardware).join(' · '))}</p>
@@ -104,7 +104,7 @@ function Fact({ name, text }: { name: string; text: string | null | undefined })
   return (
     <>
       <dt>{name}</dt>
-      <dd class={text ? '' : 'quiet'}>{printable(text || 'not known')}</dd>
+      <dd class={text ? '' : 'quiet'}>{printable(text || 'unknown')}</dd>
     </>
   );
 }

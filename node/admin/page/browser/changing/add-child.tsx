@@ -11,7 +11,7 @@ export function AddChild({ parent }: { readonly parent: string }): VNode {
   const [text, setText] = useState('');
   const submit = async (): Promise<void> => {
     if (name.includes('/'))
-      throw new Error('A name cannot contain a slash: add one level at a time');
+      throw new Error('A name cannot contain a slash. Create one level at a time');
     const path = childPath(parent, name);
     await put('znode', { path }, { text });
     finish(`Created ${path}`);
@@ -20,7 +20,7 @@ export function AddChild({ parent }: { readonly parent: string }): VNode {
     <Form action="Create" onSubmit={submit}>
       <Field label="Name" value={name} onInput={setName} />
       <TextField label="Data" value={text} onInput={setText} />
-      <p class="quiet">The new znode is persistent and gets the ACL of its parent.</p>
+      <p class="quiet">The new znode is persistent and inherits the ACL of its parent.</p>
     </Form>
   );
 }

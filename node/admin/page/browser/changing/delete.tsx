@@ -1,4 +1,4 @@
-/** The dialog that deletes a znode with all below it, after it has said how many that are. */
+/** The dialog that deletes a subtree. It shows the number of znodes first. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -17,7 +17,7 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
   const [typed, setTyped] = useState('');
   const submit = async (zxid: string): Promise<void> => {
     await remove('subtree', { path, zxid }).catch((error) => {
-      // The dialog counts again, and asks again.
+      // Recount and ask for confirmation again.
       setTyped('');
       refresh();
       throw error;
@@ -37,23 +37,23 @@ export function DeleteSubtree({ path }: { readonly path: string }): VNode {
           <p>
             {count === 1
               ? 'This znode has no children.'
-              : `This deletes the znode and the ${counted(count - 1, 'znode')} below it.`}
+              : `This deletes the znode and its ${counted(count - 1, 'descendant')}.`}
           </p>
           {endsLogin && (
             <p class="note warn">
-              No ACL elsewhere names you. After this delete you cannot log in, or undo it.
+              No other ACL names your user. After this delete, you cannot log in or undo it.
             </p>
           )}
           {!isUndoable && (
             <p class="note warn">
-              Undo cannot bring all of it back: it is more than the server remembers, or you may not
-              create all of it. Use Export first to keep a copy.
+              This cannot be fully undone: the subtree is too large for the history, or you lack
+              permission to recreate all of it. Export it first to keep a copy.
             </p>
           )}
           {ephemerals.length > 0 && (
             <p class="note warn">
-              Running clients own {counted(ephemerals.length, 'ephemeral znode')} here. They may
-              lose a lock or a registration, and that cannot be undone.
+              Active clients own {counted(ephemerals.length, 'ephemeral znode')} here. They may lose
+              a lock or a registration. This cannot be undone.
             </p>
           )}
           <PathList paths={ephemerals} />

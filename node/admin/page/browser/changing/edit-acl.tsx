@@ -1,4 +1,4 @@
-/** The dialog that changes an ACL. The peer makes the hash of a new user's password. */
+/** The ACL editor dialog. The server hashes the password of a new user. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
@@ -27,14 +27,14 @@ function Editor({ read }: { readonly read: ZnodeAnswer }): VNode {
     return (
       <Form key="review" action="Save" onSubmit={save} onBack={() => setReviewing(false)}>
         <Difference before={{ acl: read.acl }} after={{ acl }} />
-        <p class="quiet">An ACL holds for this znode only. Each child has its own.</p>
+        <p class="quiet">The ACL applies only to this znode, not to its children.</p>
       </Form>
     );
   }
   const additions: Readonly<Record<string, AclEntry>> = {
     'Add me': { scheme: 'auth', id: me.value.user ?? '', perms: Perms.all },
     'Add a user': { scheme: 'digest', id: '', password: '', perms: Perms.read },
-    'Add an address': { scheme: 'ip', id: '', perms: Perms.read },
+    'Add an IP address': { scheme: 'ip', id: '', perms: Perms.read },
     'Add anyone': { scheme: 'world', id: 'anyone', perms: Perms.read },
   };
   return (
@@ -66,7 +66,7 @@ function Editor({ read }: { readonly read: ZnodeAnswer }): VNode {
 
 interface EntryProps {
   readonly entry: AclEntry;
-  /** Null removes it. */
+  /** Null removes the entry. */
   readonly onChange: (entry: AclEntry | null) => void;
 }
 
@@ -75,10 +75,10 @@ function Entry({ entry, onChange }: EntryProps): VNode {
   const set = (part: Partial<AclEntry>): void => onChange({ ...entry, ...part });
   return (
     <fieldset>
-      <legend>{whoText(entry)} may</legend>
+      <legend>{whoText(entry)}</legend>
       {scheme === 'ip' && (
         <Field
-          label="Address, or a range like 192.168.1.0/24"
+          label="IP address or range, such as 192.168.1.0/24"
           value={id}
           onInput={(id) => set({ id })}
         />

@@ -1,6 +1,6 @@
 /**
- * The dialog that changes data: type, review the difference, save against the version that was
- * read. Where somebody else was quicker, it shows their change and keeps what was typed.
+ * The data editor dialog: edit, review the diff, then save conditionally on the version that was
+ * read. On a conflict it shows the other change and keeps the user's input.
  */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -72,7 +72,7 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer
             </button>
           </div>
         )}
-        <FileField label="Or take the data from a file" onChoose={setFile} />
+        <FileField label="Or upload a file" onChoose={setFile} />
       </Form>
     );
   }
@@ -89,17 +89,17 @@ function Editor({ read, stored, bytes }: Unpacked & { readonly read: ZnodeAnswer
       {isConflict && (
         <>
           <p class="note warn" role="alert">
-            Not saved: somebody else has changed this znode since you opened it.
+            Not saved: someone else has changed this znode since you opened it.
           </p>
           <h3>Their change</h3>
           <Difference before={dataOf(read)} after={dataOf(latest)} />
         </>
       )}
-      <h3>What saving will change</h3>
+      <h3>Your change</h3>
       <Difference before={dataOf(latest)} after={draft} />
       {breaksJson && (
         <p class="note warn">
-          The data were JSON, and the new data are not: {jsonMistake(text) ?? 'no object or array'}.
+          The new data is no longer valid JSON: {jsonMistake(text) ?? 'not an object or array'}.
         </p>
       )}
     </Form>
@@ -116,12 +116,12 @@ interface Notation {
   readonly parse: (text: string) => Bytes;
 }
 
-/** A text area turns every line end into LF, so text with mixed line ends is edited as bytes. */
+/** A textarea normalizes line endings to LF, so text with mixed endings is edited as hex. */
 function notationOf(bytes: Bytes): Notation {
   const text = textOf(bytes);
   const lineEnds = new Set(text?.match(/\r\n|\r|\n/g));
   if (text === null || lineEnds.size > 1) {
-    return { label: 'Bytes, in hexadecimal', text: hexOf(bytes), parse: parseHex };
+    return { label: 'Data (hex)', text: hexOf(bytes), parse: parseHex };
   }
   const [lineEnd = '\n'] = lineEnds;
   const parse = (typed: string): Bytes => utf8Of(typed.replaceAll('\n', lineEnd));

@@ -1,4 +1,4 @@
-/** The dialogs that take a subtree to a file and back. Each says first what it will cover. */
+/** The subtree export and import dialogs. Both show a preview first. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -25,8 +25,8 @@ export function ExportSubtree({ path }: { readonly path: string }): VNode {
     <Shown answer={answer}>
       {({ znodes, skipped }) => (
         <Form action="Download" onSubmit={() => save(znodes)}>
-          <p>The file holds {counted(znodes.length, 'znode')}, as JSON.</p>
-          {skipped.length > 0 && <p>Left out as short-lived, locked or the server’s own:</p>}
+          <p>The JSON file will contain {counted(znodes.length, 'znode')}.</p>
+          {skipped.length > 0 && <p>Skipped (ephemeral, TTL, unreadable or internal):</p>}
           <PathList paths={skipped} />
         </Form>
       )}
@@ -45,8 +45,8 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
     };
     return (
       <Form key="choose" action="Review" isDisabled={file === undefined} onSubmit={review}>
-        <p>The top znode of the file becomes {printable(path)}. Nothing is deleted.</p>
-        <FileField label="A file made by Export" onChoose={setFile} />
+        <p>The root znode in the file is imported as {printable(path)}. Nothing is deleted.</p>
+        <FileField label="Export file (JSON)" onChoose={setFile} />
       </Form>
     );
   }
@@ -66,7 +66,7 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
     >
       <h3>{created.length} new</h3>
       <PathList paths={created} />
-      <h3>{changed.length} with other data</h3>
+      <h3>{changed.length} changed</h3>
       <PathList paths={changed} />
       <h3>{equal} unchanged</h3>
     </Form>
@@ -74,23 +74,23 @@ export function ImportSubtree({ path }: { readonly path: string }): VNode {
 }
 
 async function jsonOf(file: File): Promise<unknown> {
-  // An indented file is larger than what is sent; the peer has the exact limit.
+  // Allow for indentation, which is not sent. The server enforces the exact limit.
   if (file.size > 4 * PAGE_LIMITS.subtreeBytesMax) {
     throw new Error(`A file of ${sizeText(file.size)} is too large: import it in parts`);
   }
   const bytes = await file.arrayBuffer();
   let text = '';
   try {
-    // A lenient decoder would replace the letters of another encoding, and those would be stored.
+    // A lenient decoder would store replacement characters for text in another encoding.
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
     return JSON.parse(text);
   } catch (error) {
     if (error instanceof TypeError) {
-      throw new Error(`The file ${file.name} has another encoding: save it as UTF-8`);
+      throw new Error(`The file ${file.name} is not UTF-8: convert it first`);
     }
     if (!/^\s*[{/#]/.test(text)) {
-      throw new Error(`The file ${file.name} is not JSON: choose one that Export has made`);
+      throw new Error(`The file ${file.name} is not JSON: choose a file created by Export`);
     }
-    throw new Error(`The file ${file.name} is not JSON at ${jsonMistake(text)}`);
+    throw new Error(`The file ${file.name} has invalid JSON at ${jsonMistake(text)}`);
   }
 }

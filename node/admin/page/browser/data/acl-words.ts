@@ -1,4 +1,4 @@
-/** An access control list in words. */
+/** Formats ACLs for display. */
 
 import { printable } from '../../../../core/printable.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
@@ -6,30 +6,30 @@ import type { AclEntry } from '../../answers.ts';
 
 export const PERMISSIONS: readonly (readonly [bit: number, words: string])[] = [
   [Perms.read, 'read'],
-  [Perms.write, 'change the data'],
-  [Perms.create, 'add children'],
+  [Perms.write, 'write'],
+  [Perms.create, 'create children'],
   [Perms.delete, 'delete children'],
   [Perms.admin, 'change the ACL'],
 ];
 
 export function permsText(perms: number): string {
-  if ((perms & Perms.all) === Perms.all) return 'do everything';
+  if ((perms & Perms.all) === Perms.all) return 'all permissions';
   const granted = PERMISSIONS.filter(([bit]) => (perms & bit) !== 0);
-  return granted.map(([, words]) => words).join(', ') || 'do nothing';
+  return granted.map(([, words]) => words).join(', ') || 'no permissions';
 }
 
 export function whoText({ scheme, id }: AclEntry): string {
   if (scheme === 'world') return 'Anyone';
   if (scheme === 'digest' || scheme === 'auth') return printable(`User ${id.split(':', 1)[0]}`);
-  return printable(scheme === 'ip' ? `Address ${id}` : `${scheme}:${id}`);
+  return printable(scheme === 'ip' ? `IP address ${id}` : `${scheme}:${id}`);
 }
 
-/** A line for each entry. The beginning of a hash shows where only a password differs. */
+/** One line per entry. The hash prefix distinguishes entries that differ only in password. */
 export function aclText(acl: readonly AclEntry[]): string {
   const lineOf = (entry: AclEntry): string => {
     const hash = entry.scheme === 'digest' ? (entry.id.split(':')[1] ?? '') : '';
     const proof = hash.length > 1 ? ` (${hash.slice(0, 4)}…)` : '';
-    return `${whoText(entry)}${proof} may ${permsText(entry.perms)}\n`;
+    return `${whoText(entry)}${proof}: ${permsText(entry.perms)}\n`;
   };
   return acl.map(lineOf).join('');
 }

@@ -1,9 +1,9 @@
-/** The data of a znode between the JSON of a call, bytes, gzip and a file. */
+/** Converts znode data between API JSON, bytes, gzip and files. */
 import type { Content } from '../../answers.ts';
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
-/** A megabyte of gzip can unpack to a gigabyte. */
+/** One megabyte of gzip can decompress to a gigabyte. */
 const UNPACKED_BYTES_MAX = 4 * 1024 * 1024;
 
 export function bytesOf({ text = '', base64 }: Content): Bytes {
@@ -23,7 +23,7 @@ export function isGzip(bytes: Bytes): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }
 
-/** Null where the bytes are damaged or unpack to too much. */
+/** Null if the data is corrupt or exceeds the size limit when decompressed. */
 export async function gunzip(bytes: Bytes): Promise<Bytes | null> {
   let size = 0;
   const limit = new TransformStream<Bytes, Bytes>({
@@ -33,7 +33,7 @@ export async function gunzip(bytes: Bytes): Promise<Bytes | null> {
       else output.enqueue(part);
     },
   });
-  // In small parts, because each part is unpacked whole before the limit sees it.
+  // Feed small chunks, because each is fully decompressed before the limit is checked.
   let at = 0;
   const parts = new ReadableStream<BufferSource>({
     pull(output) {
@@ -57,7 +57,7 @@ export async function allOf(source: ReadableStream | Blob): Promise<Bytes> {
   return new Uint8Array(await new Response(source).arrayBuffer());
 }
 
-/** Under a type that no browser would show or run. */
+/** Uses a MIME type that browsers neither render nor execute. */
 export function download(name: string, content: BlobPart): void {
   const href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
   Object.assign(document.createElement('a'), { href, download: name }).click();

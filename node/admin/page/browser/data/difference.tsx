@@ -1,4 +1,4 @@
-/** What differs between two data, or two ACLs, line by line. */
+/** A line diff of two data values or two ACLs. */
 import { diffLines } from 'diff';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -25,12 +25,12 @@ export function Difference({ before, after }: { before: Values; after: Values })
   const parts = useMemo(() => from && to && partsOf(...comparable(from, to)), [from, to]);
   if (parts === undefined) return null;
   if (!parts.some(({ added, removed }) => added || removed)) {
-    return <p class="quiet">{to?.length === 0 ? 'No data.' : 'There is no difference.'}</p>;
+    return <p class="quiet">{to?.length === 0 ? 'No data.' : 'No changes.'}</p>;
   }
   return <pre class="difference">{parts.map(linesOf)}</pre>;
 }
 
-/** Texts with too many differences are shown as replaced whole. */
+/** If there are too many edits, shows the whole text as replaced. */
 function partsOf(before: string, after: string): readonly Part[] {
   const whole = [
     { value: before, removed: true },

@@ -1,4 +1,4 @@
-/** The forms in which data are shown and typed: indented JSON, and bytes in hexadecimal. */
+/** Display and input formats for znode data: indented JSON and hex. */
 import { textOf } from '../../content.ts';
 import type { Bytes } from './bytes.ts';
 
@@ -7,8 +7,8 @@ const DEPTH_MAX = 20;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
 
 /**
- * Null unless `text` is a JSON object or array. Only white space changes: printing what was parsed
- * would round long numbers and drop repeated keys.
+ * Null unless `text` is a JSON object or array. Changes only whitespace: parsing and reserializing
+ * would round large numbers and drop duplicate keys.
  */
 export function indentedJson(text: string): string | null {
   if (!/^\s*[{[]/.test(text)) return null;
@@ -30,7 +30,7 @@ export function indentedJson(text: string): string | null {
   });
 }
 
-/** Offset, bytes and their characters, narrow enough for a phone. */
+/** Offset, hex and ASCII columns, narrow enough for a phone. */
 export function hexDump(bytes: Bytes): string {
   const charOf = (byte: number): string =>
     byte < 32 || byte > 126 ? '·' : String.fromCharCode(byte);
@@ -47,12 +47,12 @@ export function hexOf(bytes: Bytes): string {
 export function parseHex(text: string): Bytes {
   const digits = text.replace(/\s/g, '');
   if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) {
-    throw new Error('Write each byte as two hexadecimal digits, like 00 7f ff');
+    throw new Error('Enter each byte as two hex digits, such as 00 7f ff');
   }
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
-/** Both in the most readable form that still shows their difference. */
+/** Formats both values in the most readable way that still shows their difference. */
 export function comparable(before: Bytes, after: Bytes): readonly [string, string] {
   const [oldText, newText] = [textOf(before), textOf(after)];
   if (oldText === null || newText === null) return [hexOf(before), hexOf(after)];

@@ -1,15 +1,15 @@
-/** Data as people want to read them: unpacked, where a client has stored them with gzip. */
+/** Decompresses gzipped znode data for display. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Content } from '../../answers.ts';
 import { type Bytes, bytesOf, gunzip, isGzip } from './bytes.ts';
 
 export interface Unpacked {
   readonly stored: Bytes;
-  /** The same array as `stored`, unless that was unpacked. */
+  /** The same array as `stored`, unless that was gzipped. */
   readonly bytes: Bytes;
 }
 
-/** Null while the data are being unpacked. */
+/** Null while decompression is in progress. */
 export function useUnpacked(content: Content): Unpacked | null {
   const stored = useMemo(() => bytesOf(content), [content.text, content.base64]);
   const [done, setDone] = useState<Unpacked | null>(null);

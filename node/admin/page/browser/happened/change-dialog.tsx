@@ -1,4 +1,4 @@
-/** One change with what stood there before, and the button that undoes it. */
+/** The dialog that shows one change as a diff, with an undo button. */
 import type { VNode } from 'preact';
 import type { ChangeDetail } from '../../answers.ts';
 import { me, put, refresh } from '../api.ts';
@@ -18,17 +18,20 @@ export function ChangeDialog({ id, path }: { readonly id: string; readonly path:
 function Detail({ change }: { readonly change: ChangeDetail }): VNode {
   const { id, path, timeMs, session, before, after, now, version, isSuperseded } = change;
   const { user, isWritable } = me.value;
-  const obstacle = isWritable ? change.obstacle : 'This page is set up for reading only';
+  const obstacle = isWritable ? change.obstacle : 'The web UI is read-only';
   const undo = async (): Promise<void> => {
     if (user === null) return askForLogin();
-    // Once the peer has begun to forget, each write lowers the count, and no undo would get through.
+    // Once the history evicts entries, each write lowers the count, so checking it would always
+    // fail.
     await put('undo', { id, path, version, below: change.isPartial ? 0 : change.below }).catch(
       (error) => {
         refresh();
         throw error;
       },
     );
-    finish(`Undid the change of ${path}${change.isPartial ? ', as far as it was remembered' : ''}`);
+    finish(
+      `Undid the change to ${path}${change.isPartial ? ' as far as the history allowed' : ''}`,
+    );
   };
   const action = isSuperseded ? 'Undo anyway' : 'Undo';
   return (
@@ -48,13 +51,13 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
       </p>
       {obstacle === null && change.isPartial && (
         <p class="note warn">
-          The server has forgotten what came just before. If more was deleted below this znode, it
-          does not come back.
+          Earlier changes are no longer in the history. Some deleted descendants of this znode may
+          not be restored.
         </p>
       )}
       {obstacle === null && isSuperseded && (
         <>
-          <p class="note warn">The znode has changed again since. An undo now would do this:</p>
+          <p class="note warn">The znode has changed again. Undo would apply this change:</p>
           <Difference before={now ?? {}} after={before ?? {}} />
         </>
       )}
@@ -64,11 +67,11 @@ function Detail({ change }: { readonly change: ChangeDetail }): VNode {
 
 function undoText({ kind, below, isPartial }: ChangeDetail): string {
   const count = `${isPartial ? 'up to ' : ''}${counted(below, 'znode')}`;
-  const others = below === 0 ? '' : `, with ${count} deleted below it`;
+  const others = below === 0 ? '' : ` and ${count} deleted below it`;
   return {
     created: 'Undo deletes the znode',
-    data: 'Undo writes the old data back',
-    acl: 'Undo writes the old ACL back',
-    deleted: `Undo creates the znode again${others}`,
+    data: 'Undo restores the previous data',
+    acl: 'Undo restores the previous ACL',
+    deleted: `Undo recreates the znode${others}`,
   }[kind];
 }

@@ -1,4 +1,4 @@
-/** What happened: the last changes of the tree, and the last faults, elections and warnings. */
+/** The history view: recent changes to the tree, and recent faults, elections and warnings. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { ChangeKind, Changes, PeerEvent } from '../../answers.ts';
@@ -17,7 +17,7 @@ type Label = readonly [word: string, tone: string];
 const CHANGES: Readonly<Record<ChangeKind, Label>> = {
   created: ['Created', 'good'],
   data: ['Changed', 'info'],
-  acl: ['New ACL', 'warn'],
+  acl: ['ACL changed', 'warn'],
   deleted: ['Deleted', 'bad'],
 };
 
@@ -37,7 +37,7 @@ export function HappenedView({ path }: { readonly path: string }): VNode {
     <>
       <div class="bar">
         <h1>
-          What happened{path !== '/' && ' to '}
+          History{path !== '/' && ' of '}
           {path !== '/' && <a href={linkTo('tree', path)}>{printable(path)}</a>}
         </h1>
         <Freshness hasNews={newest !== null && isMissing} />
@@ -68,21 +68,21 @@ function ChangesCard({ answer }: { readonly answer: Answer<Changes> }): VNode {
     );
   });
   return (
-    <section class="card" aria-label="Changes in the tree">
-      <h2>Changes in the tree</h2>
+    <section class="card" aria-label="Recent changes">
+      <h2>Recent changes</h2>
       <Shown answer={answer}>
         {() =>
           rows.length === 0 ? (
-            <p class="empty">This server remembers no change here that you may see.</p>
+            <p class="empty">No recent changes that you have permission to see.</p>
           ) : (
             <>
-              <p class="quiet">Open one to see or undo it.</p>
+              <p class="quiet">Select a change to view or undo it.</p>
               <RowList>{rows}</RowList>
             </>
           )
         }
       </Shown>
-      {hasMore && <p class="quiet">For older ones, open a znode and choose Last changes.</p>}
+      {hasMore && <p class="quiet">For older changes, open a znode and select History.</p>}
     </section>
   );
 }
@@ -92,7 +92,7 @@ function EventsCard(): VNode {
   return (
     <section class="card" aria-label="Faults, elections and warnings">
       <h2>Faults, elections and warnings</h2>
-      <p class="quiet">As this server has seen them since it started.</p>
+      <p class="quiet">Recorded by this server since it started.</p>
       <Shown answer={answer}>
         {({ events }) => (
           <ul class="rows">

@@ -1,4 +1,4 @@
-/** Reading from the peer within a component, and what is shown until the answer is there. */
+/** A hook that fetches from the server, and components for its loading and error states. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { authorization, type CallError, get, type Query, revision } from '../api.ts';
@@ -10,12 +10,12 @@ export interface Answer<T> {
 }
 
 const RETRY_MS = 2000;
-/** No answer, a proxy without its peer, or a peer that is busy or without a quorum. */
+/** Transient failures: no response, a proxy error, or a server that is busy or has no quorum. */
 const PASSING = [0, 502, 503, 504];
 
 /**
- * Asks again after a login, after `refresh`, when `cause` changes, and after a failure that may
- * pass. The last answer stays on the screen meanwhile.
+ * Refetches after a login, after `refresh`, when `cause` changes, and after a transient failure.
+ * The previous response stays on screen in the meantime.
  */
 export function useAnswer<T>(call: string, query: Query = {}, cause?: unknown): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T>>({});

@@ -1,6 +1,6 @@
 /**
- * Dialogs, one above the other, and the form within one. The browser's own `dialog` keeps the
- * keyboard inside, closes on Escape and gives the focus back.
+ * Stacked modal dialogs and their forms. The native `dialog` element traps focus, closes on Escape
+ * and restores focus.
  */
 import { signal } from '@preact/signals';
 import type { ComponentChildren, VNode } from 'preact';
@@ -32,7 +32,7 @@ export function closeDialog(): void {
   entries.value = entries.value.slice(0, -1);
 }
 
-/** A change was made: closes its dialog, says so, and reads the screen again. */
+/** Call after a successful change: closes the dialog, shows a toast and reloads the view. */
 export function finish(message: string): void {
   closeDialog();
   toast.value = printable(message);
@@ -72,13 +72,13 @@ function Dialog({ entry }: { readonly entry: Entry }): VNode {
 }
 
 interface FormProps {
-  /** The label of the button that submits. */
+  /** The label of the submit button. */
   readonly action: string;
   readonly isDangerous?: boolean;
   readonly isDisabled?: boolean;
-  /** What it throws is shown, and the form stays as it is. */
+  /** If it throws, the form shows the error and stays open. */
   readonly onSubmit: () => void | Promise<void>;
-  /** For a second step: takes the place of Cancel. */
+  /** For a second step: replaces Cancel with Back. */
   readonly onBack?: () => void;
   readonly children: ComponentChildren;
 }

@@ -1,4 +1,4 @@
-/** Labelled inputs. Names and data are not prose, so a phone must not correct them. */
+/** Labeled inputs. Autocorrect is off, because names and data are not prose. */
 import type { VNode } from 'preact';
 
 export const VERBATIM = { autocapitalize: 'off', autocorrect: 'off', spellcheck: false } as const;

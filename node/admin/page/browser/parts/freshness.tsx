@@ -1,6 +1,6 @@
 /**
- * Whether the screen still shows the tree as it is. Nothing is replaced under the reader's eyes: a
- * button in a place of fixed size offers what is new.
+ * Shows whether the view is up to date. Content never changes while the user reads it: a button in
+ * a fixed-size slot offers a reload instead.
  */
 import type { VNode } from 'preact';
 import { refresh } from '../api.ts';
@@ -25,7 +25,7 @@ export function OldTreeNote(): VNode | null {
   if ((boards.value?.tree ?? 'current') === 'current') return null;
   return (
     <p class="note warn" role="status">
-      This server has no quorum. What it shows of the tree may be old, and nothing can be changed.
+      This server has no quorum. The data may be stale and cannot be changed.
     </p>
   );
 }

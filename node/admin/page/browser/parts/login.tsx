@@ -1,4 +1,4 @@
-/** Logging in and out, and the buttons that ask for a login before they change anything. */
+/** Login, logout, and buttons that require a login. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -25,7 +25,7 @@ export function askForLogin(onDone?: () => void): void {
 
 interface ChangeButtonProps {
   readonly label: string;
-  /** What the ACL says. It counts once somebody is logged in. */
+  /** Whether the ACL allows the action. Applies only after login. */
   readonly isAllowed: boolean;
   readonly title: string;
   readonly dialog: VNode;
@@ -56,7 +56,7 @@ function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode
   };
   return (
     <Form action="Log in" onSubmit={submit}>
-      <p>Use the name and password of a user whom an ACL in the tree names.</p>
+      <p>Log in as a digest user that appears in an ACL.</p>
       <Field label="User" autocomplete="username" value={user} onInput={setUser} />
       <Field
         label="Password"
@@ -66,7 +66,8 @@ function Login({ onDone }: { readonly onDone: (() => void) | undefined }): VNode
       />
       {!isSecureContext && (
         <p class="quiet">
-          The password is not encrypted: others on this network can read it, as on the client port.
+          The password is sent unencrypted, as on the client port. Others on this network can read
+          it.
         </p>
       )}
     </Form>

@@ -1,4 +1,4 @@
-/** The first few of many paths, in a dialog that says what a change will cover. */
+/** A truncated list of the paths that a change affects. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 

@@ -1,4 +1,4 @@
-/** A long list of links or buttons. The arrow keys move within it, so that Tab can pass it. */
+/** A long list of links or buttons. It is a single tab stop; arrow keys move within it. */
 import type { ComponentChildren, VNode } from 'preact';
 
 export function RowList({ children }: { readonly children: ComponentChildren }): VNode {

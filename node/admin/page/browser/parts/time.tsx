@@ -1,4 +1,4 @@
-/** A moment as an age, by the peer's clock: a board without a network may have any date. */
+/** Relative times, based on the server's clock: an offline board's date can be far off. */
 import type { VNode } from 'preact';
 import { durationText } from '../../../../core/boards/board-words.ts';
 import { boards } from '../live.ts';

@@ -1,4 +1,4 @@
-/** Numbers, times and other people's texts, as the page writes them. */
+/** Formats numbers, sizes and server messages for the web UI. */
 import { printable } from '../../../../core/printable.ts';
 
 export function counted(count: number, one: string, many = `${one}s`): string {
@@ -10,12 +10,12 @@ export function sizeText(bytes: number): string {
   return bytes < 1e6 ? `${(bytes / 1e3).toFixed(1)} kB` : `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-/** A board that knows nothing of its card's wear reports only the device's name. */
+/** A board with no wear data for its SD card reports only the device name. */
 export function cardText(card: string): string {
-  return card.includes(',') ? card : `${card}, life left not known`;
+  return card.includes(',') ? card : `${card}, remaining life unknown`;
 }
 
-/** With a capital letter and a full stop. */
+/** Capitalizes `text` and adds a period. */
 export function sentence(text: string): string {
   const whole = printable(/[.?]$/.test(text) ? text : `${text}.`);
   return whole.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());

@@ -1,4 +1,4 @@
-/** The page's copy of the registry, kept up by the events of its stream, and the part to show. */
+/** The browser's copy of the service registry, updated from its event stream. */
 import { nameOf, parentOf } from '../../../../core/tree/path.ts';
 import type { Instance, RegistryChange, RegistryElement } from '../../../../isos/answers.ts';
 
@@ -37,7 +37,7 @@ export class RegistryTree {
     return this.root.get(nameOf(TOP))?.isHidden === true;
   }
 
-  /** How many systems, CES, services and instances there are. */
+  /** The number of systems, CES, services and instances. */
   counts(): number[] {
     const counts: number[] = [];
     let level = [...(this.below(TOP)?.values() ?? [])];
@@ -47,7 +47,7 @@ export class RegistryTree {
     return counts;
   }
 
-  /** By name, the first `limit` ends of branches that have `text` in their path or endpoint. */
+  /** The first `limit` leaves, sorted by name, whose path or endpoint contains `text`. */
   select(text: string, limit: number): { systems: Branch[]; hasMore: boolean } {
     const needle = text.toLowerCase();
     let found = 0;

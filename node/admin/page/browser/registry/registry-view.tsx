@@ -1,4 +1,4 @@
-/** The registry, live: a card for each system, with its CES, their services and who offers them. */
+/** Live view of the service registry: a card per system, with its CES, services and instances. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -10,14 +10,14 @@ import { linkTo } from '../route.ts';
 import { follow } from '../stream.ts';
 import { type Branch, type Entry, RegistryTree } from './registry-tree.ts';
 
-/** A quiet stream has a heartbeat every 15 seconds. */
+/** An idle stream sends a heartbeat every 15 seconds. */
 const SILENCE_MS = 35_000;
 
-/** What each level is called, and the mark of an entry with nothing below it. */
+/** The label of each level, and the badge for an entry without children. */
 const LEVELS = [
   { kind: 'System', lack: 'incomplete: no CES', tone: 'warn' },
   { kind: 'CES', lack: 'incomplete: no service', tone: 'warn' },
-  { kind: 'Service', lack: 'nobody offers it', tone: 'bad' },
+  { kind: 'Service', lack: 'no instances', tone: 'bad' },
 ];
 
 interface Heard {
@@ -39,7 +39,7 @@ export function RegistryView(): VNode {
   return (
     <>
       <div class="bar wraps">
-        <h1>Registry</h1>
+        <h1>Service registry</h1>
         {systemCount > 0 && <span class="quiet">{counts.join(' · ')}</span>}
       </div>
       {problem !== undefined && (
@@ -58,7 +58,7 @@ export function RegistryView(): VNode {
         />
       )}
       {systems.length === 0 && problem === undefined && (
-        <p class="empty late">{systemCount > 0 ? 'Nothing matches.' : emptyText(tree)}</p>
+        <p class="empty late">{systemCount > 0 ? 'No matches.' : emptyText(tree)}</p>
       )}
       <div class={problem === undefined ? 'systems' : 'systems stale'}>
         {systems.map((system) => (
@@ -95,8 +95,9 @@ function useRegistry(): Heard {
 
 function emptyText(tree: RegistryTree | undefined): string {
   if (tree === undefined) return 'Loading…';
-  if (tree.isHidden) return 'You may not read the registry. Log in as a user who may.';
-  return 'No service is registered. With picket.isos.port=2058 in zoo.cfg, services can register.';
+  if (tree.isHidden)
+    return 'You do not have permission to read the registry. Log in as a user with read access.';
+  return 'No services are registered. Set picket.isos.port=2058 in zoo.cfg to enable registration.';
 }
 
 function Element({ entry, shown, depth }: Branch & { readonly depth: number }): VNode {
@@ -124,7 +125,7 @@ function Element({ entry, shown, depth }: Branch & { readonly depth: number }): 
   );
 }
 
-/** The endpoint is no link: any client may have written it. */
+/** The endpoint is untrusted client input, so it is not rendered as a link. */
 function InstanceLine({ entry }: { readonly entry: Entry }): VNode {
   const { endpoint, enabled = true } = entry.instance ?? {};
   return (
@@ -141,7 +142,7 @@ function Name({ entry: { path, isHidden } }: { readonly entry: Entry }): VNode {
   return (
     <>
       <a href={linkTo('tree', path)}>{printable(nameOf(path))}</a>
-      {isHidden && <span class="pill unknown">locked</span>}
+      {isHidden && <span class="pill unknown">no access</span>}
     </>
   );
 }

@@ -1,4 +1,4 @@
-/** The children of a znode in the order of their names, a page at a time. */
+/** A paginated list of a znode's children, sorted by name. */
 import type { VNode } from 'preact';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
 import { nameOf } from '../../../../core/tree/path.ts';

@@ -1,4 +1,4 @@
-/** The data of a znode as JSON, text or bytes, whichever of these they can be read as. */
+/** Shows a znode's data as JSON, text or hex, depending on what it parses as. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../../core/printable.ts';
@@ -13,7 +13,7 @@ import { type Unpacked, useUnpacked } from '../data/unpacked.ts';
 import { ChangeButton } from '../parts/login.tsx';
 import { sizeText } from '../parts/words.ts';
 
-/** A phone takes seconds to lay out more. */
+/** Larger text takes seconds to render on a phone. */
 const SHOWN_CHARS_MAX = 200_000;
 
 export function DataCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
@@ -42,11 +42,11 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
   const [form, text = ''] = forms.find(([each]) => each === chosen) ?? forms[0] ?? [];
   return (
     <>
-      <pre class={form === 'Bytes' ? 'hex' : ''}>
+      <pre class={form === 'Hex' ? 'hex' : ''}>
         {printableLines(text.slice(0, SHOWN_CHARS_MAX))}
       </pre>
       {text.length > SHOWN_CHARS_MAX && <p class="quiet">Download the data to see the rest.</p>}
-      {bytes !== stored && <p class="quiet">Stored with gzip, shown unpacked.</p>}
+      {bytes !== stored && <p class="quiet">Stored as gzip, shown decompressed.</p>}
       <div class="bar wraps">
         <span class="choice">
           {forms.map(([each]) => (
@@ -68,9 +68,9 @@ function Data({ stored, bytes, name }: Unpacked & { readonly name: string }): VN
   );
 }
 
-/** The most readable first. */
+/** Most readable format first. */
 function formsOf(bytes: Bytes): [form: string, text: string][] {
-  const forms: [string, string][] = [['Bytes', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
+  const forms: [string, string][] = [['Hex', hexDump(bytes.subarray(0, SHOWN_CHARS_MAX / 4))]];
   const text = textOf(bytes);
   if (text === null) return forms;
   forms.unshift(['Text', text]);

@@ -1,4 +1,4 @@
-/** Who may do what with a znode, its kind and times, and what can be done with its subtree. */
+/** The ACL card and the details card of a znode, with the subtree actions. */
 import type { VNode } from 'preact';
 import { durationText } from '../../../../core/boards/board-words.ts';
 import { Perms } from '../../../../core/tree/acl/acl.ts';
@@ -17,13 +17,13 @@ export function AccessCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
   const { path, acl, perms } = znode;
   const { user, isWritable } = me.value;
   return (
-    <section class="card" aria-label="Who may do what">
+    <section class="card" aria-label="Permissions">
       <div class="bar">
-        <h2>Who may do what</h2>
+        <h2>Permissions</h2>
         <ChangeButton
           label="Edit ACL"
           isAllowed={(perms & Perms.admin) !== 0}
-          title={`Who may do what with ${path}`}
+          title={`Edit the ACL of ${path}`}
           dialog={<EditAcl path={path} />}
         />
       </div>
@@ -31,19 +31,19 @@ export function AccessCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
         {acl.map((entry) => (
           <>
             <dt>{whoText(entry)}</dt>
-            <dd>may {permsText(entry.perms)}</dd>
+            <dd>{permsText(entry.perms)}</dd>
           </>
         ))}
       </dl>
       <p class="note">
-        <b>You may</b> {permsText(perms)}.{' '}
+        <b>Your access:</b> {permsText(perms)}.{' '}
         {perms !== Perms.all && (
           <>
-            <b>You may not</b> {permsText(~perms)}.{' '}
+            <b>Denied:</b> {permsText(~perms)}.{' '}
           </>
         )}
-        {!isWritable && 'This page is set up for reading only.'}
-        {isWritable && user === null && 'To change anything on this page, log in.'}
+        {!isWritable && 'The web UI is read-only.'}
+        {isWritable && user === null && 'Log in to make changes.'}
       </p>
     </section>
   );
@@ -55,14 +55,14 @@ export function DetailsCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
     <section class="card" aria-label="Details">
       <div class="bar">
         <h2>Details</h2>
-        <a href={linkTo('happened', path)}>Last changes</a>
+        <a href={linkTo('happened', path)}>History</a>
       </div>
       <dl>
-        <dt>Kind</dt>
+        <dt>Type</dt>
         <dd>{kindText(znode)}</dd>
         <dt>Created</dt>
         <dd>{ctime === 0 ? 'with the ensemble' : <Moment timeMs={ctime} />}</dd>
-        <dt>Changed</dt>
+        <dt>Modified</dt>
         <dd>{mtime === 0 || version === 0 ? 'never' : <Moment timeMs={mtime} />}</dd>
         <dt>Version</dt>
         <dd>
@@ -97,9 +97,9 @@ export function DetailsCard({ znode }: { readonly znode: ZnodeAnswer }): VNode {
 
 function kindText({ owner, session, ttlMs }: ZnodeAnswer): string {
   return {
-    none: 'Persistent: stays until it is deleted',
-    session: `Ephemeral: goes when session ${session} ends`,
-    container: 'Container: goes after its last child',
-    ttl: `Goes ${durationText(ttlMs ?? 0)} after its last change, unless it has children`,
+    none: 'Persistent',
+    session: `Ephemeral (session ${session})`,
+    container: 'Container (deleted with its last child)',
+    ttl: `TTL (expires ${durationText(ttlMs ?? 0)} after its last change, if it has no children)`,
   }[owner];
 }

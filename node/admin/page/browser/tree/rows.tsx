@@ -1,4 +1,4 @@
-/** A list of znodes as links, with a mark on those at or below which something has changed. */
+/** A list of znode links. A dot marks those whose subtree has changed. */
 import type { VNode } from 'preact';
 import { printable } from '../../../../core/printable.ts';
 import type { Row } from '../../answers.ts';
@@ -31,7 +31,7 @@ export function ZnodeRows({ rows, labelOf }: Props): VNode {
 }
 
 function summaryOf(stat: Row['stat']): string {
-  if (stat === null) return 'locked';
+  if (stat === null) return 'no access';
   if (stat.children > 0) return counted(stat.children, 'child', 'children');
   const size = stat.bytes === 0 ? 'empty' : sizeText(stat.bytes);
   return stat.isEphemeral ? `ephemeral · ${size}` : size;

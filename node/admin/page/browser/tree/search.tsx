@@ -1,4 +1,4 @@
-/** The search, which the peer carries out on its whole tree. */
+/** The search box and its results. The search runs on the server. */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -51,13 +51,13 @@ export function SearchResults({ path, search }: Props): VNode {
             <OldTreeNote />
             <div class="bar">
               <h2>
-                {hasMore && 'The first '}
-                {counted(rows.length, 'znode')} with “{printable(search)}”
+                {hasMore && 'First '}
+                {counted(rows.length, 'znode')} matching “{printable(search)}”
               </h2>
               <a href={linkTo('tree', path)}>Clear</a>
             </div>
             {rows.length === 0 ? (
-              <p class="empty">It is in no name and no data that you may read here.</p>
+              <p class="empty">No matches in the names and data that you can read.</p>
             ) : (
               <ZnodeRows rows={rows} labelOf={String} />
             )}

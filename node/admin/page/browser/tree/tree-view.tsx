@@ -1,4 +1,4 @@
-/** The view of one znode: the way to it, a search below it, its children, data, ACL and times. */
+/** The view of one znode: breadcrumbs, search, children, data, ACL and details. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../../../core/printable.ts';
@@ -17,9 +17,9 @@ export function TreeView({ path }: { readonly path: string }): VNode {
   useLive(path);
   const { search } = route.value;
   const live = liveZnode.value;
-  /** The last name of each page of children before the one that is shown. */
+  /** Pagination cursors: the last name on each previous page of children. */
   const [pages, setPages] = useState<readonly string[]>([]);
-  // What the reader may no longer read leaves the screen at once.
+  // Refetch when read permission is lost, to remove the content from the screen immediately.
   const znode = useAnswer<ZnodeAnswer>('znode', { path }, live === 'forbidden');
   const query = { path, after: pages.at(-1) ?? '' };
   const children = useAnswer<Children>('children', query, live === 'forbidden');
@@ -50,7 +50,7 @@ export function TreeView({ path }: { readonly path: string }): VNode {
           )}
         </Shown>
       )}
-      {znode.error?.status === 404 && <a href={linkTo('happened', path)}>What happened to it?</a>}
+      {znode.error?.status === 404 && <a href={linkTo('happened', path)}>Show its history</a>}
     </>
   );
 }
