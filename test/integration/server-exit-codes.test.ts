@@ -103,7 +103,7 @@ test('wrong arguments', async () => {
 
 test('a word of the whitelist that there is none of is named, by check and by the server', async () => {
   home.configure(clientPort, ['4lw.commands.whitelist=mntr,rouk']);
-  const says = /4lw\.commands\.whitelist: rouk: no such word/;
+  const says = /4lw\.commands\.whitelist: unknown command: rouk/;
   const check = await endOf(new Program(process.execPath, [MAIN, 'check', home.configFile]));
   assertEnd(check, ExitCode.ok, says);
   const program = await home.serve();

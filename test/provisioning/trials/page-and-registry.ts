@@ -53,7 +53,7 @@ test('site opens the page and the registry only on the boards that ask for them'
   for (const name of [first.address, 'board1.home.arpa', 'isos.home.arpa']) {
     assert.match(await curl(page, '-H', `Host: ${name}:8080`), /<title>Picket/);
   }
-  await assert.rejects(curl(`${page}/commands/ruok`), /only on the board itself/);
+  await assert.rejects(curl(`${page}/commands/ruok`), /available only on localhost/);
   await assert.rejects(curl(`http://${second.address}:8080`), /Failed to connect/);
   await registriesAreListed();
   await assert.rejects(registry(third, 'ISystem0'), /Failed to connect/);

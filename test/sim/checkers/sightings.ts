@@ -99,7 +99,7 @@ const LINES: readonly (readonly [string, Sighting])[] = [
   ['halts with 21: storage failed: EIO: /data/', 'halt on a failed flush'],
   ['a reconnect storm breaks', 'connections broken by a storm'],
   ['gets an empty card', 'observer begins empty'],
-  ['MQTT bridge: publishing goes on after the cursor', 'MQTT cursor taken up'],
+  ['MQTT bridge: resuming from the cursor', 'MQTT cursor taken up'],
 ];
 
 const FROM_SNAPSHOT = /^recovered snapshot=0x[1-9a-f]/;
