@@ -5,8 +5,10 @@
  * A lease is a session without a connection that owns the instance's znode. Any server can report
  * session activity to the leader, so a renewal writes nothing and works on any server.
  */
+
+import { performance } from 'node:perf_hooks';
 import { isDeepStrictEqual } from 'node:util';
-import { ZooKeeperError } from '../client/client-error.ts';
+import { hasCode, ZooKeeperError } from '../client/client-error.ts';
 import { createRequest } from '../client/create-request.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -21,7 +23,6 @@ import { HttpError } from '../http/http-error.ts';
 import type { Caller } from '../http/logins.ts';
 import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
-import { FullTree } from './full-tree.ts';
 import { Gate } from './gate.ts';
 import { SPRING_PAYLOAD } from './java-readers.ts';
 import { fieldsOf, type JsonObject, valueIn } from './json.ts';
@@ -186,4 +187,36 @@ export class Entries {
     if (this.runtime.config.skipAcl || checkAcl(node.acl, perm, ids)) return;
     throw new ZooKeeperError(ErrorCode.noAuth, node.path);
   }
+}
+
+/**
+ * Caches the leader's "tree is full" result. Only the leader's limit applies, so a learner cannot
+ * check in advance. But every rejection writes to all disks, and services keep retrying.
+ */
+class FullTree {
+  private readonly treeBytes: () => number;
+  private refusedAtBytes = 0;
+  private refusedUntilMs = 0;
+
+  constructor(treeBytes: () => number) {
+    this.treeBytes = treeBytes;
+  }
+
+  /** Runs a write that grows the tree, unless the tree was recently full at this size. */
+  async grow(write: () => Promise<unknown>): Promise<void> {
+    const bytes = this.treeBytes();
+    if (performance.now() < this.refusedUntilMs && bytes >= this.refusedAtBytes) throw refusal();
+    try {
+      await write();
+    } catch (error) {
+      if (!hasCode(error, ErrorCode.systemError)) throw error;
+      this.refusedAtBytes = Math.max(bytes, this.treeBytes());
+      this.refusedUntilMs = performance.now() + REGISTRY_LIMITS.fullTreeMs;
+      throw refusal();
+    }
+  }
+}
+
+function refusal(): HttpError {
+  return new HttpError(507, 'The tree is full; delete znodes, or raise picket.tree.bytesMax.');
 }

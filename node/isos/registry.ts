@@ -8,6 +8,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode } from '../client/client-error.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
+import { parentOf } from '../core/tree/path.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { HttpError } from '../http/http-error.ts';
 import type { Site } from '../http/http-service.ts';
@@ -16,13 +17,13 @@ import type { PeerRuntime } from '../runtime/peer-runtime.ts';
 import type { InnerClients } from '../sessions/inner-clients.ts';
 import { Entries, type Lease, type Outcome } from './entries.ts';
 import { Gate } from './gate.ts';
-import { missingIdHint, payloadHint } from './hints.ts';
-import { checkedBody } from './json.ts';
+import { classOf } from './java-readers.ts';
+import { checkedBody, type JsonObject } from './json.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { REGISTRY_LIMITS } from './limits.ts';
 import { LiveChanges, type LiveReader } from './live-changes.ts';
 import { LookUp, notFound } from './look-up.ts';
-import { Level, levelOf, ROOT, znodePathOf } from './paths.ts';
+import { FORM, Level, levelOf, ROOT, znodePathOf } from './paths.ts';
 import { allowOnly, DEPTH_MAX, depthIn, ttlMsIn } from './query.ts';
 import { registrationOf } from './service-instance.ts';
 
@@ -165,4 +166,22 @@ export class Registry implements Site {
 
 function statusOf(outcome: Outcome): number {
   return outcome === 'created' ? 201 : 200;
+}
+
+/** Warns about a declaration that looks like a registration. Declarations accept any object. */
+function missingIdHint(path: string, body: JsonObject = {}): string | undefined {
+  if (!('endpoint' in body || ('address' in body && 'port' in body))) return undefined;
+  const missing = FORM.split('/').slice(levelOf(path) + 2);
+  const remedy = `PUT {"endpoint":"URL"} to ${path}/${missing.join('/')}`;
+  return `No instance was registered, because the instance id is missing; ${remedy}.`;
+}
+
+/** Warns that a registration was accepted but Curator will not see its payload. */
+function payloadHint({ path, data }: Lease, payloadClass: string): string | undefined {
+  const { payload = null } = data;
+  if (payload === null || classOf(payload) === payloadClass) return undefined;
+  return (
+    'Curator and Spring do not see this payload, because an unknown class makes their lookups ' +
+    `fail; if all readers have the class, declare ${parentOf(path)} with it as "payloadClass".`
+  );
 }

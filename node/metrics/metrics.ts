@@ -4,8 +4,6 @@
  * (ServerMetrics.java), so existing dashboards work.
  * Must never cost a request more than a few additions, or affect the server's behavior.
  */
-import { Longest } from './longest.ts';
-import { QueueTotals } from './queue-totals.ts';
 import { Summary, SummarySet } from './summary.ts';
 
 /** The size that ZooKeeper counts for the Stat in a read. */
@@ -197,4 +195,31 @@ function zeroCounters() {
     response_bytes: 0,
     watch_bytes: 0,
   };
+}
+
+/** Tracks the maximum duration since the last `take`. */
+class Longest {
+  private ms = 0;
+
+  note(ms: number): void {
+    this.ms = Math.max(this.ms, ms);
+  }
+
+  take(): number {
+    const { ms } = this;
+    this.ms = 0;
+    return ms;
+  }
+}
+
+/** Totals over all session queues, as ZooKeeper's CommitProcessor counts them. */
+class QueueTotals {
+  /** Writes and syncs waiting for their commit, and reads queued behind them. */
+  writes = 0;
+  reads = 0;
+  /** Sessions with a queued request. */
+  sessions = 0;
+  /** Queues drained by a commit, and the reads released, since the last batch ended. */
+  drained = 0;
+  drainedReads = 0;
 }

@@ -9,9 +9,8 @@ import type { EventStream } from '../../http/event-stream.ts';
 import type { Boards, Live, LiveZnode } from './answers.ts';
 import { PAGE_LIMITS } from './limits.ts';
 import { boardsOf } from './looking/boards.ts';
-import { History, idOf } from './looking/history.ts';
+import { History, idOf, withoutRoutine } from './looking/history.ts';
 import type { Rights } from './looking/rights.ts';
-import { withoutRoutine } from './looking/routine.ts';
 import type { RecordedChange } from './memory/change-memory.ts';
 import type { PageParts } from './page-parts.ts';
 

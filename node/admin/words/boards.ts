@@ -12,7 +12,6 @@ import type { ForeignServer } from '../../core/zab/election/affiliations.ts';
 import type { MembershipMemory } from '../../core/zab/membership-memory.ts';
 import type { VoterList } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
-import type { ServerView } from '../view/view-types.ts';
 
 export interface BoardsView extends EnsembleView {
   /** The time of this view, on the same clock as `sinceMs`. */
@@ -51,7 +50,7 @@ export interface BoardsAnswer extends BoardsView {
   readonly version: string;
 }
 
-export function boardsText({ version, boards }: ServerView): string {
+export function boardsText({ version, boards }: { version: string; boards: BoardsView }): string {
   const answer: BoardsAnswer = { version, ...boards };
   return `${JSON.stringify(answer)}\n`;
 }

@@ -8,6 +8,7 @@ import { type AclList, OPEN_ACL_UNSAFE } from '../../../core/tree/acl/acl.ts';
 import type { DataTree } from '../../../core/tree/data-tree.ts';
 import { parentOf } from '../../../core/tree/path.ts';
 import { formatZxid } from '../../../core/zxid.ts';
+import { isWithin, OWN_SERVICE } from '../../../isos/paths.ts';
 import type { ChangeMemory, RecordedChange } from '../memory/change-memory.ts';
 import type { Rights } from './rights.ts';
 
@@ -84,4 +85,20 @@ export class History {
 /** Includes the zxid, because serial numbers reset when the server restarts. */
 export function idOf({ zxid, serial }: RecordedChange): string {
   return `${formatZxid(zxid)}-${serial}`;
+}
+
+/**
+ * Servers register themselves in the service registry on every start. That would bury user changes
+ * in the history of /, so these changes appear only in the history of /ISoS and below.
+ */
+export function* withoutRoutine(
+  changes: Iterable<RecordedChange>,
+  top: string,
+): Generator<RecordedChange> {
+  for (const change of changes) if (top !== '/' || !isRoutine(change)) yield change;
+}
+
+function isRoutine({ kind, path }: RecordedChange): boolean {
+  if (path.startsWith(`${OWN_SERVICE}/server`)) return kind === 'created' || kind === 'deleted';
+  return kind === 'created' && isWithin(OWN_SERVICE, path);
 }
