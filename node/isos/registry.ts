@@ -182,6 +182,6 @@ function payloadHint({ path, data }: Lease, payloadClass: string): string | unde
   if (payload === null || classOf(payload) === payloadClass) return undefined;
   return (
     'Curator and Spring do not see this payload, because an unknown class makes their lookups ' +
-    `fail; if all readers have the class, declare ${parentOf(path)} with it as "payloadClass".`
+    `fail; if all readers have the class, set it as "payloadClass" of ${parentOf(path)}.`
   );
 }

@@ -54,7 +54,7 @@ describe('the state of the MQTT bridge', () => {
     await statusShows(address, /^All is well.*publishing, lag 0 changes\. $/);
   });
 
-  test("any server shows the leader's bridge, and shows paused if the leader has none", async () => {
+  test('any server shows the bridge of the leader, or paused if it has none', async () => {
     const { url } = await startAedes();
     const configOf = (sid: number) => (sid === 3 ? [] : [`picket.mqtt.url=${url}`]);
     const ensemble = await PicketEnsemble.start(3, { configOf, clientAddresses: true });
