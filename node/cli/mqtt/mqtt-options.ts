@@ -9,17 +9,19 @@ const ACTIONS = [
 ] as const;
 
 export function addMqttCommands(program: Command, end: (exitCode: number) => void): void {
+  const example = (action: string): string =>
+    `\nExample:\n  ${program.name()} mqtt ${action} /etc/picket/zoo.cfg`;
   const mqtt = program
     .command('mqtt')
     .description('show or change the owner of the MQTT topic, or resync it')
-    .addHelpText('after', '\nExample:\n  picket mqtt status /etc/picket/zoo.cfg');
+    .addHelpText('after', example('status'));
   for (const [action, description] of ACTIONS) {
     mqtt
       .command(action)
       .description(description)
       .argument('[file]', 'zoo.cfg of a server on this machine', '/etc/picket/zoo.cfg')
       .option('--ensemble <id>', 'ensemble id from the log, for when the server is unreachable')
-      .addHelpText('after', `\nExample:\n  picket mqtt ${action} /etc/picket/zoo.cfg`)
+      .addHelpText('after', example(action))
       .action(async (file: string, options: MqttOptions) => {
         const { runMqtt } = await import('./mqtt-command.ts');
         end(await runMqtt(action, file, options));
