@@ -54,20 +54,14 @@ export class AdminSite implements Site {
   private expectPageOpen({ source, method }: Exchange): void {
     const { page, commandUrl } = this.config;
     if (page === 'off') {
-      throw new HttpError(
-        404,
-        `The web UI is disabled (picket.page); the commands are at ${commandUrl}.`,
-      );
+      throw new HttpError(404, `The web UI is off (picket.page); commands are at ${commandUrl}.`);
     }
     if (page === 'local' && !source.isLoopback) {
       const remedy = 'set picket.page=read or write in zoo.cfg to allow remote and proxied access';
       throw new HttpError(404, `The web UI is available only on localhost; ${remedy}.`);
     }
     if (page === 'read' && method !== 'GET') {
-      throw new HttpError(
-        403,
-        'The web UI is read-only; set picket.page=write in zoo.cfg to allow changes.',
-      );
+      throw new HttpError(403, 'The web UI is read-only; set picket.page=write in zoo.cfg.');
     }
   }
 }

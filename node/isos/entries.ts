@@ -116,10 +116,7 @@ export class Entries {
     const { path } = lease;
     const { sessionsMax } = REGISTRY_LIMITS;
     if (this.tree.sessions.size >= sessionsMax) {
-      throw new HttpError(
-        507,
-        `The ensemble is at its limit of ${sessionsMax} sessions; try again later.`,
-      );
+      throw new HttpError(507, `Session limit (${sessionsMax}) reached; try again later.`);
     }
     const client = this.inner.separateClient(caller, lease.ttlMs);
     try {
@@ -155,10 +152,7 @@ export class Entries {
   private creation(caller: Caller, path: string, text: string, flags: number): MultiOp[] {
     const { entriesMax } = REGISTRY_LIMITS;
     if ((this.tree.get(ROOT)?.descendants ?? 0) >= entriesMax) {
-      throw new HttpError(
-        507,
-        `The registry is at its limit of ${entriesMax} entries; delete unused ones.`,
-      );
+      throw new HttpError(507, `Registry limit (${entriesMax}) reached; delete unused entries.`);
     }
     const missing: string[] = [];
     for (let above = parentOf(path); ; above = parentOf(above)) {

@@ -20,17 +20,11 @@ export function isWithin(path: string, top: string): boolean {
 /** Throws 404 outside /ISoS, and 400 for an invalid znode name. */
 export function znodePathOf(urlPath: string): string {
   if (!isWithin(urlPath, ROOT)) {
-    throw new HttpError(
-      404,
-      `Not found; service registry paths start with ${ROOT} (case-sensitive).`,
-    );
+    throw new HttpError(404, `Not found; registry paths start with ${ROOT} (case-sensitive).`);
   }
   const names = urlPath.replace(/\/$/, '').split('/').slice(2);
   if (names.length > Level.instance) {
-    throw new HttpError(
-      400,
-      `The longest valid path is ${FORM}, and a name cannot contain a slash.`,
-    );
+    throw new HttpError(400, `The longest path is ${FORM}; a name cannot contain a slash.`);
   }
   return [ROOT, ...names.map(decodedName)].join('/');
 }

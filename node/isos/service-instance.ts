@@ -44,10 +44,7 @@ export function registrationOf({ endpoint, ...data }: JsonObject): Registration 
     throw new HttpError(400, 'The ttl belongs in the URL, as in ?ttl=15, not in the body.');
   }
   if (enabled === false) {
-    throw new HttpError(
-      400,
-      '"enabled" has no effect; DELETE the instance to take it out of service.',
-    );
+    throw new HttpError(400, '"enabled" has no effect; DELETE the instance instead.');
   }
   if (payload !== null && typeof classOf(payload) !== 'string') {
     throw new HttpError(

@@ -4,9 +4,7 @@
  */
 import { LIMITS } from '../core/limits.ts';
 
-/**
- * Values below EXACT get a bucket each. Above it, each octave has STEPS buckets (6% wide or less).
- */
+/** One bucket per value below EXACT, then STEPS buckets per octave (6% wide or less). */
 const EXACT = 32;
 const STEPS = 16;
 const BUCKETS = EXACT + (31 - 5) * STEPS;

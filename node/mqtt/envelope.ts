@@ -146,9 +146,7 @@ export function decodeCursor(payload: Uint8Array): Cursor | undefined {
   };
 }
 
-/**
- * The `path` of a znode state payload. Undefined for other payloads, even if they have a `path`.
- */
+/** The `path` of a znode state payload. Undefined for other payloads, even with a `path`. */
 export function pathOfEnvelope(payload: Uint8Array): string | undefined {
   const { path, czxid } = parseObject(payload) ?? {};
   return typeof path === 'string' && typeof czxid === 'string' ? path : undefined;

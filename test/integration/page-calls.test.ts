@@ -84,7 +84,7 @@ test('writes need a login, and errors name the invalid input', async () => {
     ['data?path=/plain&version=-1', {}, /version must be/],
     ['data?path=/a/../plain&version=0', {}, /relative name/],
     [`data?${at}&czxid=0x1`, {}, /deleted and recreated/],
-    [`data?${at}`, { data: 'x' }, /only these fields: text, base64/],
+    [`data?${at}`, { data: 'x' }, /only the keys text, base64/],
     [`data?${at}`, { base64: '!' }, /valid base64/],
     [`data?${at}`, { text: 'x'.repeat(100_000) }, /jute.maxbuffer/],
     [`acl?${at}`, { acl: [{ scheme: 'world', id: 'anyone', perms: 1 }] }, /lock you out/],

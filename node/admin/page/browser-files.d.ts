@@ -1,6 +1,4 @@
-/**
- * The web UI's static files. The build generates this module from `browser/` (bundle-web-ui.js).
- */
+/** The web UI's static files. bundle-web-ui.js generates this module from `browser/`. */
 export declare const BROWSER_FILES: readonly {
   /** Relative URL; empty for the HTML document. All other names contain a content hash. */
   readonly name: string;

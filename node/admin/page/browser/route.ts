@@ -1,7 +1,4 @@
-/**
- * Hash routing: `#/VIEW/PATH?SEARCH`. It works under any proxy path, with bookmarks and with the
- * back button.
- */
+/** Hash routing (`#/VIEW/PATH?SEARCH`), which works under any proxy path and with bookmarks. */
 import { signal } from '@preact/signals';
 
 export interface Route {

@@ -45,9 +45,6 @@ async function followRegistry({ page, exchange }: Call): Promise<void> {
     await page.registry.live(exchange);
   } catch (error) {
     if (!(error instanceof HttpError) || error.status !== 413) throw error;
-    throw new HttpError(
-      413,
-      'The registry is too large for this view; open /ISoS in the Tree tab.',
-    );
+    throw new HttpError(413, 'The registry is too large to show; open /ISoS in the Tree tab.');
   }
 }

@@ -107,10 +107,7 @@ function* planOf(call: Call, znodes: readonly unknown[]): Scan<{ ops: MultiOp[];
     const bytes = expectFits(call, { path, data, acl });
     written += bytes;
     if (written > WRITTEN_BYTES_MAX) {
-      throw new HttpError(
-        413,
-        `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it into parts.`,
-      );
+      throw new HttpError(413, `The import exceeds ${WRITTEN_BYTES_MAX} bytes; split it.`);
     }
     yield 4 * WorkUnits.znode + bytes / BYTES_A_UNIT;
   }

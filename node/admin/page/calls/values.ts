@@ -25,10 +25,7 @@ export function entriesOf(acl: AclList): AclEntry[] {
 export function fieldsOf(value: unknown, field: string, known: readonly string[]): Fields {
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
   if (isObject && Object.keys(value).every((name) => known.includes(name))) return value as Fields;
-  throw new HttpError(
-    400,
-    `${field} must be an object with only these fields: ${known.join(', ')}.`,
-  );
+  throw new HttpError(400, `${field} must be an object with only the keys ${known.join(', ')}.`);
 }
 
 export function checkedPath(path: string, field: string): string {
