@@ -1,6 +1,4 @@
-/**
- * Socket addresses as Java prints them, which is what scripts that read `stat` and `cons` parse.
- */
+/** Formats socket addresses as Java does, for scripts that parse `stat` and `cons`. */
 import net from 'node:net';
 
 const GROUPS = 8;
@@ -14,12 +12,12 @@ export function formatJavaAddress(address: string, port: number): string {
   return net.isIPv6(plain) ? `/[${expand(plain)}]:${port}` : `/${plain}:${port}`;
 }
 
-/** An IPv4 address as such, also where a dual-stack socket shows it as IPv6. */
+/** Converts an IPv4-mapped IPv6 address, as reported by a dual-stack socket, to plain IPv4. */
 export function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/i, '');
 }
 
-/** The address in a text that `formatJavaAddress` returned. */
+/** Extracts the address from the output of `formatJavaAddress`. */
 export function addressOfRemote(remote: string): string {
   const text = remote.startsWith('/') ? remote.slice(1) : remote;
   const address = text.slice(0, text.lastIndexOf(':'));

@@ -1,4 +1,4 @@
-/** Chooses the address on which a port listens, from the host that the configuration names. */
+/** Resolves a configured host to the local address that a port listens on. */
 import net from 'node:net';
 import { errorCode } from '../core/system-error.ts';
 import { isLoopback, type Names, systemNames } from './names.ts';
@@ -6,16 +6,16 @@ import { isLoopback, type Names, systemNames } from './names.ts';
 export type ListenAddress =
   | {
       readonly isThere: true;
-      /** Empty: every address. */
+      /** Empty for all addresses. */
       readonly address: string;
-      /** For the operator, where the address is not what the name suggests. */
+      /** A warning for the operator if the address is not what the name suggests. */
       readonly warning?: string;
     }
   | { readonly isThere: false; readonly reason: string };
 
 /**
- * Never rejects. An empty `host` means every address. `others` are the hosts of the servers that
- * must reach the port. `present`, where the port listens now, wins among equally good addresses.
+ * Never rejects. An empty `host` means all addresses. `others` are the hosts of the servers that
+ * must reach the port. Among equally good addresses, the current one (`present`) is preferred.
  */
 export async function findListenAddress(
   host: string,
@@ -41,21 +41,21 @@ export async function findListenAddress(
     const kept = own.find((address) => address === present && net.isIP(address) === net.isIP(best));
     return { isThere: true, address: kept ?? best };
   }
-  // Debian's /etc/hosts gives the machine's own name the address 127.0.1.1.
+  // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.
   const trap = `${host} leads to ${best} here (see /etc/hosts), which other machines cannot reach`;
   if (others.length === 0) return { isThere: true, address: best, warning: trap };
   if (await areAllHere(others, names)) return { isThere: true, address: best };
-  return { isThere: true, address: '', warning: `${trap}: listening on every address instead` };
+  return { isThere: true, address: '', warning: `${trap}: listening on all addresses instead` };
 }
 
 export function isName(host: string): boolean {
   return host !== '' && net.isIP(host) === 0;
 }
 
-/** Names by which people ask for loopback on purpose. */
+/** Names that explicitly request loopback. */
 const LOCALHOST = /(^|[.-])(localhost[46]?|loopback)(\.|$)/i;
 
-/** A name that is not known yet counts as another machine's. */
+/** A name that does not resolve yet counts as remote. */
 async function areAllHere(hosts: readonly string[], names: Names): Promise<boolean> {
   for (const host of hosts) {
     const addresses = await names.lookUp(host).catch(() => []);

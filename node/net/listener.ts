@@ -1,7 +1,7 @@
 /**
- * Keeps one port listening. A board may boot before its network, so an address or name that is not
- * there yet is waited for in the background. A name is looked up again from time to time, and the
- * port moves when the name leads to another address of this machine; open connections stay.
+ * Keeps one port listening. A board may boot before its network is up, so a missing address or name
+ * is retried in the background. Names are re-resolved periodically, and the port rebinds if the
+ * name resolves to a different local address. Open connections are not affected.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -12,18 +12,18 @@ import type { ListenAt, Server } from './network.ts';
 import { closeServer } from './sockets.ts';
 import { systemTimers } from './system-clock.ts';
 
-/** What the owner of a port may decide about its listening. */
+/** Listening options that the owner of a port can set. */
 export interface ListenPolicy {
   /** The hosts of the servers that must reach this port: see `findListenAddress`. */
   readonly others?: readonly string[];
   /**
-   * How often opening is tried, a second apart, whether the address is missing or the port taken; 0
-   * for no limit. Unless given, an address is waited for without limit and a taken port not at all.
+   * Maximum bind attempts, one second apart, for a missing address or a port in use; 0 for no
+   * limit. By default, a missing address is retried forever and a port in use fails immediately.
    */
   readonly attemptsMax?: number | undefined;
-  /** The port has opened, or `waitsFor` has changed. */
+  /** Called when the port opens or `waitsFor` changes. */
   readonly onChange?: () => void;
-  /** The port could not be opened after `start` had resolved. The error has been logged. */
+  /** Called if binding fails after `start` has resolved. The error is already logged. */
   readonly onFailed?: (error: Error) => void;
 }
 
@@ -36,7 +36,7 @@ export interface ListenerOptions extends ListenAt, ListenPolicy {
   readonly names?: Names | undefined;
 }
 
-/** A port that is no TCP server. It may be opened again as soon as `close` has been called. */
+/** A non-TCP port. It can be reopened as soon as `close` has been called. */
 export interface Bindable {
   /** Resolves to the port number. */
   open(at: ListenAt): Promise<number>;
@@ -47,7 +47,7 @@ const RETRY_MS = 1000;
 /** How long `start` waits for a name server. */
 const START_MS = 2000;
 
-/** What each log has been told about each host, so that ports which share a host warn once. */
+/** The last warning per logger and host, so that ports that share a host warn only once. */
 const lastWarnings = new WeakMap<Log, Map<string, string>>();
 
 export class Listener {
@@ -61,7 +61,7 @@ export class Listener {
   private cancel: Cancel = () => undefined;
   private isClosed = false;
 
-  /** `server` may be any `net.Server` or `http.Server`. An empty host means every address. */
+  /** `server` may be any `net.Server` or `http.Server`. An empty host means all addresses. */
   constructor(server: Server | Bindable, options: ListenerOptions) {
     this.target = 'listen' in server ? bindableOf(server, options) : server;
     this.options = options;
@@ -72,19 +72,19 @@ export class Listener {
     return this.address !== null;
   }
 
-  /** The port listened on, or waited for. */
+  /** The bound port, or the configured one while binding is pending. */
   get port(): number {
     return this.boundPort || this.options.port;
   }
 
-  /** Why the port is not open yet, for people; null unless it waits. */
+  /** A human-readable reason why binding is pending, or null. */
   get waitsFor(): string | null {
     return this.obstacle;
   }
 
   /**
-   * Resolves when the port is open or has begun to wait. Rejects when it is taken or forbidden,
-   * with a message for people and the system's error as `cause`.
+   * Resolves when the port is open or background retries have started. Rejects if the port is in
+   * use or not permitted, with a human-readable message and the system error as `cause`.
    */
   start(): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -92,7 +92,7 @@ export class Listener {
       let onError: (error: Error) => void = reject;
       if (isName(host)) {
         this.cancel = this.timers.after(START_MS, () => {
-          this.wait(`the name server has not answered for ${host}`);
+          this.wait(`the name server has not responded for ${host}`);
           onError = (error) => this.fail(error);
           resolve();
         });
@@ -101,7 +101,7 @@ export class Listener {
     });
   }
 
-  /** Also ends the waiting. Resolves when the connections are gone: the caller has to end them. */
+  /** Also stops retrying. Resolves once the caller has closed all connections. */
   close(): Promise<void> {
     this.isClosed = true;
     this.cancel();
@@ -134,9 +134,9 @@ export class Listener {
       this.boundPort = await this.target.open(at);
     } catch (error) {
       const code = errorCode(error);
-      if (code === 'EADDRNOTAVAIL') return this.missed(`${address} has just gone`);
+      if (code === 'EADDRNOTAVAIL') return this.missed(`the address ${address} is no longer available`);
       if (code === 'EADDRINUSE' && attemptsMax !== undefined) {
-        return this.missed(`port ${port} is taken`);
+        return this.missed(`port ${port} is in use`);
       }
       throw new Error(explain(error, this.options), { cause: error });
     }
@@ -153,8 +153,8 @@ export class Listener {
     const { attemptsMax, setting } = this.options;
     this.attempts += 1;
     if (this.attempts === attemptsMax) {
-      const what = `${nameOf(this.options)} is given up after attempt ${attemptsMax}`;
-      throw new Error(`${what}: ${reason}; see ${setting}`);
+      const what = `cannot open ${nameOf(this.options)}, giving up after attempt ${attemptsMax}`;
+      throw new Error(`${what}: ${reason}; check ${setting}`);
     }
     this.wait(reason);
   }
@@ -163,7 +163,7 @@ export class Listener {
     const { port, purpose, setting, onChange } = this.options;
     if (reason === this.obstacle) return;
     if (this.obstacle === null) {
-      const remedy = `it is tried again every second; if this lasts, check ${setting}`;
+      const remedy = `retrying every second; if this persists, check ${setting}`;
       this.warnOnce(reason, `the ${purpose} port ${port} is waiting: ${reason}; ${remedy}`);
     }
     this.obstacle = reason;
@@ -188,7 +188,7 @@ function bindableOf(server: Server, { purpose, log }: ListenerOptions): Bindable
   let refuse: ((error: Error) => void) | null = null;
   server.on('error', (error) => {
     if (refuse !== null) refuse(error);
-    else log.error(`the ${purpose} port has trouble`, { error: error.message });
+    else log.error(`error on the ${purpose} port`, { error: error.message });
   });
   return {
     open: (at) =>
@@ -214,11 +214,11 @@ function explain(error: unknown, options: ListenerOptions): string {
   const where = nameOf(options);
   switch (errorCode(error)) {
     case 'EADDRINUSE':
-      return `${where} is taken: end the process that listens there, or change ${setting}`;
+      return `${where} is in use: stop the process that listens on it, or change ${setting}`;
     case 'EACCES':
-      return `${where} may not be opened: use a port above 1023, or change ${setting}`;
+      return `${where} cannot be opened (permission denied): use a port above 1023, or change ${setting}`;
     default:
-      return `${where} cannot be opened (${errorMessage(error)}); see ${setting}`;
+      return `${where} cannot be opened (${errorMessage(error)}); check ${setting}`;
   }
 }
 
@@ -227,5 +227,5 @@ function nameOf({ purpose, port, host }: ListenerOptions): string {
 }
 
 function shown(host: string): string {
-  return host === '' ? 'every address' : host;
+  return host === '' ? 'all addresses' : host;
 }

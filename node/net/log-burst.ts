@@ -1,6 +1,6 @@
 /**
- * Keeps the log short when an outsider repeats something at will (refused connections, say): the
- * first line of a burst is shown, the rest are counted and named with the next burst.
+ * Suppresses repeated log lines that a remote party can trigger, such as refused connections. The
+ * first line of a burst is logged; the rest are counted and reported with the next burst.
  */
 import type { Timers } from '../core/clock.ts';
 
@@ -16,8 +16,8 @@ export class LogBurst {
   }
 
   /**
-   * Null when the line belongs to a burst that is known already; otherwise how many lines the
-   * last burst of `key` has hidden. A burst ends with ten seconds of silence.
+   * Null if the line continues a burst and should be suppressed; otherwise the number of lines
+   * suppressed in the previous burst of `key`. A burst ends after ten seconds without a line.
    */
   open(key: string): number | null {
     const nowMs = this.timers.nowMs();

@@ -1,6 +1,6 @@
 /**
- * Host names and their addresses. A name is always looked up whole, and IPv4 comes first: Java
- * listens on and dials only that address, so Apache's servers and ours meet there.
+ * Host name resolution. A lookup returns all addresses, IPv4 first, because Java listens on and
+ * connects to only that address and Picket must interoperate with ZooKeeper servers.
  */
 import dns from 'node:dns/promises';
 import net from 'node:net';
@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fillMessage } from '../core/system-error.ts';
 
 export interface Names {
-  /** All addresses of a name, IPv4 first; an address stands for itself. Rejects if it has none. */
+  /** All addresses of a name, IPv4 first; an IP address resolves to itself. Rejects if none. */
   lookUp(host: string): Promise<readonly string[]>;
   /** Whether this machine can listen on the address now. */
   isOwn(address: string): Promise<boolean>;
@@ -16,15 +16,15 @@ export interface Names {
 
 export const systemNames: Names = { lookUp, isOwn };
 
-/** How often a name in use is looked up again, since DHCP may change its address. */
+/** How often a name in use is re-resolved, since DHCP may change its address. */
 export const LOOK_AGAIN_MS = 10_000;
 
 /** Node's default of 250 ms would give up on a slow wireless link that works. */
 const NEXT_ADDRESS_AFTER_MS = 1000;
-/** How long a dial waits for the name server when it has the name's last addresses. */
+/** How long a connection attempt waits for DNS before it uses the cached addresses. */
 const RECALL_AFTER_MS = 250;
 
-/** Connects to the first address of `host` that answers. */
+/** Connects to the first address of `host` that accepts. */
 export function dial({ host, port }: { readonly host: string; readonly port: number }): net.Socket {
   const socket = net.connect({
     host,
@@ -45,13 +45,13 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || (net.isIPv4(address) && address.startsWith('127.'));
 }
 
-/** A silent name server takes seconds for each look-up. Callers share one, so none pile up. */
+/** Lookups in progress. Callers share them, so an unresponsive name server causes no pile-up. */
 const pending = new Map<string, Promise<readonly string[]>>();
 const lastKnown = new Map<string, readonly string[]>();
 
 /**
- * An election must not wait for a router that is off, nor behind look-ups of dead boards' names:
- * Node runs only two at a time.
+ * Falls back to cached addresses. An election must not wait for a router that is off, or behind
+ * lookups of offline boards' names: Node runs only two lookups at a time.
  */
 function lookUpOrRecall(name: string): Promise<readonly string[]> {
   const known = lastKnown.get(name);
@@ -75,7 +75,7 @@ async function askSystem(name: string): Promise<readonly string[]> {
   return addresses;
 }
 
-/** By trying: the list of interfaces lacks 127.0.1.1, and addresses whose cable is unplugged. */
+/** Tries to bind, because the interface list omits 127.0.1.1 and unplugged interfaces. */
 function isOwn(address: string): Promise<boolean> {
   if (address === '127.0.0.1' || address === '0.0.0.0') return Promise.resolve(true);
   return new Promise((resolve) => {

@@ -1,23 +1,22 @@
 /**
- * The room for all traffic with other machines: the client port, the election and quorum ports of
- * the peers, and the datagram by which a dying peer says so. Bytes come in and messages go out to
- * the rooms above, and the other way round. Never may a bad peer or client cost more than its own
- * connection, nor a queue grow without a limit.
+ * The `net` module handles all traffic with other machines: the client, election and quorum ports,
+ * and dying gasp datagrams. It converts between bytes and messages for the modules above it. A
+ * misbehaving peer or client must lose only its own connection, and every queue must be bounded.
  *
- * This file has the interfaces between the ports and TCP: just what they use of `node:net`. The
- * simulator puts its own network behind them, and both pass the same contract suite, so what the
- * simulator proves about cut and stalled connections holds for the code that ships.
+ * This file defines the subset of `node:net` that the ports use. The simulator implements the same
+ * interfaces and both pass the same contract tests, so simulator results for broken and stalled
+ * connections apply to the production code.
  */
 import net from 'node:net';
 import { dial, type Names, systemNames } from './names.ts';
 import { bindUdp } from './peer/udp-port.ts';
 
-/** One connection; `net.Socket` is one, and so is each end of a pair (socket-pair.ts). */
+/** One connection: a `net.Socket`, or one end of an in-process pair (socket-pair.ts). */
 export interface Socket {
   readonly localAddress?: string | undefined;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
-  /** Bytes written that the kernel has not taken yet. */
+  /** Bytes written but not yet accepted by the kernel. */
   readonly writableLength: number;
   readonly destroyed: boolean;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
@@ -26,10 +25,10 @@ export interface Socket {
   once(event: 'connect' | 'close' | 'drain', listener: () => void): unknown;
   off(event: 'data', listener: (chunk: Buffer) => void): unknown;
   off(event: 'error', listener: (error: Error) => void): unknown;
-  /** False when the bytes have to wait; `drain` follows. */
+  /** Returns false if the bytes were buffered; `drain` follows. */
   write(bytes: Uint8Array, done?: () => void): boolean;
   end(): unknown;
-  /** With an error, `error` comes before `close`. */
+  /** With an error, `error` is emitted before `close`. */
   destroy(error?: Error): unknown;
   pause(): unknown;
   resume(): unknown;
@@ -43,7 +42,7 @@ export interface ListenAt {
   readonly backlog?: number;
 }
 
-/** A listening port; `net.Server` is one. */
+/** A listening port, such as a `net.Server`. */
 export interface Server {
   readonly listening: boolean;
   listen(at: ListenAt, ready: () => void): unknown;
@@ -57,21 +56,21 @@ export interface Server {
 
 /** A bound UDP port. */
 export interface DatagramPort {
-  /** Sends at once; the sender does not learn whether the datagram arrives. */
+  /** Sends immediately, with no delivery confirmation. */
   send(bytes: Uint8Array, to: { readonly host: string; readonly port: number }): void;
-  /** Closes the port after the datagrams that were sent have left. */
+  /** Closes the port after pending datagrams have been sent. */
   close(): void;
 }
 
 export interface Network extends Names {
-  /** `allowHalfOpen`: a client that shuts its side down may still be answered. */
+  /** `allowHalfOpen`: the server can still write after a client has half-closed. */
   createServer(
     options: { readonly allowHalfOpen: boolean },
     onConnection: (socket: Socket) => void,
   ): Server;
-  /** Begins to connect; `connect`, or `error` and `close`, follow in a later turn. */
+  /** Starts connecting; `connect`, or `error` and `close`, are emitted asynchronously. */
   connect(to: { readonly host: string; readonly port: number }): Socket;
-  /** Rejects when the port cannot be bound. Datagrams will go to `peers`; `from` is `host:port`. */
+  /** Rejects if the port cannot be bound. `peers` are the destinations; `from` is `host:port`. */
   bindDatagrams(
     at: { readonly host: string; readonly port: number },
     peers: ReadonlyArray<{ readonly host: string; readonly port: number }>,

@@ -1,7 +1,7 @@
 /**
- * Moves name lookups into a child process. `getaddrinfo` cannot be cancelled, and Node.js waits for
- * it before it exits, even in `process.exit`. With a silent name server, or the `.local` name of a
- * board that is off, that takes many seconds. The child takes as much memory as any Node.js
+ * Moves name lookups into a child process. `getaddrinfo` cannot be canceled, and Node.js waits for
+ * it before exiting, even in `process.exit`. With an unresponsive name server, or the `.local` name
+ * of an offline board, that takes many seconds. The child uses as much memory as any Node.js
  * process, so it runs only while there are lookups.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -10,7 +10,7 @@ import fs from 'node:fs/promises';
 import net from 'node:net';
 import process from 'node:process';
 
-/** The child outlives signals to the whole service: a stopping server still looks names up. */
+/** The child ignores signals sent to the whole service: a stopping server still needs DNS. */
 const PROGRAM = `process.title = 'picket-resolver';
 for (const name of ['TERM', 'INT', 'HUP', 'QUIT', 'USR1', 'USR2', 'PWR']) {
   process.on('SIG' + name, () => {});
@@ -22,7 +22,7 @@ process.on('disconnect', end).on('error', end).on('message', ({ id, host, option
     (error) => process.send({ id, error: { ...error, message: error.message } }),
   );
 });`;
-/** Lookups use half of the threads. Names of dead boards must not hold up the others. */
+/** Lookups use half of the threads. Names of offline boards must not block the others. */
 const THREADS = 16;
 const IDLE_MS = 30_000;
 
@@ -53,7 +53,7 @@ export function moveLookupsToChild(idleMs = IDLE_MS): void {
   });
 }
 
-/** These names need no name server, so a board that uses only them saves the child's memory. */
+/** These names need no name server, so a board that uses only them never starts the child. */
 async function isInHostsFile(host: string): Promise<boolean> {
   const text = await fs.readFile('/etc/hosts', 'latin1').catch(() => '');
   return text.replace(/#.*/g, '').split(/\s+/).includes(host);
@@ -61,7 +61,7 @@ async function isInHostsFile(host: string): Promise<boolean> {
 
 class Resolver {
   private readonly fallback: Lookup;
-  /** Each gets its reply, or null if the child has failed. */
+  /** Each callback receives its reply, or null if the child has failed. */
   private readonly pending = new Map<number, (reply: Reply | null) => void>();
   private child: ChildProcess | null = null;
   private lastId = 0;

@@ -1,4 +1,4 @@
-/** Used by every port: closing a server, and the common options of sockets. */
+/** Socket helpers shared by all ports. */
 import net from 'node:net';
 import type { Server, Socket } from './network.ts';
 
@@ -7,10 +7,10 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** A dead peer that sent no FIN is noticed by the kernel after this long at the latest. */
+/** Idle time after which the kernel probes for a peer that died without sending a FIN. */
 const KEEPALIVE_MS = 30_000;
 
-/** Resolves when the server has closed; its connections are the caller's to end. */
+/** Resolves when the server has closed. The caller must close its connections. */
 export function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     if (!server.listening) resolve();
@@ -18,7 +18,7 @@ export function closeServer(server: Server): Promise<void> {
   });
 }
 
-/** Small messages leave at once, and the kernel notices a vanished peer in the end. */
+/** Disables Nagle's algorithm and enables TCP keepalive. */
 export function tune(socket: Socket): void {
   socket.setNoDelay(true);
   socket.setKeepAlive(true, KEEPALIVE_MS);
@@ -29,7 +29,7 @@ export function formatAddress(host: string, port: number): string {
   return net.isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The address of the other end; a placeholder once the socket is gone. */
+/** The address of the other end, or a placeholder if the socket is closed. */
 export function remoteOf(socket: Socket): string {
   const { remoteAddress, remotePort = 0 } = socket;
   if (remoteAddress === undefined) return 'a closed connection';

@@ -1,8 +1,8 @@
-/** The clock and the timers of Node, behind the interfaces that the whole peer uses. */
+/** The `Clock` and `Timers` interfaces, implemented on Node.js. */
 import { performance } from 'node:perf_hooks';
 import type { Clock, Timers } from '../core/clock.ts';
 
-/** The longest delay of a timer of Node. With a longer one it would not wait at all. */
+/** The maximum delay of a Node.js timer. A longer one would fire immediately. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 export const systemTimers: Timers = {

@@ -7,7 +7,7 @@ import { JuteError, UnknownOpCodeError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
 import { decodeRequest } from '../jute/requests.ts';
 
-/** The request, or the error code that it is answered with. */
+/** Decodes a write request, or returns the error code to reply with. */
 export function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode {
   let request: Request;
   try {

@@ -1,7 +1,7 @@
 /**
- * How fast a leader proposes the end of expired sessions, containers and TTL znodes: a portion at a
- * time, the next when that one is applied. After a network failure thousands of sessions may expire
- * together, and requests of clients would wait for all of them.
+ * Paces the leader's proposals for expired sessions, containers and TTL znodes: one batch at a
+ * time, the next after the previous one is applied. After a network failure, thousands of sessions
+ * can expire together, and client requests would otherwise queue behind all of them.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -11,25 +11,25 @@ import type { Zxid } from '../core/zxid.ts';
 
 export interface ExpiryPaceOptions {
   readonly tree: () => DataTree;
-  /** These propose one transaction and return its zxid; null when nothing more can be proposed. */
+  /** Each proposes one transaction and returns its zxid, or null if nothing was proposed. */
   readonly endSession: (session: SessionId) => Zxid | null;
   readonly deleteNode: (path: string) => Zxid | null;
 }
 
 type Expired =
   | { readonly session: SessionId }
-  /** A znode, and the transaction that had last changed it when it expired. */
+  /** A znode and its mzxid at the time it expired. */
   | { readonly path: string; readonly mzxid: Zxid };
 
-/** A portion, in deleted znodes: some 10 ms on a Raspberry Pi 4. */
+/** The batch size, in deleted znodes. */
 const PORTION = 1024;
-/** The cost of a transaction itself, in deleted znodes. */
+/** The fixed cost of a transaction, in deleted znodes. */
 const TXN_WEIGHT = 4;
 
 export class ExpiryPace {
   private readonly options: ExpiryPaceOptions;
   private readonly waiting = new PendingQueue<Expired>();
-  /** The last transaction of the portion that is on its way. */
+  /** The last transaction of the batch in flight. */
   private lastZxid: Zxid = 0;
   private appliedZxid: Zxid = 0;
 
@@ -49,13 +49,13 @@ export class ExpiryPace {
     }
   }
 
-  /** True when the next portion may be proposed, but only after the step that calls this. */
+  /** True if the next batch can be proposed, which must happen after the current core step. */
   applied(zxid: Zxid): boolean {
     this.appliedZxid = zxid;
     return this.waiting.length > 0 && zxid >= this.lastZxid;
   }
 
-  /** Proposes a portion, unless one is on its way. */
+  /** Proposes a batch, unless one is in flight. */
   propose(): void {
     if (this.lastZxid > this.appliedZxid) return;
     for (let weight = 0; weight < PORTION; weight += TXN_WEIGHT) {
@@ -67,7 +67,7 @@ export class ExpiryPace {
     }
   }
 
-  /** A znode that was changed while it waited here has its full time to live again. */
+  /** A znode that was modified while queued here gets its full TTL again. */
   private delete({ path, mzxid }: { readonly path: string; readonly mzxid: Zxid }): Zxid | null {
     if (this.options.tree().get(path)?.mzxid !== mzxid) return null;
     return this.options.deleteNode(path);

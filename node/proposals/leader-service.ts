@@ -1,11 +1,11 @@
 /**
- * Entry of the room `proposals`, the leader's side of a write. Requests come in from this peer's
- * clients (as `Upstream`) and from learners; transactions go out to the Zab core (`Proposer`). It
- * also keeps the clocks of all global sessions and proposes the end of what expires. It exists from
- * the moment the leader has its quorum until it stops leading.
+ * Entry point of the `proposals` module, the leader's side of a write. It receives requests from
+ * local clients (as `Upstream`) and from learners, and passes transactions to the Zab core
+ * (`Proposer`). It also tracks the timeouts of all global sessions and proposes expirations. It
+ * exists from when the leader has a quorum until it stops leading.
  *
- * Must never expire a session before it has read what clients may have sent meanwhile, nor propose
- * requests of one client in another order than they came.
+ * It must never expire a session before reading pending input from clients, and never reorder the
+ * requests of one client.
  */
 
 import type { Cancel, Clock } from '../core/clock.ts';
@@ -35,16 +35,16 @@ import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
 import { TxnMaker } from './txn-maker.ts';
 
-/** What the service asks of the Zab peer. */
+/** The operations that the service needs from the Zab peer. */
 export interface Proposer {
-  /** The last transaction that was proposed. */
+  /** The last proposed zxid. */
   readonly lastZxid: Zxid;
   /** Null when the epoch has no zxid left. */
   nextZxid(): Zxid | null;
   propose(zxid: Zxid, txn: Uint8Array): void;
   sync(token: number): void;
   send(link: number, message: ZabMessage): void;
-  /** Ends a learner's link. */
+  /** Closes a learner's link. */
   cutOff(link: number, reason: string): void;
   resign(reason: string): void;
 }
@@ -63,13 +63,13 @@ export interface LeaderServiceOptions {
   readonly replica: Replica;
   readonly proposer: Proposer;
   readonly clients: Downstream;
-  /** The local sessions of this peer; null while they are off. */
+  /** This server's local sessions; null if they are disabled. */
   readonly localSessions: LocalSessions | null;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** Who waits for a sync: a learner's link, or null for this peer's own clients. */
+/** The origin of a sync: a learner's link, or null for local clients. */
 type SyncWaiter = number | null;
 
 const NO_CXID = 0;
@@ -85,7 +85,7 @@ export class LeaderService implements Upstream {
   private readonly maker: TxnMaker;
   private readonly syncs = new Map<number, SyncWaiter>();
   private lastSync = 0;
-  /** The answers to those who want to go on with a session that is closing. */
+  /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
   private readonly awaitingEnd = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
   private isOver = false;
@@ -146,15 +146,15 @@ export class LeaderService implements Upstream {
     return setsOf(this.tracker, this.options.clock);
   }
 
-  /** Proposes nothing more: leadership is over, or about to go to another peer. */
+  /** Stops proposing, because leadership is lost or about to be transferred. */
   end(): void {
     this.isOver = true;
     this.cancelExpiry?.();
   }
 
-  /** Gives data to a znode that has none: a write of the service itself, which no ACL hinders. */
+  /** Sets the data of an empty znode. This is an internal write that bypasses ACLs. */
   fillIfEmpty(path: string, data: Uint8Array): void {
-    // The caller may be within a step of the core, where the next zxid is not known.
+    // The caller may be inside a core step, where the next zxid is not known.
     this.options.clock.afterTurn(() => {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
@@ -163,7 +163,7 @@ export class LeaderService implements Upstream {
     });
   }
 
-  // Upstream: this peer's own clients
+  // Upstream: local clients
 
   request(session: SessionId, cxid: number, opCode: number, body: Uint8Array, ids: Ids): void {
     const { sid } = this.options;
@@ -213,7 +213,7 @@ export class LeaderService implements Upstream {
     }
   }
 
-  /** Everything before the sync has been applied here; the answer queues behind its commits. */
+  /** Everything before the sync has been applied locally; the reply queues behind the commits. */
   syncDone(token: number): void {
     const waiter = this.syncs.get(token);
     this.syncs.delete(token);
@@ -237,9 +237,9 @@ export class LeaderService implements Upstream {
     for (const answer of waiters) answer(false);
   }
 
-  /** Runs `act` now, or when there is room and all requests before it have had their turn. */
+  /** Runs `act` now, or after all earlier requests once the proposal window has space. */
   private inTurn(asker: Asker, bytes: number, act: () => void): void {
-    // A sync behind a write that was not proposed would be answered out of turn.
+    // A sync that follows a dropped write would be answered out of order.
     if (this.isOver) return;
     if (this.window.admit(asker, bytes, act)) {
       act();
@@ -253,11 +253,11 @@ export class LeaderService implements Upstream {
     if (link === undefined) return;
     this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
-    const reason = `over ${unproposedBytesMax} bytes wait to be proposed, most from this learner`;
+    const reason = `over ${unproposedBytesMax} bytes are waiting to be proposed, most from this learner`;
     this.options.proposer.cutOff(link, reason);
   }
 
-  /** Not within the step that has applied a transaction: the next zxid is known after that step. */
+  /** Deferred, because the next zxid is known only after the current core step. */
   private schedulePump(): void {
     if (this.isPumpDue || this.window.waitingCount === 0 || !this.window.isOpen) return;
     this.isPumpDue = true;
@@ -286,8 +286,8 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * `request` is an error code where only an error can be proposed. Returns the zxid of the
-   * transaction; null when nothing more is proposed.
+   * If `request` is an error code, proposes an error transaction. Returns the zxid, or null if the
+   * service has stopped proposing.
    */
   private proposeRequest(
     session: SessionId,
@@ -300,7 +300,7 @@ export class LeaderService implements Upstream {
     const { proposer, clock } = this.options;
     const zxid = proposer.nextZxid();
     if (zxid === null) {
-      proposer.resign('the epoch has no zxid left; a new one must begin');
+      proposer.resign('the zxid counter is exhausted; a new epoch is needed');
       return null;
     }
     const endsSession = typeof request !== 'number' && request.type === OpCode.closeSession;
@@ -326,7 +326,7 @@ export class LeaderService implements Upstream {
         this.tracker.setOwner(session, owner);
         return UNCHECKED;
       case OpCode.closeSession:
-        // Nothing can follow in this session, and expiry closes it without owning it.
+        // Nothing can follow in this session, and expiry closes it without being its owner.
         return UNCHECKED;
       default:
         return this.gate.check(session, owner);
@@ -334,9 +334,9 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * The client wants to go on with its session at the server `sid`. While the end of the session is
-   * proposed and not committed, the answer waits: should this leader fail, the session may live on,
-   * and a client that had been refused would take the session and its ephemerals for gone.
+   * Revalidates a session that a client is resuming on server `sid`. If a closeSession is proposed
+   * but not committed, the response is deferred: should this leader fail, the session may survive,
+   * and a rejected client would wrongly assume that the session and its ephemerals are gone.
    */
   private takeOver(
     session: SessionId,
@@ -364,13 +364,13 @@ export class LeaderService implements Upstream {
     const { clock, tickTimeMs } = this.options;
     const delayMs = Math.floor(tickTimeMs / 2);
     const dueMs = this.nowMs() + delayMs;
-    // Pings that arrived while this process could not run are read before anyone is expired.
+    // Read any pings that arrived during a process pause before expiring sessions.
     this.cancelExpiry = clock.after(delayMs, () => clock.afterTurn(() => this.expire(dueMs)));
   }
 
   private expire(dueMs: number): void {
     if (this.isOver) return;
-    // Learners name the sessions they have heard of when this leader pings, and it has not pinged.
+    // Learners report active sessions in response to pings, and a paused leader sent none.
     const pausedMs = this.nowMs() - dueMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
     const expired = this.tracker.expired(this.nowMs());
@@ -382,7 +382,7 @@ export class LeaderService implements Upstream {
     if (!this.isOver) this.scheduleExpiry();
   }
 
-  /** After a network failure many sessions may expire: a line for each would hide all else. */
+  /** Logs one summary line, because many sessions can expire after a network failure. */
   private tellExpired(expired: readonly SessionId[]): void {
     const { log } = this.options;
     for (const session of expired) log.debug(`session ${session} has expired`);
@@ -399,5 +399,5 @@ export class LeaderService implements Upstream {
   }
 }
 
-/** How many expired sessions one line names. */
+/** Maximum number of expired sessions listed in one log line. */
 const EXPIRED_NAMED_MAX = 10;

@@ -1,6 +1,6 @@
 /**
- * A learner's side of the service: forwards its clients' writes to the leader, and remembers which
- * sessions were heard of since the leader last asked.
+ * The learner's side of a write: forwards client writes to the leader, and records which sessions
+ * have been active since the leader's last ping.
  */
 import { OpCode } from '../core/request/op-code.ts';
 import type { Ids } from '../core/request/requests.ts';
@@ -44,8 +44,9 @@ export class LearnerService implements Upstream {
   }
 
   /**
-   * Sends a write that must fail, so that the leader proposes a transaction that changes nothing. A
-   * peer without a vote waits for a transaction (see amnesia.ts), and its clients may write none.
+   * Sends a write that is certain to fail, so that the leader proposes a no-op transaction. A
+   * server without a vote waits for a transaction (see amnesia.ts), and its clients may never
+   * write.
    */
   provokeTxn(): void {
     const body = new JuteWriter();
@@ -53,7 +54,7 @@ export class LearnerService implements Upstream {
     this.request(NO_SESSION, 0, OpCode.delete, body.take(), []);
   }
 
-  /** For the answer to the leader's ping. */
+  /** Returns and clears the active sessions, for the response to the leader's ping. */
   takeTouched(): SessionTouch[] {
     const out = Array.from(this.touched.entries(), ([session, timeoutMs]) => ({
       session,

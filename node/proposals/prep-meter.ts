@@ -1,6 +1,6 @@
 /**
- * Times the way of a request on the leader until its transaction is proposed, under the names of
- * ZooKeeper's PrepRequestProcessor, and counts the changes that are on their way to the tree.
+ * Measures request preparation on the leader and counts outstanding changes, under the metric names
+ * of ZooKeeper's PrepRequestProcessor.
  */
 import type { Clock } from '../core/clock.ts';
 import type { Preparer } from '../core/request/prepare.ts';
@@ -36,7 +36,7 @@ export class PrepMeter implements WindowMeter {
     this.metrics.detailed.prep_processor_queue_time_ms.note(waitedMs);
   }
 
-  /** A transaction is made; returns the time. */
+  /** Records that a transaction was built; returns the current time. */
   made(startMs: number, endsSession: boolean): number {
     const { counters, summaries, detailed } = this.metrics;
     const nowMs = this.nowMs();
@@ -48,12 +48,12 @@ export class PrepMeter implements WindowMeter {
     return nowMs;
   }
 
-  /** The transaction has gone to the journal and to the followers. */
+  /** Records that the transaction was passed to the journal and the followers. */
   proposed(madeMs: number): void {
     this.metrics.summaries.proposal_process_time.note(this.nowMs() - madeMs);
   }
 
-  /** The changes of a transaction are in the tree. */
+  /** Records that a transaction was applied to the tree. */
   applied(): void {
     const changes = this.preparer.pendingChanges;
     this.metrics.counters.outstanding_changes_removed += this.changes - changes;

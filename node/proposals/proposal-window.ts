@@ -1,8 +1,7 @@
 /**
- * How many bytes a leader proposes before a quorum has acknowledged them. A proposal goes to all
- * followers at once: without a window, a burst of large writes would fill the queue of each link,
- * all links would be closed, and the leader would lose its quorum. Further requests wait here, in
- * order.
+ * Limits the bytes that a leader has proposed and a quorum has not yet acknowledged. Each proposal
+ * is sent to all followers, so without a window a burst of large writes would overflow and close
+ * every link, and the leader would lose its quorum. Excess requests queue here in order.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -13,16 +12,16 @@ export interface WindowLimits {
   readonly unproposedBytesMax: number;
 }
 
-/** Notes how long requests wait for their turn. */
+/** Measures how long requests are queued. */
 export interface WindowMeter {
   nowMs(): number;
-  /** A request has come, and so many wait before it. */
+  /** A request arrived with `before` requests ahead of it. */
   queued(before: number): void;
-  /** Its turn has come. */
+  /** The request left the queue. */
   begun(waitedMs: number): void;
 }
 
-/** Who asked: a learner's link, or null for this peer's own clients. */
+/** The origin of a request: a learner's link, or null for local clients. */
 export type Asker = number | null;
 
 interface Waiting {
@@ -60,12 +59,12 @@ export class ProposalWindow {
     return this.waiting.length;
   }
 
-  /** More bytes wait than may: a learner has to be cut off. */
+  /** The queue exceeds its limit, so a learner must be disconnected. */
   get isOverfull(): boolean {
     return this.waitingBytes > this.limits.unproposedBytesMax;
   }
 
-  /** True when `propose` is the caller's to call, now; else it comes out of `next`. */
+  /** True if the caller must call `propose` now; otherwise `next` returns it later. */
   admit(asker: Asker, bytes: number, propose: () => void): boolean {
     this.meter.queued(this.waiting.length);
     if (this.waiting.length === 0 && this.isOpen) {
@@ -78,7 +77,7 @@ export class ProposalWindow {
     return false;
   }
 
-  /** The oldest waiting request, when there is room for it. */
+  /** The oldest queued request, if the window has space. */
   next(): (() => void) | null {
     const { head } = this.waiting;
     if (head === undefined || !this.isOpen) return null;
@@ -105,7 +104,7 @@ export class ProposalWindow {
     }
   }
 
-  /** The learner with the most waiting bytes; undefined when only this peer's own clients wait. */
+  /** The learner with the most queued bytes; undefined if only local requests are queued. */
   greediest(): number | undefined {
     let greediest: number | undefined;
     let most = 0;
@@ -117,7 +116,7 @@ export class ProposalWindow {
     return greediest;
   }
 
-  /** Forgets the waiting requests of this learner. */
+  /** Drops the queued requests of this learner. */
   drop(asker: Asker): void {
     const rest = new PendingQueue<Waiting>();
     for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) {

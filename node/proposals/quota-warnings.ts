@@ -1,9 +1,9 @@
-/** Logs exceeded quotas in ZooKeeper's words, for which people have alerts. */
+/** Logs exceeded quotas with ZooKeeper's wording, which existing alerts match. */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { QuotaExcess } from '../core/tree/quota.ts';
 
-/** In this time each limit is logged once, and no more than so many limits. */
+/** Each quota is logged once per period, and at most `WARNINGS_MAX` quotas are logged. */
 const PERIOD_MS = 60_000;
 const WARNINGS_MAX = 20;
 

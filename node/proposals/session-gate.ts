@@ -1,8 +1,8 @@
 /**
- * The leader's answer to "may this session write here, and may it own an ephemeral". The tracker
- * knows the global sessions. With local sessions on, a session that it does not know may be local
- * to the server that forwards the write, as in ZooKeeper (LeaderSessionTracker), unless it was
- * global and has ended: its last writes may still be on their way, and must not take effect.
+ * Decides on the leader whether a session may write and whether it may own ephemerals. The tracker
+ * holds the global sessions. With local sessions enabled, an unknown session may be local to the
+ * forwarding server, as in ZooKeeper (LeaderSessionTracker). The exception is a closed global
+ * session: its last writes may still be in flight and must not take effect.
  */
 import { LIMITS } from '../core/limits.ts';
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -14,19 +14,19 @@ import type { LocalSessions } from '../sessions/local-sessions.ts';
 export interface SessionVerdict {
   /** ok, sessionExpired or sessionMoved. */
   readonly sessionError: ErrorCode;
-  /** The same for what only a global session may do. */
+  /** The same, for operations that require a global session. */
   readonly ephemeralError: ErrorCode;
 }
 
 const EXPIRED = verdict(ErrorCode.sessionExpired, ErrorCode.sessionExpired);
 const LOCAL = verdict(ErrorCode.ok, ErrorCode.sessionExpired);
-/** For requests of the leader itself. */
+/** For the leader's internal requests. */
 export const UNCHECKED = verdict(ErrorCode.ok, ErrorCode.ok);
 
 export class SessionGate {
   private readonly tracker: SessionTracker;
   private readonly sid: number;
-  /** This peer's own local sessions; null while they are off. */
+  /** This server's local sessions; null if they are disabled. */
   private readonly local: LocalSessions | null;
   private readonly ended = new SessionMap<true>();
   private readonly endedInOrder = new PendingQueue<SessionId>();
@@ -37,7 +37,7 @@ export class SessionGate {
     this.local = local;
   }
 
-  /** `owner` is the sid of the server through which the write came. */
+  /** `owner` is the sid of the server that received the write. */
   check(session: SessionId, owner: number): SessionVerdict {
     if (this.tracker.has(session)) {
       const code = this.tracker.check(session, owner);
@@ -52,7 +52,7 @@ export class SessionGate {
     return LOCAL;
   }
 
-  /** The transaction that closes a global session has been applied. */
+  /** Records that the closeSession of a global session was applied. */
   noteEnded(session: SessionId): void {
     if (this.local === null || this.ended.has(session)) return;
     this.ended.set(session, true);

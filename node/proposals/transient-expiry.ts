@@ -1,6 +1,6 @@
 /**
- * When the leader looks for containers and TTL znodes that are due, and how many it names at once:
- * no more than the configured rate allows. The leader service proposes their deletion.
+ * Schedules and rate-limits the leader's scan for expired containers and TTL znodes. The leader
+ * service proposes their deletion.
  */
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { type AgeOf, type TransientRules, TransientScan } from '../core/tree/transient-nodes.ts';
@@ -13,7 +13,7 @@ export interface ContainerRules extends TransientRules {
 
 const MINUTE_MS = 60_000;
 
-/** Znodes to look at in one go: some milliseconds on a small board, for which clients wait. */
+/** Maximum znodes examined per scan, which blocks clients while it runs. */
 const LOOKS_MAX = 10_000;
 
 export class TransientExpiry {

@@ -1,6 +1,6 @@
 /**
- * Whether the tree may grow. A leader that runs out of memory would stall and die, and the next
- * leader after it. So a leader refuses requests that add to a full tree; deletes go on.
+ * The tree's memory limit. A leader that ran out of memory would stall and crash, and so would its
+ * successor. A leader therefore rejects requests that grow a full tree; deletes still work.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -20,7 +20,7 @@ export class TreeRoom {
     this.log = log;
   }
 
-  /** Asked for each request that would add to the tree; warns once a minute. */
+  /** Called for each request that would grow the tree; warns once a minute. */
   isFull(tree: DataTree): boolean {
     const { memoryBytes } = tree;
     if (memoryBytes < this.bytesMax) return false;
@@ -29,8 +29,7 @@ export class TreeRoom {
       this.warnedAtMs = nowMs;
       const facts = { treeBytes: memoryBytes, znodes: tree.nodeCount, bytesMax: this.bytesMax };
       this.log.warn(
-        'the tree is full: creates and larger data are refused with SystemError (-1); ' +
-          'delete znodes, or raise picket.tree.bytesMax on boards with more memory',
+        'the tree is full: writes that add znodes or data are refused with SystemError (-1); ' + 'delete znodes, or raise picket.tree.bytesMax if the boards have enough memory',
         facts,
       );
     }

@@ -1,8 +1,7 @@
 /**
- * What a leader's service asks of its peer. All that is proposed within one turn of the event loop
- * goes through the core, the journal and to each follower together: with a thousand requests a
- * turn, most of the cost of each is overhead that they can share. No proposal waits for it, since
- * none would leave before the end of the turn.
+ * Batches the leader's proposals. All proposals of one event-loop iteration pass through the core,
+ * the journal and the follower links together, which amortizes the overhead that dominates their
+ * cost. Batching adds no latency, because nothing is sent before the end of the iteration anyway.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Input } from '../core/zab/inputs.ts';
@@ -13,14 +12,14 @@ import { COUNTER_MAX, counterOf, type Zxid } from '../core/zxid.ts';
 import type { Store } from '../replica/store.ts';
 import type { Proposer } from './leader-service.ts';
 
-/** Transactions that go out together count as one packet, so they must not be larger than one. */
+/** A batch counts as one packet, so it must stay within the packet size limit. */
 const RUN_BYTES_MAX = 64 * 1024;
 
 /** The links to the learners. */
 export interface LearnerLinks {
   send(link: number, message: ZabMessage): void;
   failLink(link: number, reason: string): void;
-  /** Sends what this turn has gathered. */
+  /** Writes the messages buffered in this event-loop iteration. */
   flush(): void;
 }
 
@@ -29,7 +28,7 @@ export interface TurnProposerOptions {
   readonly step: (input: Input) => void;
   readonly timers: Pick<Timers, 'afterTurn'>;
   readonly store: Pick<Store, 'flush'>;
-  /** Null for a peer that is alone. */
+  /** Null for a standalone server. */
   readonly net: LearnerLinks | null;
 }
 
@@ -62,7 +61,7 @@ export class TurnProposer implements Proposer {
     this.options.timers.afterTurn(this.flush);
   }
 
-  /** The sync comes behind all that has been proposed. */
+  /** Orders the sync after everything proposed so far. */
   sync(token: number): void {
     this.handOver();
     this.options.step({ type: 'sync', token });
@@ -80,7 +79,7 @@ export class TurnProposer implements Proposer {
     this.options.step({ type: 'resign', reason });
   }
 
-  /** Leadership is over: transactions that the core has not got yet are never proposed. */
+  /** Discards the transactions not yet submitted to the core, for example on losing leadership. */
   end(): void {
     this.run = [];
     this.bytes = 0;

@@ -1,6 +1,6 @@
 /**
- * Prepares and encodes a transaction, within the limit that every follower accepts. A transaction
- * that is too large is withdrawn, and an error transaction takes its place.
+ * Prepares and encodes a transaction within the size limit that every follower accepts. An
+ * oversized transaction is withdrawn and replaced by an error transaction.
  */
 import type { Timers } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -20,7 +20,7 @@ export interface TxnMakerOptions {
   readonly timers: Timers;
 }
 
-/** Many transactions share this much memory. */
+/** The size of the buffer that consecutive transactions share. */
 const WRITER_BYTES = 16 * 1024;
 
 export class TxnMaker {
@@ -33,7 +33,7 @@ export class TxnMaker {
     this.bursts = new LogBurst(options.timers);
   }
 
-  /** What to propose for `request`, or for the error code that it is answered with. */
+  /** Encodes the transaction for `request`, or an error transaction for an error code. */
   make(request: WriteRequest | ErrorCode, header: TxnHeader & PrepareContext): Buffer {
     const { preparer, txnBytesMax } = this.options;
     const mark = preparer.mark();
@@ -43,16 +43,16 @@ export class TxnMaker {
     preparer.withdraw(mark);
     this.writer = new JuteWriter(WRITER_BYTES);
     this.warn(header, bytes.length);
-    // As for a reply that is too large: every client knows this code, and none tries again.
+    // Same code as for an oversized reply: every client knows it, and none retries.
     return encodeTxn(this.writer, header, errorTxn(ErrorCode.marshallingError));
   }
 
   private warn({ session }: TxnHeader, bytes: number): void {
     const hidden = this.bursts.open(String(session));
     if (hidden === null) return;
-    const text = `refused a request of session ${session}: its transaction takes ${bytes} bytes`;
-    const remedy = 'fewer ids in an ACL, or fewer operations in a multi';
+    const text = `refused a request of session ${session}: its transaction is ${bytes} bytes`;
+    const remedy = 'use fewer ids in the ACL, or fewer operations in the multi';
     const allowed = this.options.txnBytesMax;
-    this.options.log.warn(`${text}, ${allowed} allowed; ${remedy}`, { hidden });
+    this.options.log.warn(`${text}, and the limit is ${allowed}; ${remedy}`, { hidden });
   }
 }

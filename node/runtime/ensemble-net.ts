@@ -1,6 +1,6 @@
 /**
- * Between the Zab core and the peer's two ports to its ensemble: what arrives becomes an input of
- * the core, and the core's dials, sends and closes become connections.
+ * Connects the Zab core to the election and quorum ports: network events become core inputs, and
+ * the core's dial, send and close outputs become socket operations.
  */
 
 import type { PeerConfig, ServerSpec } from '../config/peer-config.ts';
@@ -35,14 +35,14 @@ export interface EnsembleNetOptions {
   readonly onInput: (input: Input) => void;
   readonly timers: Timers;
   readonly network: Network;
-  /** Names this run of the peer. */
+  /** This server's incarnation. */
   readonly boot: string;
   readonly clusterKey: ClusterKey | undefined;
-  /** How long the end of a link took. */
+  /** Records how long links take to close. */
   readonly socketClosing: Summary;
   /** `isOpen` or `waitsFor` may have changed. */
   readonly onPortChange: () => void;
-  /** A port that was waiting cannot be opened. */
+  /** A port failed to bind after background retries had started. */
   readonly onPortFailed: (exitCode: ExitCode, error: Error) => void;
 }
 
@@ -52,9 +52,9 @@ export class EnsembleNet {
   private readonly quorum: QuorumPort;
   private readonly gasps: GaspPort | null;
   private readonly onInput: (input: Input) => void;
-  /** Links that this peer has dialled and that are not up yet, with the core's attempt. */
+  /** Outgoing links that are not up yet, mapped to the core's attempt number. */
   private readonly dials = new Map<number, number>();
-  /** The election port waits, and the other ports have not been started. */
+  /** The election port is still waiting to bind, so the other ports have not been started. */
   private isElectionLate = false;
 
   constructor(options: EnsembleNetOptions) {
@@ -147,7 +147,7 @@ export class EnsembleNet {
           });
   }
 
-  /** Tells all peers that this peer is about to stop. It must send nothing else afterwards. */
+  /** Sends the dying gasp to all peers. The server must send nothing else afterwards. */
   announce(reason: string): void {
     this.gasps?.announce(reason);
   }
@@ -156,14 +156,14 @@ export class EnsembleNet {
     return this.listeners.every(({ isOpen }) => isOpen);
   }
 
-  /** Why a port is not open yet; null when none waits. */
+  /** Why a port is not open yet; null if no bind is pending. */
   get waitsFor(): string | null {
     return this.listeners.find(({ waitsFor }) => waitsFor !== null)?.waitsFor ?? null;
   }
 
   /**
-   * Resolves when the ports are open or one of them waits. Throws HaltError with the exit code of
-   * the port that cannot be bound.
+   * Resolves when the ports are open or a bind is being retried. Throws HaltError with the exit
+   * code of a port that cannot be bound.
    */
   async start(): Promise<void> {
     await bind(ExitCode.electionPort, this.election.start());
@@ -207,7 +207,7 @@ export class EnsembleNet {
     return this.quorum.linkStats(link);
   }
 
-  /** Hands what was sent in this turn to the sockets now. */
+  /** Writes buffered messages to the sockets now. */
   flush(): void {
     this.quorum.flush();
   }
@@ -223,7 +223,7 @@ export class EnsembleNet {
     });
   }
 
-  /** Ends a learner's link from outside the core, which hears of it as of any lost link. */
+  /** Closes a learner's link from outside the core, which sees an ordinary link failure. */
   failLink(link: number, reason: string): void {
     this.quorum.fail(link, reason);
   }
@@ -243,7 +243,7 @@ export class EnsembleNet {
     return [this.election, this.gasps, this.quorum].flatMap((port) => port?.listener ?? []);
   }
 
-  /** Only after the election port: a process that still holds that one holds these, too. */
+  /** Runs after the election port is open: a process that holds that port also holds these. */
   private async startOthers(): Promise<void> {
     if (this.gasps !== null) await bind(ExitCode.electionPort, this.gasps.start());
     await bind(ExitCode.quorumPort, this.quorum.start());
@@ -259,7 +259,7 @@ export class EnsembleNet {
     });
   }
 
-  /** The leader would take a copy of a learner for that learner's new connection. */
+  /** The leader would mistake a clone of a learner for a reconnect of that learner. */
   private refusesDuplicate(link: number, message: ZabMessage): boolean {
     if (message.type !== 'learnerInfo') return false;
     const { sid, boot } = message;
@@ -287,7 +287,7 @@ export class EnsembleNet {
 function ownSpec(config: PeerConfig): ServerSpec {
   const own = config.servers.find((server) => server.sid === config.sid);
   if (own === undefined) {
-    throw new HaltError(ExitCode.invalidInvocation, `there is no server.${config.sid} line`);
+    throw new HaltError(ExitCode.invalidInvocation, `zoo.cfg has no server.${config.sid} line`);
   }
   return own;
 }

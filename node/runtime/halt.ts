@@ -1,6 +1,4 @@
-/**
- * How a peer ends when it cannot go on: the reason in words and the exit code that stands for it.
- */
+/** Maps fatal errors and halt causes to exit codes. */
 
 import { ConfigError } from '../config/config-error.ts';
 import { SecretFileError } from '../config/secret-file.ts';
@@ -24,7 +22,7 @@ import {
 } from '../log/errors.ts';
 import { ExitCode } from './exit-codes.ts';
 
-/** An error with which the process ends, with its exit code. */
+/** A fatal error that carries the process's exit code. */
 export class HaltError extends Error {
   readonly exitCode: ExitCode;
 
@@ -45,7 +43,7 @@ export function exitCodeOfCause(cause: HaltCause): ExitCode {
   return CAUSES[cause];
 }
 
-/** The exit code that an error at start stands for. */
+/** The exit code for a startup error. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof HaltError) return error.exitCode;
   if (error instanceof ConfigError || error instanceof SecretFileError) {

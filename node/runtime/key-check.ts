@@ -1,10 +1,11 @@
 /**
- * A learner and its leader compare their cluster keys as they meet. Otherwise a wrong key would
- * show only on the day when a board fails and nobody believes its last words.
+ * Compares cluster keys during the learner handshake. Otherwise a wrong key would go unnoticed
+ * until a board fails and its dying gasp is ignored.
  *
- * The learner sends a short HMAC over the name of its run; the leader answers only with a verdict.
- * So whoever connects to a peer gets nothing derived from the key, and an eavesdropper gets less
- * than from one dying gasp. Apache's servers and earlier versions send and read neither field.
+ * The learner sends a short HMAC of its incarnation, and the leader responds only with a verdict.
+ * Connecting to a server therefore reveals nothing derived from the key, and an eavesdropper learns
+ * less than from one dying gasp. ZooKeeper servers and earlier Picket versions neither send nor
+ * read these fields.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Timers } from '../core/clock.ts';
@@ -14,7 +15,7 @@ import { LogBurst } from '../net/log-burst.ts';
 
 export interface KeyCheckOptions {
   readonly clusterKey: Uint8Array | undefined;
-  /** The other servers of zoo.cfg. The key of any other learner does not matter. */
+  /** The other servers in zoo.cfg. The keys of unlisted learners are not checked. */
   readonly sids: ReadonlySet<number>;
   readonly timers: Timers;
   readonly log: Log;
@@ -33,7 +34,7 @@ export class KeyCheck {
     this.bursts = new LogBurst(options.timers);
   }
 
-  /** The connected servers whose key is not this peer's. */
+  /** The connected servers whose key differs from this server's. */
   get differing(): readonly number[] {
     const links = [...this.links.values()].filter(({ differs }) => differs);
     return [...new Set(links.map(({ sid }) => sid))].sort((a, b) => a - b);
@@ -47,7 +48,7 @@ export class KeyCheck {
     this.links.delete(link);
   }
 
-  /** The message as it is to be sent. */
+  /** Adds the key check fields to an outgoing message. */
   outgoing(link: number, message: ZabMessage): ZabMessage {
     if (message.type === 'learnerInfo') return { ...message, keyProof: this.proof(message.boot) };
     if (message.type !== 'leaderInfo' || this.links.get(link)?.differs !== true) return message;
@@ -79,8 +80,7 @@ export class KeyCheck {
     const there = lacksKey ? ` (server ${sid} has none)` : '';
     const detail = clusterKey === undefined ? ' (this server has none)' : there;
     log.warn(
-      `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` +
-        "each other's last words and power orders: give all the same picket.cluster.keyFile",
+      `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` + "each other's dying gasps and power commands: use the same picket.cluster.keyFile on all " + 'servers',
     );
   }
 }

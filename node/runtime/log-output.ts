@@ -140,7 +140,7 @@ interface StreamHandle {
 
 /**
  * Node.js has no public way to set O_NONBLOCK. The flag is set for every write because other
- * processes share it: starting or ending a child that inherits stderr clears it.
+ * processes share it: a child that inherits stderr clears it when it starts or exits.
  */
 function writeStderr(bytes: Uint8Array): number {
   const { _handle: handle, isTTY }: StreamHandle = process.stderr;

@@ -1,7 +1,7 @@
 /**
- * The log of a peer: one JSON object a line on stderr, or readable lines on a terminal. Writing is
- * synchronous, so that the last line before a halt is not lost in a buffer; that is cheap, as
- * little is logged. Secrets among the facts are replaced, down to the third level.
+ * The server's logger: JSON lines on stderr, or human-readable lines on a terminal. Writes are
+ * synchronous, so that the last line before a halt is not lost in a buffer; the log volume is low
+ * enough for that. Secret fields are redacted down to the third nesting level.
  */
 import fs from 'node:fs';
 import { createRequire } from 'node:module';
@@ -15,11 +15,11 @@ export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 export interface LoggerOptions {
-  /** The least level that is written. Default: PICKET_LOG_LEVEL, else `info`. */
+  /** The minimum level. Default: PICKET_LOG_LEVEL, or `info`. */
   readonly level?: LogLevel;
-  /** Where whole lines go. Default: stderr, synchronously. */
+  /** Receives complete lines. Default: stderr, written synchronously. */
   readonly destination?: DestinationStream;
-  /** Readable lines in place of JSON. Default: PICKET_LOG=pretty, or stderr is a terminal. */
+  /** Human-readable lines instead of JSON. Default: PICKET_LOG=pretty, or stderr is a terminal. */
   readonly isPretty?: boolean;
 }
 
@@ -38,12 +38,12 @@ export function droppedLogLines(): number {
   return stderr?.dropped ?? 0;
 }
 
-/** Throws an Error that names the allowed levels when PICKET_LOG_LEVEL is none of them. */
+/** Throws an Error that lists the allowed levels if PICKET_LOG_LEVEL is invalid. */
 export function createLogger(options: LoggerOptions = {}): Log {
   const level = options.level ?? parseLogLevel(levelFromEnvironment());
   const isPretty = options.isPretty ?? isPrettyByDefault(options.destination !== undefined);
   const isJournal = options.destination === undefined && isStderrJournal();
-  // JSON leaves 8-bit controls and changes of direction as they are, and viewers obey them.
+  // JSON does not escape C1 controls or bidirectional overrides, and viewers interpret them.
   const plain = isPretty ? prettyFormat(isJournal) : printableLines;
   const format = isJournal ? withPriority(plain) : plain;
   const sink = options.destination ?? stderrOutput(format);
@@ -110,7 +110,7 @@ function isStderrJournal(): boolean {
   return stream === `${dev}:${ino}`;
 }
 
-/** Each line of a stack trace becomes a journal entry of its own, so each needs the prefix. */
+/** Each line of a stack trace becomes a separate journal entry, so each needs the prefix. */
 function withPriority(format: Format): Format {
   return (json) => {
     const [, level = ''] = /^\{"level":"(\w+)"/.exec(json) ?? [];
@@ -118,10 +118,10 @@ function withPriority(format: Format): Format {
   };
 }
 
-/** Loaded only for readable lines: a peer on a board writes JSON and does without this code. */
+/** Loads pino-pretty on demand, since production servers write JSON. */
 function prettyFormat(isJournal: boolean): Format {
   const require = createRequire(import.meta.url);
-  // One file, made by the build beside the folder of every file that this code may be part of.
+  // A single-file bundle, built at this relative path for every copy of this code.
   const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');
   // The journal shows its own timestamps.
   const time = isJournal ? { ignore: 'time' } : { translateTime: 'SYS:HH:MM:ss.l' };
@@ -129,17 +129,17 @@ function prettyFormat(isJournal: boolean): Format {
   return (json) => format(JSON.parse(json, shownValue));
 }
 
-/** Further lines of a text are indented, so that a client cannot forge a line of the log. */
+/** Indents continuation lines, so that a client cannot forge a log line. */
 function shownValue(_name: string, value: unknown): unknown {
   return typeof value === 'string' ? printableLines(value).replaceAll('\n', '\n    ') : value;
 }
 
-/** At the top, one level down and two levels down. */
+/** Covers the top level and two nested levels. */
 function redactedPaths(): string[] {
   return SECRETS.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]);
 }
 
-/** An Error has no enumerable properties, so that JSON would show it as {}. */
+/** An Error has no enumerable properties, so JSON would show it as {}. */
 function withPlainErrors(facts: Record<string, unknown>): Record<string, unknown> {
   const entries = Object.entries(facts).map(([name, value]) => {
     return [name, value instanceof Error ? pino.stdSerializers.err(value) : value];

@@ -1,13 +1,13 @@
 /**
- * Watches for pauses of the event loop, as ZooKeeper's JvmPauseMonitor does for the JVM: the delay
- * of a timer is the time in which nothing else could run either.
+ * Detects event-loop pauses, as ZooKeeper's JvmPauseMonitor does for the JVM, by measuring how late
+ * a timer fires.
  */
 import type { Cancel, Timers } from '../core/clock.ts';
 
-/** As in ZooKeeper, and no shorter: every look wakes the processor. */
+/** Same as in ZooKeeper. A shorter interval would wake the CPU more often. */
 const SLEEP_MS = 500;
 
-/** Tells, until it is cancelled, how much later than asked each timer came. */
+/** Reports how late each timer fired, until canceled. */
 export function watchPauses(note: (pauseMs: number) => void, timers: Timers): Cancel {
   let cancel: Cancel = () => undefined;
   const sleep = (): void => {

@@ -1,6 +1,4 @@
-/**
- * What a peer is started with, and the hooks through which it reports to the code that starts it.
- */
+/** The options of `PeerRuntime`, and the hooks through which it reports to its owner. */
 
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { BoardFacts } from '../core/boards/board-facts.ts';
@@ -21,19 +19,19 @@ import type { ExitCode } from './exit-codes.ts';
 
 export interface PeerHooks {
   /**
-   * The client port received this word, and `argument` with it; `answer` ends the connection with
-   * the text.
+   * The client port received a four-letter word. Respond with `connection.answer`, which also
+   * closes the connection.
    */
   readonly onFourLetterWord: (connection: ClientConnection, word: string, argument: Buffer) => void;
   readonly onRole?: (role: Role, leader: number, epoch: number) => void;
   readonly onChange?: ChangeListener;
-  /** The tree was replaced as a whole: `onChange` has not heard of all changes that led to it. */
+  /** The whole tree was replaced, so `onChange` has missed some changes. */
   readonly onTreeReplaced?: () => void;
-  /** Something has changed in what this peer knows of the boards. */
+  /** This server's view of the boards has changed. */
   readonly onBoards?: (view: EnsembleView) => void;
-  /** What the peer or its client port waits for may have changed. */
+  /** The reason why the server or its client port is waiting may have changed. */
   readonly onWaiting?: () => void;
-  /** The peer has halted: the process must end with this code. */
+  /** The server has halted; the process must exit with this code. */
   readonly onHalt: (exitCode: ExitCode, reason: string) => void;
 }
 
@@ -41,29 +39,29 @@ export interface PeerRuntimeOptions {
   readonly config: PeerConfig;
   readonly disk: Disk;
   readonly clock: Clock;
-  /** TCP unless given: the simulator has its own. */
+  /** Default: the system network. The simulator supplies a virtual one. */
   readonly network?: Network;
-  /** The key of announcements that a peer stops; without it, a peer neither sends nor hears any. */
+  /** The key for dying gasps; without it, none are sent or accepted. */
   readonly clusterKey?: ClusterKey;
-  /** A 32-bit random number for each journal segment and for this run's name. */
+  /** Returns a 32-bit random number, for journal segment seeds and the incarnation. */
   readonly newSeed?: () => number;
-  /** No snapshot is taken before so much has been logged: LOG_BYTES_MIN unless given. */
+  /** Minimum journal bytes before a snapshot is taken. Default: LOG_BYTES_MIN. */
   readonly snapshotLogBytesMin?: number;
-  /** Transactions kept for learners that are behind: WINDOW unless given. */
+  /** Transactions retained for lagging learners. Default: WINDOW. */
   readonly historyWindow?: WindowLimits;
-  /** Client connections that the limit of open files leaves room for; no limit unless given. */
+  /** Maximum client connections that the open file limit allows. Default: no limit. */
   readonly openFilesForClients?: number;
-  /** How this board is; a peer without it takes the board for sound. */
+  /** The source of board health. If omitted, the board is assumed to be healthy. */
   readonly board?: BoardSource;
-  /** By which the board is judged: `clock` unless given. */
+  /** The clock for board health decisions. Default: `clock`. */
   readonly boardClock?: Clock;
-  /** The medium of the journal, for people. */
+  /** A human-readable description of the journal's disk. */
   readonly card?: () => string;
-  /** What this board is, for people. */
+  /** Human-readable facts about this board. */
   readonly facts?: () => BoardFacts;
-  /** Why this peer stopped the last time; without it, a peer never waits at its start. */
+  /** Remembers why the server last stopped. If omitted, there is no rejoin backoff. */
   readonly faults?: FaultMemory;
-  /** How long a peer that had to stop waits before it takes part again: WAY_BACK unless given. */
+  /** The rejoin backoff after a fail-stop. Default: WAY_BACK. */
   readonly wayBack?: WayBackTimes;
   readonly log: Log;
   readonly fourLetterWords: ReadonlySet<string>;

@@ -1,4 +1,4 @@
-/** Builds the parts of a peer from what it was started with. */
+/** Builds the components of a `PeerRuntime` from its options. */
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Limits } from '../core/limits.ts';
@@ -28,27 +28,27 @@ import { HaltError } from './halt.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 
 export interface OpenedData extends OpenedStore {
-  /** The lists of voters that this peer remembers. */
+  /** The voter lists that this server remembers. */
   readonly voters: readonly VoterList[];
   readonly ensemble: EnsembleId | null;
   /** The name by which the file `ensemble` refers to this journal. */
   readonly journal: string;
   readonly isBootstrapping: boolean;
   readonly quarantine: Quarantine;
-  /** This peer has diverged, and no leader's tree has replaced its own yet. */
+  /** This server has diverged, and its tree has not yet been replaced by a leader's. */
   readonly isSuspect: boolean;
 }
 
 export interface StoreHandlers {
-  /** The append with this token, and all before it, are on the medium. */
+  /** The append with this token and all earlier ones are durable. */
   readonly onDurable: (token: number) => void;
   readonly onFlushed: (flushMs: number) => void;
   readonly onFailed: (exitCode: ExitCode, error: Error) => void;
-  /** Leaves the ensemble in good order. */
+  /** Leaves the ensemble gracefully. */
   readonly stop: () => Promise<void>;
 }
 
-/** Recovers from disk; blocks. Throws the errors of recovery. `boot` is this run's random name. */
+/** Recovers from disk synchronously, and throws recovery errors. `boot` is the incarnation. */
 export function openStore(
   options: PeerRuntimeOptions,
   boot: string,
@@ -69,11 +69,11 @@ function recover(
   handlers: StoreHandlers,
 ): OpenedData {
   const onFull = (error: Error): void => {
-    log.error('the medium is full; this peer stops in good order', { error: error.message });
+    log.error('the disk is full; shutting down gracefully', { error: error.message });
     const halt = (): void => hooks.onHalt(ExitCode.journalIo, error.message);
     handlers.stop().then(halt, halt);
   };
-  // Before the journal is opened, which may cut records that are to be kept for examination.
+  // Must precede opening the journal, which may truncate records that are needed for diagnosis.
   const quarantine = new Quarantine({ disk, ...config });
   const isSuspect = quarantine.open();
   const knownName = journalName(disk, config);
@@ -109,18 +109,19 @@ function recover(
 }
 
 /**
- * A peer without any server line asks nobody, and may work on a copy of its data. With one line it
- * is alone, too, but that may be an old file of a peer that has joined others since.
+ * A server with no server lines is standalone and may be running on a copy of the data, so it is
+ * not checked. A single server line, however, may be an outdated zoo.cfg from before the server
+ * joined an ensemble.
  */
 function rememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] {
   const lists = readVoters(disk, config.dataDir);
   const [server] = config.servers;
   const others = lists.find((list) => list !== String(server?.sid));
   if (config.mode === 'replicated' || server === undefined || others === undefined) return lists;
-  const last = `this peer last served together with others (${listed(others)})`;
-  const forget = 'if the others are lost for good: picket members --forget';
-  const remedy = `correct the zoo.cfg if it is an old one; ${forget}`;
-  throw new HaltError(ExitCode.invalidInvocation, `${last}, and zoo.cfg names it alone; ${remedy}`);
+  const last = `this server last ran in an ensemble with other servers (${listed(others)})`;
+  const forget = 'if the other servers are permanently lost, run picket members --forget';
+  const remedy = `update zoo.cfg if it is outdated; ${forget}`;
+  throw new HaltError(ExitCode.invalidInvocation, `${last}, but zoo.cfg lists only this server; ${remedy}`);
 }
 
 export function newDivergenceGuard(
@@ -158,7 +159,8 @@ export function newClientPort(
   onFailed: (error: Error) => void,
 ): ClientPort {
   const { config, log, hooks, clock, fourLetterWords } = options;
-  // Under the name of the server line, clients are let in from wherever the other servers are.
+  // If the client port uses the host of the server line, it must be reachable from the same
+  // machines as the quorum port.
   const isServerName = config.servers.some(
     ({ sid, host }) => sid === config.sid && host === config.clientPortAddress,
   );
@@ -193,7 +195,7 @@ export function newClientPort(
   });
 }
 
-/** Blocks: reads what an earlier process has saved. */
+/** Synchronously loads the state saved by the previous incarnation. */
 export function newTransientAges(
   { config, disk, clock, log }: PeerRuntimeOptions,
   replica: Replica,

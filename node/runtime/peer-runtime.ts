@@ -1,11 +1,11 @@
 /**
- * Entry of the room `runtime`, the loop of one running peer. Packets, timers, requests and disk
- * completions come in as inputs of the Zab core; the outputs of the core are carried out in order,
- * on the network, the journal and the tree. The role of the core decides whether ClientService
- * serves clients, and whether a LeaderService proposes.
+ * Entry point of the `runtime` module: the main loop of a server. Packets, timers, requests and
+ * disk completions become inputs to the Zab core, and the core's outputs are executed in order
+ * against the network, the journal and the tree. The core's role determines whether ClientService
+ * serves clients and whether a LeaderService proposes.
  *
- * Must never decide anything of the protocol, nor send or write anything after a halt. The process
- * then ends with the exit code of the reason.
+ * It must never make protocol decisions, and must not send or write anything after a halt. After a
+ * halt, the process exits with the matching code.
  */
 
 import path from 'node:path';
@@ -64,7 +64,7 @@ export class PeerRuntime {
   readonly config: PeerConfig;
   readonly replica: Replica;
   readonly clients: ClientService;
-  /** Listens only where `clientPort` is configured. */
+  /** Listens only if `clientPort` is configured. */
   readonly clientPort: ClientPort;
   readonly metrics = new MetricsRegistry();
   readonly board: BoardDuty;
@@ -94,10 +94,10 @@ export class PeerRuntime {
   private steppingDown: SteppingDown | null = null;
   private cancelTick: Cancel | null = null;
   private tickAtMs = Number.POSITIVE_INFINITY;
-  /** When the present role began, monotonic. */
+  /** When the current role started, on the monotonic clock. */
   private roleSinceMs = 0;
 
-  /** Recovers from disk; blocks. Throws the errors of recovery. */
+  /** Recovers from disk synchronously, and throws recovery errors. */
   constructor(options: PeerRuntimeOptions) {
     const { config, log, clock, hooks } = options;
     this.limits = limitsFor(config.juteMaxBufferBytes, config.watchBytesMax, config.memoryBytes);
@@ -193,24 +193,24 @@ export class PeerRuntime {
       heldBackBy: () => {
         const address = net?.waitsFor ?? null;
         if (address === null) return this.board.waitsFor;
-        return `it waits for its address: ${address}; by its myid it is server ${config.sid}`;
+        return `waiting for the address of server ${config.sid} (from myid): ${address}`;
       },
       redial: () => net?.redial(zab.verifier.participants),
       onLooked: () => hooks.onWaiting?.(),
     });
   }
 
-  /** Why this peer does not serve, for people; null when it does. */
+  /** A human-readable reason why this server is not serving, or null. */
   get waitsFor(): string | null {
     return this.waiting.reason;
   }
 
-  /** Why a port for peers or clients is not open yet; null when none waits. */
+  /** Why a peer or client port is not open yet; null if no bind is pending. */
   get portWaitsFor(): string | null {
     return this.net?.waitsFor ?? this.clientPort.listener.waitsFor;
   }
 
-  /** The connected servers that have another cluster key than this one. */
+  /** The connected servers whose cluster key differs from this server's. */
   get otherKeySids(): readonly number[] {
     return this.net?.keys.differing ?? [];
   }
@@ -241,7 +241,7 @@ export class PeerRuntime {
     return this.net?.linkStats(link);
   }
 
-  /** How long the journal has waited for its medium, since this was last asked. */
+  /** The longest journal flush since the last call, including one in progress. */
   longestFlushMs(): number {
     return Math.max(this.journalWaitsMs, this.metrics.longest.flush.take());
   }
@@ -251,7 +251,7 @@ export class PeerRuntime {
     return sinceMs === null ? 0 : this.options.clock.monotonicMs() - sinceMs;
   }
 
-  /** Opens the ports and begins to look for a leader. Resolves also while an address is awaited. */
+  /** Opens the ports and starts leader election. Also resolves while a bind is pending. */
   async start(): Promise<void> {
     await this.net?.start();
     try {
@@ -269,8 +269,8 @@ export class PeerRuntime {
   }
 
   /**
-   * A peer without its address must not vote: nobody could follow it, and a copied card would vote
-   * under another board's sid.
+   * A server without its address must not vote: no peer could follow it, and a cloned SD card would
+   * vote under another board's sid.
    */
   private takePartIfOpen(): void {
     if (!this.awaitsPorts || this.isHalted) return;
@@ -280,9 +280,9 @@ export class PeerRuntime {
   }
 
   /**
-   * The way in for a part of this process that acts for others. Open it when that part starts, and
-   * no later: the files of the client may have been replaced by then. A peer without such parts
-   * does not load the client.
+   * Opens the in-process clients, for components that act on behalf of others. Call it when the
+   * component starts: later, an upgrade may have replaced the client's files. A server without such
+   * components never loads the client.
    */
   async openInner(): Promise<InnerClients> {
     const { InnerClients } = await import('../sessions/inner-clients.ts');
@@ -296,7 +296,7 @@ export class PeerRuntime {
     return this.inner;
   }
 
-  /** Lets another peer lead, if this peer does: it stays in the ensemble and follows. */
+  /** Transfers leadership if this server is the leader. It stays in the ensemble as a follower. */
   handOver(reason: string): void {
     if (!this.zab.canHandOver || this.isHalted) return;
     const untilMs = this.options.clock.monotonicMs() + HAND_OVER_FOR_MS;
@@ -304,33 +304,33 @@ export class PeerRuntime {
   }
 
   /**
-   * The board is failing: tells every peer, sends nothing after that and ends the process. Nothing
-   * is written any more, because a write while the power fails can destroy flash.
+   * Handles a failing board: notifies all peers, sends nothing further and exits. Nothing more is
+   * written, because a write during a power failure can destroy flash storage.
    */
   failStop(reason: string, cause: FaultCause = 'power'): void {
     if (this.isHalted) return;
     this.tellOthers(reason);
     this.halt(ExitCode.failStop, reason);
-    this.options.log.error(`this peer stops: ${reason}`);
+    this.options.log.error(`halting: ${reason}`);
     this.board.remember(cause, reason);
   }
 
   /**
-   * Leaves the ensemble and closes everything; what was acknowledged is on the medium. A leader
-   * lets another lead first.
+   * Leaves the ensemble and closes everything; all acknowledged writes are on disk. A leader
+   * transfers leadership first.
    */
   async stop(): Promise<void> {
-    // First, while there is a leader that can end the sessions of inner clients.
+    // Close these first, while a leader can still close their sessions.
     if (this.inner !== null) await this.inner.close();
     if (this.zab.canHandOver && !this.isHalted) {
       this.steppingDown = new SteppingDown(this.options.clock);
-      this.handOver('this peer stops');
+      this.handOver('the server is stopping');
       await this.steppingDown.done;
     }
     this.step({ type: 'stop' });
     this.stopWatching();
     this.leaveRole();
-    this.clients.end('this peer stops');
+    this.clients.end('the server is stopping');
     this.isHalted = true;
     this.cancelTick?.();
     await Promise.all([this.clientPort.close(), this.net?.close(), this.inner?.close()]);
@@ -370,7 +370,7 @@ export class PeerRuntime {
 
   private scheduleTick(): void {
     const deadlineMs = this.zab.deadlineMs;
-    // A tick that comes early does no harm and arms the next one.
+    // An early tick is harmless and schedules the next one.
     if (deadlineMs >= this.tickAtMs || this.isHalted) return;
     this.cancelTick?.();
     this.cancelTick = null;
@@ -379,7 +379,7 @@ export class PeerRuntime {
     const delayMs = Math.max(0, Math.ceil(deadlineMs - this.options.clock.monotonicMs()));
     this.cancelTick = this.options.clock.after(delayMs, () => {
       this.tickAtMs = Number.POSITIVE_INFINITY;
-      // Packets that arrived while this process could not run are heard before time is judged.
+      // Read any packets that arrived during a process pause before checking timeouts.
       this.options.clock.afterTurn(() => this.step({ type: 'tick' }));
     });
   }
@@ -442,10 +442,10 @@ export class PeerRuntime {
   }
 
   private apply(entries: Extract<Output, { readonly type: 'apply' }>['entries']): void {
-    // First, so that the other peers need not wait until this peer has applied the transactions.
+    // Flush first, so that peers need not wait while this server applies the transactions.
     this.net?.flush();
     const nowMs = this.options.clock.wallMs();
-    // Transactions of a synchronisation are older than this peer's role: their delay says nothing.
+    // Transactions applied during synchronization are old, so their latency is not recorded.
     const { isServing } = this.service;
     const isLeader = this.service.leading !== null;
     for (const entry of entries) {
@@ -479,7 +479,7 @@ export class PeerRuntime {
     if (role !== 'looking' && this.hasBootstrapMarker) this.removeBootstrapMarker();
   }
 
-  /** A marker that stayed would vouch for this peer's data after a later loss. */
+  /** A leftover bootstrap marker would hide a later data loss. */
   private removeBootstrapMarker(): void {
     this.hasBootstrapMarker = false;
     try {
@@ -510,7 +510,7 @@ export class PeerRuntime {
     this.options.hooks.onTreeReplaced?.();
   }
 
-  // The end
+  // Stopping and halting
 
   private stopWatching(): void {
     this.guard.stop();
@@ -519,11 +519,11 @@ export class PeerRuntime {
     this.slowFlushes.stop();
   }
 
-  /** A failed write or flush is never retried: it is unknown what is on the medium. */
+  /** A failed write or flush is never retried, because the state of the disk is unknown. */
   private storageFailed(exitCode: ExitCode, error: Error): void {
-    this.tellOthers(`its medium has failed: ${error.message}`);
+    this.tellOthers(`its disk has failed: ${error.message}`);
     this.halt(exitCode, `storage failed: ${error.message}`);
-    this.options.log.error('storage failed; this peer stops', { error: error.message });
+    this.options.log.error('storage failed; halting', { error: error.message });
     if (!(error instanceof DiskFullError)) this.board.remember('card', error.message);
   }
 
@@ -534,11 +534,11 @@ export class PeerRuntime {
     this.halt(exitCodeOfCause(cause), `${text}${advice}`);
   }
 
-  /** The last that this peer says. */
+  /** Sends this server's final messages. */
   private tellOthers(reason: string): void {
     if (this.isHalted) return;
     this.net?.announce(reason);
-    // Without the key of the cluster, the others hear of it over the links only.
+    // Without a cluster key, peers are notified only over the quorum links.
     this.board.farewell(reason);
     this.net?.flush();
   }
@@ -554,7 +554,7 @@ export class PeerRuntime {
     this.readOnlyMode?.leave();
     this.stopWatching();
     this.service.end();
-    // The other peers see the connections close before this process has written its last log lines.
+    // Close now, so that peers see the disconnect before the last log lines are written.
     Promise.all([this.net?.close(), this.clientPort.close(), this.inner?.close()]).catch(
       (error: unknown) => {
         this.options.log.error('closing after a halt failed', { error: String(error) });
@@ -564,5 +564,5 @@ export class PeerRuntime {
   }
 }
 
-/** How long a peer that has handed leadership over does not stand for election. */
+/** How long a server does not stand for election after transferring leadership. */
 const HAND_OVER_FOR_MS = 30_000;

@@ -1,6 +1,6 @@
 /**
- * What this peer does for clients in its present role: a leader turns requests into transactions, a
- * learner forwards them to its leader. It begins and ends with the role.
+ * The role-specific part of client service: a leader turns requests into transactions, and a
+ * learner forwards them to the leader. Each service lasts as long as its role.
  */
 import { assertNever } from '../core/invariant.ts';
 import type { Limits } from '../core/limits.ts';
@@ -41,7 +41,7 @@ export class RoleService {
     this.parts = parts;
   }
 
-  /** Null unless this peer leads. */
+  /** Null unless this server is the leader. */
   get leading(): LeaderService | null {
     return this.leaderService;
   }
@@ -75,7 +75,7 @@ export class RoleService {
     this.learnerService = null;
   }
 
-  /** A leader proposes nothing more. */
+  /** Stops a leader from proposing. */
   end(): void {
     this.leaderService?.end();
   }
@@ -88,7 +88,7 @@ export class RoleService {
     this.learnerService?.fromLeader(message);
   }
 
-  /** The sessions that were heard of since the leader last asked. */
+  /** The sessions that have been active since the leader's last ping. */
   takeTouched(): readonly SessionTouch[] {
     return this.learnerService?.takeTouched() ?? [];
   }
@@ -107,9 +107,9 @@ export class RoleService {
     this.proposer = new TurnProposer({ zab, step, timers, store, net });
     const service = newLeaderService(options, limits, replica, ages, this.proposer, clients);
     this.leaderService = service;
-    // leaderServes=no keeps clients off a leader that has others to serve them.
+    // leaderServes=no applies only if other servers can serve the clients.
     if (config.leaderServes || config.servers.length <= 1) clients.begin(service, epoch);
-    else clients.end('this peer leads and does not serve');
+    else clients.end('this server is the leader, and leaderServes is off');
   }
 
   private learn(isVoter: boolean, epoch: number): void {

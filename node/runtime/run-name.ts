@@ -4,7 +4,7 @@ import type { PeerRuntimeOptions } from './peer-options.ts';
 
 const WORDS = 4;
 
-/** 128 random bits in hexadecimal. */
+/** The incarnation: 128 random bits in hexadecimal that identify this run of the process. */
 export function nameOfRun({ newSeed }: Pick<PeerRuntimeOptions, 'newSeed'>): string {
   if (newSeed === undefined) return randomBytes(4 * WORDS).toString('hex');
   const words = Array.from({ length: WORDS }, newSeed);

@@ -5,7 +5,7 @@
 import type { Clock } from '../core/clock.ts';
 import type { Role } from '../core/zab/outputs.ts';
 
-/** An election takes milliseconds where a quorum is there; where none is, waiting does not help. */
+/** With a quorum, an election takes milliseconds; without one, waiting does not help. */
 const PATIENCE_MS = 1500;
 
 export class SteppingDown {

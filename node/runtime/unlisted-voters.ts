@@ -1,7 +1,7 @@
 /**
- * A server that has no line in this zoo.cfg may join as an observer. If its own zoo.cfg makes it a
- * voter, one of the two files is out of date. Its votes then do not reach the core, and it is told
- * only the list of servers, so that both sides can say what is wrong.
+ * A server that is not listed in the local zoo.cfg may join as an observer. If its own zoo.cfg
+ * makes it a voter, one of the two files is outdated. Its votes are then kept from the core, and it
+ * is sent only the server list, so that both sides can report the mismatch.
  */
 import { configText } from '../config/config-text.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
@@ -22,7 +22,7 @@ export class UnlistedVoters {
     this.port = port;
   }
 
-  /** True when the sender is such a voter; it has been answered then. */
+  /** True if the sender is an unlisted voter, in which case the notification has been handled. */
   turnsAway(from: number, { state, config: text }: Notification): boolean {
     // A negative sender is an observer without a sid.
     if (from < 0 || this.config.servers.some(({ sid }) => sid === from)) return false;
@@ -30,17 +30,17 @@ export class UnlistedVoters {
     if (/:observer(;|$)/.test(ownLine ?? '')) return false;
     if (!this.warned.has(from)) {
       this.warned.add(from);
-      const remedy = 'check server.N and myid on both, or end its own line with :observer';
-      this.log.warn(`server ${from} wants to vote, but there is no server.${from} here; ${remedy}`);
+      const remedy = 'check server.N and myid on both servers, or append :observer to its server line';
+      this.log.warn(`server ${from} is trying to vote, but this server's zoo.cfg has no server.${from}; ` + `${remedy}`);
     }
-    // A real server has at least its own line.
+    // A real server lists at least itself.
     if (ownLine === undefined) this.port.hangUp(from);
     else if (state === PeerState.looking) this.tellList(from);
     return true;
   }
 
   private tellList(to: number): void {
-    // An observer's notification counts in no election, and is not answered.
+    // An observer's notification is not counted in elections and gets no response.
     this.port.send(to, {
       ...NO_VOTE,
       state: PeerState.observing,

@@ -1,7 +1,4 @@
-/**
- * The ways in which the process of a peer comes to its end: it was asked to, the peer has halted,
- * or nobody has caught an error.
- */
+/** Process shutdown: on request, after a halt, on an uncaught error, or after a failed start. */
 import process from 'node:process';
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -10,13 +7,13 @@ import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
 import { onStopSignal } from './signals.ts';
 
-/** How long the process may go on after its work has ended. */
+/** How long the process may linger after its work is done. */
 const LEFTOVER_TIMEOUT_MS = 300;
 
-/** The first reason to end counts. */
+/** Collects the exit code. The first reason wins. */
 export class Ending {
   readonly done: Promise<number>;
-  /** Whether the process ends because of a fault. */
+  /** Whether the process is exiting because of a fault. */
   isFault = false;
   hasEnded = false;
   private resolve: (exitCode: number) => void = () => {};
@@ -38,22 +35,22 @@ export class Ending {
 }
 
 export function endBySignal(ending: Ending): void {
-  onStopSignal((signal) => ending.end(ExitCode.ok, `asked to stop by ${signal}`));
+  onStopSignal((signal) => ending.end(ExitCode.ok, `shutdown requested by ${signal}`));
 }
 
-/** Call it when the work has ended: an open socket or a pending lookup must not delay the exit. */
+/** Call when the work is done: an open socket or a pending lookup must not delay the exit. */
 export function exitSoon(): void {
   setTimeout(() => process.exit(), LEFTOVER_TIMEOUT_MS).unref();
 }
 
-/** An error that nobody has caught ends the process: half a peer is worse than none. */
+/** Exits on an uncaught error, because a partly working server is worse than a stopped one. */
 export function catchWhatNobodyCaught(log: Log, ending: Ending): void {
   const onError = (error: unknown): void => {
     const facts = error instanceof InvariantError ? error.facts : {};
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    log.error(`this peer stops: ${text}`, { ...facts });
+    log.error(`halting: ${text}`, { ...facts });
     ending.end(exitCodeOf(error), String(error));
-    // At once: nothing that this process would still send could be trusted.
+    // Exit immediately: nothing that this process would still send can be trusted.
     process.exit(exitCodeOf(error));
   };
   process.once('uncaughtException', onError);

@@ -2,7 +2,7 @@
 import { errorMessage } from '../core/system-error.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 
-/** Resolves when systemd has heard it, so that the process may end. */
+/** Reports a startup error to systemd. Resolves when the process can exit. */
 export async function reportFailedStart(
   manager: ServiceManager | null,
   exitCode: number,

@@ -1,7 +1,8 @@
 /**
- * Where the host of this board finds its peer: a socket in the data directory. The host asks there
- * whether the peer still answers, hears the names that last words need, and tells what the peer
- * cannot read by itself. A peer without a host, or without this socket, works as well.
+ * The Unix socket in the data directory through which the host agent reaches its server. The agent
+ * uses it to check liveness, to learn the incarnations needed for dying gasps, and to report
+ * readings that the server cannot take itself. The server also works without an agent or this
+ * socket.
  */
 import fs from 'node:fs';
 import net from 'node:net';
@@ -19,7 +20,7 @@ import {
 import { LocalLink, localAddress } from '../net/local/local-link.ts';
 
 export interface HostPortOptions {
-  /** The peer's dataDir. This process holds its lock. */
+  /** The server's dataDir, which this process has locked. */
   readonly directory: string;
   readonly log: Log;
   readonly state: () => Omit<PeerWord, 'type' | 'pid'>;
@@ -27,7 +28,7 @@ export interface HostPortOptions {
   readonly onFacts: (facts: FactsWord['facts']) => void;
 }
 
-/** One host, and what looks at the same peer for a moment. */
+/** One host agent, plus short-lived diagnostic connections. */
 const HOSTS_MAX = 4;
 
 export class HostPort {
@@ -40,14 +41,14 @@ export class HostPort {
     this.options = options;
   }
 
-  /** Resolves also when nobody can listen there, as on some network file systems. */
+  /** Also resolves if the socket cannot be created, as on some network file systems. */
   async start(): Promise<void> {
     const { directory, log } = this.options;
     const server = net.createServer((socket) => this.accept(socket));
     server.maxConnections = HOSTS_MAX;
     const address = localAddress(directory, PEER_SOCKET);
     try {
-      // One that a killed peer has left. No other peer is there: this one holds the lock.
+      // Remove a socket left by a killed server. We hold the lock, so no other server is using it.
       fs.rmSync(address, { force: true });
       await new Promise<void>((resolve, reject) => {
         server.once('error', reject);
@@ -57,11 +58,11 @@ export class HostPort {
       this.server = server;
     } catch (error) {
       server.close();
-      log.info(`no host can reach this peer: ${error instanceof Error ? error.message : error}`);
+      log.info('cannot open the socket for the host agent: ' + `${error instanceof Error ? error.message : error}`);
     }
   }
 
-  /** To be called when the state may have changed. */
+  /** Call when the state may have changed. */
   refresh(): void {
     if (this.links.size === 0) return;
     const word = this.word();

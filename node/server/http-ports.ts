@@ -1,6 +1,6 @@
 /**
- * The HTTP ports of one peer: where they listen, and what the log says of them. What they serve is
- * loaded at the first connection, by `http-services.ts`.
+ * Opens a server's HTTP ports and logs their URLs. The handlers in `http-services.ts` are loaded on
+ * the first connection.
  */
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
@@ -41,7 +41,7 @@ export class HttpPorts {
     this.parts = parts;
   }
 
-  /** Call it when the peer's other ports are open: the default 8080 must not take one of them. */
+  /** Call after the other ports are open, so that the default 8080 cannot take one of them. */
   async start(): Promise<void> {
     const { admin, isosPort } = this.parts.runtime.config.http;
     if (isosPort !== undefined) await this.startRegistry(isosPort);
@@ -65,11 +65,11 @@ export class HttpPorts {
     try {
       listener = await this.newPort((services) => services.serve(registry)).listen(at);
     } catch (error) {
-      return log.warn(`${errorMessage(error)}; this peer goes on without the registry`);
+      return log.warn(`${errorMessage(error)}; continuing without the service registry`);
     }
     const url = (): string =>
       `${urlOf(host === EVERY_ADDRESS ? ownHost(config) : host, number)}/ISoS`;
-    log.info(`the registry is at ${url()}`);
+    log.info(`the service registry is at ${url()}`);
     void keepOwnEntry(registry, {
       sid: config.sid,
       endpoint: () => (listener.isOpen && runtime.role !== 'looking' ? url() : null),
@@ -88,7 +88,7 @@ export class HttpPorts {
     try {
       number = (await port.listen({ ...at, host, port: admin.port })).port;
     } catch (error) {
-      return log.warn(`${errorMessage(error)}; this peer goes on without AdminServer and page`);
+      return log.warn(`${errorMessage(error)}; continuing without the AdminServer and web UI`);
     }
     if (admin.page !== 'off') runtime.replica.recorders.push(changes);
     if (host !== EVERY_ADDRESS && !isLocal(host)) {
@@ -112,7 +112,7 @@ export class HttpPorts {
   }
 }
 
-/** The descriptors that HTTP connections may take, and that clients therefore may not. */
+/** The file descriptors reserved for HTTP connections, which clients cannot use. */
 export function filesForHttp({ http }: PeerConfig): number {
   return [http.admin, http.isosPort].filter((port) => port !== undefined).length * connectionsMax();
 }
@@ -122,7 +122,7 @@ function connectionsMax(): number {
   return Math.min(HTTP_LIMITS.connectionsMax, share);
 }
 
-/** Without an address of its own, a page that is open listens where the client port does. */
+/** Without admin.serverAddress, a network-enabled web UI listens on the client port's address. */
 function adminHost({ address, page }: AdminConfig, { clientPortAddress }: PeerConfig): string {
   return listenHost(address ?? (isOnNetwork(page) ? clientPortAddress : LOOPBACK));
 }
@@ -145,12 +145,12 @@ function whereToLook(admin: AdminConfig, host: string, port: number, config: Pee
   const base = admin.address === undefined ? near : far;
   const commands = `the AdminServer is at ${base}${admin.commandUrl}`;
   if (admin.page === 'off') return commands;
-  if (isOnNetwork(admin.page)) return `the page is at ${far}/ and ${commands}`;
-  const hint = 'picket.page=read or write opens the page to other machines';
-  return `the page is at ${near}/ and ${commands}; ${hint}`;
+  if (isOnNetwork(admin.page)) return `the web UI is at ${far}/ and ${commands}`;
+  const hint = 'set picket.page=read or write to open the web UI to other machines';
+  return `the web UI is at ${near}/ and ${commands}; ${hint}`;
 }
 
-/** How other machines reach this one: by its server line, or else by an address of its own. */
+/** The host that other machines should use: from the server line, or else a local address. */
 function ownHost({ servers, sid }: PeerConfig): string {
   const named = servers.find((server) => server.sid === sid)?.host;
   if (named !== undefined && !isLocal(named) && named !== '0.0.0.0') return named;

@@ -1,4 +1,4 @@
-/** What the HTTP ports of one peer serve, and the logins and host names that they share. */
+/** The services behind a server's HTTP ports, and the logins and host names that they share. */
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
 import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';

@@ -1,4 +1,4 @@
-/** The parts that only some peers have: the MQTT bridge, a port for Prometheus. */
+/** Optional components, loaded on demand: the MQTT bridge and the Prometheus port. */
 
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
@@ -17,7 +17,7 @@ export async function newBridge(
 ): Promise<MqttBridge | null> {
   const { mqtt } = config;
   if (mqtt === undefined) return null;
-  // A peer without a bridge does not load the MQTT client.
+  // A server without a bridge does not load the MQTT client.
   const { MqttBridge } = await import('../mqtt/bridge.ts');
   const password =
     mqtt.passwordFile === undefined ? undefined : readSecret(mqtt.passwordFile, MQTT_PASSWORD);
@@ -41,7 +41,7 @@ export async function newMetricsPort(
   onFailed: (error: Error) => void,
 ): Promise<PrometheusPort | null> {
   if (metrics === undefined) return null;
-  // A peer without a metrics port does not load the Prometheus client.
+  // A server without a metrics port does not load the Prometheus client.
   const { PrometheusPort } = await import('../admin/prometheus.ts');
   return new PrometheusPort({ ...metrics, view, log, onFailed });
 }

@@ -1,10 +1,9 @@
 /**
- * Entry of the room `server`, one running peer. A configuration and a log come in; the exit code
- * with which the process has to end goes out. It ties the parts together: runtime, four-letter
- * words, MQTT bridge and metrics.
+ * Entry point of the `server` module: runs one server from a configuration and a logger, and
+ * returns the exit code. It wires together the runtime, four-letter words, MQTT bridge and metrics.
  *
- * Must never read or write a data directory without its lock, which is held until nothing can be
- * written any more, nor leave a process that hangs when its peer has ended.
+ * It must never access a data directory without holding its lock, which is kept until nothing more
+ * can be written, and must never leave the process running after the server has stopped.
  */
 
 import fs from 'node:fs';
@@ -47,16 +46,16 @@ import { filesForHttp, HttpPorts } from './http-ports.ts';
 import { newBridge, newMetricsPort, startMetrics } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
 
-/** How long stopping may take before the process ends without waiting for the rest. */
+/** How long a graceful shutdown may take before the process exits anyway. */
 const STOP_TIMEOUT_MS = 10_000;
-/** How long an exit waits for the broker. After that, the last will reports it. */
+/** How long an exit waits for the MQTT broker. After that, the last will reports the exit. */
 const BROKER_TIMEOUT_MS = 400;
-/** A journal that has waited for its medium for so long will not go on. */
+/** A journal flush that takes this long is considered hung. */
 const STALLED_MS = 60_000;
 
 /**
- * Resolves to the exit code when the peer has ended. `version` is that of the package. `boardClock`
- * is for tests, whose board lives through minutes while the peer lives through seconds.
+ * Resolves to the exit code when the server has stopped. `version` is the package version. Tests
+ * pass a faster `boardClock` to compress minutes of board time into seconds.
  */
 export async function serve(
   config: PeerConfig,
@@ -66,28 +65,28 @@ export async function serve(
   manager: ServiceManager | null = null,
 ): Promise<number> {
   const faults = config.faults.isTrial ? undefined : new RunDirectory(config.dataDir);
-  // Before anything is written there.
+  // Check before anything is written to the disk.
   refuseFailedCard(faults?.read() ?? null);
   const lock = lockDataDirs(config, log);
   const ending = new Ending(manager);
   process.once('exit', () => {
-    // Not earlier, since something might still be written. After a fault nothing is written at all.
+    // Release only at exit, since writes may be pending. After a fault, nothing is written at all.
     if (ending.isFault) return;
     try {
       lock.releaseAtExit();
     } catch (error) {
-      log.warn(`could not remove the lock; the next start takes it over: ${String(error)}`);
+      log.warn(`could not remove the lock; the next start will reclaim it: ${String(error)}`);
     }
   });
   try {
     return await servePeer(config, log, version, ending, faults, boardClock, manager);
   } catch (thrown) {
     const error = explainOwnership(thrown, [config.dataDir, config.dataLogDir]);
-    // Here already, because the timer below would not wait for systemd.
+    // Report now, because the exit timer below would not wait for systemd.
     await reportFailedStart(manager, exitCodeOf(error), error);
     throw error;
   } finally {
-    // A handle that was left open must not keep the data directory from the next peer.
+    // A leaked handle must not keep the data directory locked against the next server.
     exitSoon();
   }
 }
@@ -100,7 +99,7 @@ function lockDataDirs(config: PeerConfig, log: Log): DirectoryLock {
   }
 }
 
-/** Call it when this process holds the lock of the directories. */
+/** The caller must hold the lock on the data directories. */
 async function servePeer(
   config: PeerConfig,
   sink: Log,
@@ -116,11 +115,11 @@ async function servePeer(
   events.started(faults);
   const disk = new OsDisk();
   catchWhatNobodyCaught(log, ending);
-  // While the data are loaded, a signal without a handler ends the process at once. The first
-  // process of a container would not get such a signal at all, so there the handlers come first.
+  // While the data loads, an unhandled signal terminates the process immediately. PID 1 in a
+  // container would not receive such a signal at all, so in that case install the handlers first.
   const isFirstProcess = process.pid === 1;
   if (isFirstProcess) endBySignal(ending);
-  manager?.status(`Loads its data from ${config.dataDir}`);
+  manager?.status(`Loading data from ${config.dataDir}`);
   const clusterKey = readClusterKey(config);
   const bridge = await newBridge(config, log, () => runtime.replica.tree);
   const hostReadings = new HostReadings(systemClock, config.supplies);
@@ -202,8 +201,8 @@ async function servePeer(
   bridge?.restart(runtime.replica.tree.lastZxid);
   bridge?.start();
   if (!isFirstProcess) endBySignal(ending);
-  process.on('SIGUSR2', () => runtime.handOver('asked by SIGUSR2'));
-  // What init and UPS daemons send when the power is about to go.
+  process.on('SIGUSR2', () => runtime.handOver('requested by SIGUSR2'));
+  // Sent by init and UPS daemons when power is about to fail.
   process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
   const openPorts = async (): Promise<void> => {
     await startMetrics(metrics);
@@ -213,10 +212,10 @@ async function servePeer(
     for (const part of [runtime, http]) if (!ending.hasEnded) await part.start();
   };
   try {
-    // Each port may wait seconds for a name server, and a stop must not wait with it.
+    // Each port may wait seconds for a name server, which must not delay a shutdown.
     await Promise.race([openPorts(), ending.done]);
   } catch (error) {
-    // One port may be open and another taken: the open port must not keep the process alive.
+    // One port may be open while another failed; it must not keep the process alive.
     await http.close();
     await stopWithin(STOP_TIMEOUT_MS, exitCodeOf(error), runtime, bridge, metrics);
     throw error;
@@ -246,7 +245,7 @@ async function servePeer(
   void http.close();
   endWatch();
   endFlashWatch();
-  // After a fault nothing is written any more, and the socket is a file.
+  // After a fault nothing may be written, and closing the socket would delete its file.
   if (exitCode === ExitCode.ok) host.close();
   if (exitCode !== ExitCode.ok) return await leave(exitCode, bridge, metrics);
   await stopWithin(STOP_TIMEOUT_MS, exitCode, runtime, bridge, metrics);
@@ -254,17 +253,17 @@ async function servePeer(
   return exitCode;
 }
 
-/** A card that has failed may work for a while, and fail again when it matters. */
+/** A failed SD card may work for a while and then fail again. */
 function refuseFailedCard(fault: Fault | null): void {
   if (fault?.cause !== 'card') return;
-  const remedy = 'Put in a new one. If it is sound after all: picket board --clear';
+  const remedy = 'Replace it, or if it is in fact healthy, run: picket board --clear';
   throw new HaltError(
     ExitCode.cardFailed,
-    `the medium has failed since this board was started: ${fault.reason}. ${remedy}`,
+    `the disk has failed since this board booted: ${fault.reason}. ${remedy}`,
   );
 }
 
-/** Closes everything; ends the process when that takes too long. */
+/** Closes everything, and exits the process if that takes too long. */
 async function stopWithin(
   timeoutMs: number,
   exitCode: number,
@@ -283,7 +282,7 @@ async function stopBridge(bridge: MqttBridge | null, reason?: string): Promise<v
   await Promise.race([bridge?.stop(reason), delay(BROKER_TIMEOUT_MS, undefined, { ref: false })]);
 }
 
-/** After a fault: says goodbye to the broker, and ends the process even if that hangs. */
+/** After a fault: disconnects from the MQTT broker and exits, even if the disconnect hangs. */
 async function leave(
   exitCode: number,
   bridge: MqttBridge | null,

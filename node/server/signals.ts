@@ -7,7 +7,7 @@ import process from 'node:process';
 import { isatty } from 'node:tty';
 import type { Log } from '../core/log-sink.ts';
 
-/** Handles the signals that must not end the process. Call it first. */
+/** Handles the signals that must not terminate the process. Call it first. */
 export function surviveSignals(log: Log): void {
   surviveClosedTerminal();
   if (!isOnTerminal()) process.on('SIGHUP', () => log.info('SIGHUP ignored'));
@@ -30,7 +30,7 @@ export function onStopSignal(stop: (signal: NodeJS.Signals) => void): void {
   // Wrappers forward a signal that the process group has also received, so it may come twice.
   process.on('SIGTERM', stop);
   if (isOnTerminal()) process.on('SIGHUP', stop);
-  // A second Ctrl-C ends the process at once.
+  // A second Ctrl-C terminates the process immediately.
   process.once('SIGINT', stop);
 }
 
@@ -46,7 +46,7 @@ export function surviveClosedTerminal(): void {
   });
 }
 
-/** A process that logs to a terminal ends with it. `nohup` redirects stderr. */
+/** A process that logs to a terminal exits when the terminal closes. `nohup` redirects stderr. */
 function isOnTerminal(): boolean {
   return process.stderr.isTTY === true;
 }

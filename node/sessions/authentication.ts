@@ -1,6 +1,6 @@
 /**
- * The ids of a connection. Every connection has its address as an `ip` id; auth packets of scheme
- * `digest` add more. The password is hashed here and goes nowhere else, above all not into a log.
+ * The identities of a connection. Every connection has an `ip` id for its address, and auth packets
+ * with the `digest` scheme add more. The password is hashed here and is never passed on or logged.
  */
 import { createHash } from 'node:crypto';
 import { LIMITS } from '../core/limits.ts';
@@ -8,13 +8,13 @@ import type { AuthRequest, Ids } from '../core/request/requests.ts';
 import type { Id } from '../core/tree/acl/acl.ts';
 
 export interface AuthenticationOptions {
-  /** As Node calls it; null where ids of scheme `digest` are switched off. */
+  /** The algorithm's Node.js name; null if the `digest` scheme is disabled. */
   readonly digestAlgorithm: string | null;
-  /** `super:<hash>` of DigestAuthenticationProvider.superDigest; undefined when there is none. */
+  /** `super:<hash>` from DigestAuthenticationProvider.superDigest, if configured. */
   readonly superDigest: string | undefined;
 }
 
-/** `ids` and the ids that the packet proves; null when it proves none or they are too many. */
+/** `ids` plus those that the packet proves; null if authentication fails or there are too many. */
 export function idsAfter(
   ids: Ids,
   request: AuthRequest,
@@ -27,12 +27,12 @@ export function idsAfter(
   return areTooMany(all) ? null : all;
 }
 
-/** The ids that an auth packet proves; null when it proves nothing. */
+/** The ids that an auth packet proves; null if authentication fails. */
 function authenticate(
   { scheme, auth }: AuthRequest,
   options: AuthenticationOptions,
 ): readonly Id[] | null {
-  // ZooKeeper answers an auth packet for the address with success: the address is known already.
+  // ZooKeeper accepts an `ip` auth packet as a no-op, since the address is already known.
   if (scheme === 'ip') return [];
   const { digestAlgorithm } = options;
   if (scheme !== 'digest' || digestAlgorithm === null) return null;
@@ -44,20 +44,20 @@ function authenticate(
   return ids;
 }
 
-/** Whether these are more ids than one connection may have. */
+/** Whether the ids exceed the per-connection limits. */
 function areTooMany(ids: Ids): boolean {
   const bytes = ids.reduce((sum, id) => sum + ID_HEAD_BYTES + bytesOf(id), 0);
   return ids.length > LIMITS.connectionIdsMax || bytes > LIMITS.connectionIdsBytesMax;
 }
 
-/** The lengths of an id's two texts. */
+/** The length prefixes of an id's two strings. */
 const ID_HEAD_BYTES = 8;
 
 function bytesOf({ scheme, id }: Id): number {
   return Buffer.byteLength(scheme) + Buffer.byteLength(id);
 }
 
-/** `user:base64(hash("user:password"))`, the form in which digest ids stand in an ACL. */
+/** `user:base64(hash("user:password"))`, the form of digest ids in an ACL. */
 export function digestOf(credentials: string, algorithm: string): string {
   const colon = credentials.indexOf(':');
   const user = colon === -1 ? credentials : credentials.slice(0, colon);

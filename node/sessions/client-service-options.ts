@@ -1,4 +1,4 @@
-/** What the clients of one peer may do, and how a peer's configuration says so. */
+/** The options of `ClientService`, and how they derive from the configuration. */
 
 import type {
   ConnectionThrottleRules,
@@ -18,11 +18,11 @@ export interface ClientServiceOptions {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   readonly tickTimeMs: number;
-  /** Whether new sessions are local, and whether one that wants an ephemeral becomes global. */
+  /** Whether new sessions are local, and whether creating an ephemeral upgrades them to global. */
   readonly localSessions: 'off' | 'on' | 'upgrading';
-  /** How long clients are kept while there is no leader; 0: they are closed at once. */
+  /** How long clients stay connected without a leader; 0 disconnects them immediately. */
   readonly electionPatienceMs: number;
-  /** Writes that may be on their way before reading from clients pauses. */
+  /** Maximum writes in flight before reading from clients pauses. */
   readonly outstandingMax: number;
   readonly limits: Limits;
   readonly throttle: ThrottleRules;
@@ -34,7 +34,7 @@ export interface ClientServiceOptions {
   readonly digestAlgorithm: string | null;
   readonly superDigest: string | undefined;
   readonly replica: Replica;
-  /** The last transaction that this peer knows of, committed or not. */
+  /** The last logged transaction, committed or not. */
   readonly lastLogged: () => Zxid;
   readonly clock: Clock;
   readonly log: Log;

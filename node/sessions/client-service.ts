@@ -1,12 +1,13 @@
 /**
- * Entry of the room `sessions`, what a client gets: the clients of one peer, the handshake that
- * gives each its session, and the way from an applied transaction to the reply that waits for it.
+ * Entry point of the `sessions` module: client session handling. It tracks a server's clients, runs
+ * their handshakes, and routes each applied transaction to the request that is waiting for it.
  *
- * Frames come in from `net`. Writes and syncs go out to the `Upstream`, which is the leader or the
- * link to it; replies and events go out to `net`. A peer without a leader cannot know what is
- * committed: its clients wait for the next leader, and are disconnected if that takes too long.
+ * Frames arrive from `net`, and replies and watch events return to it. Writes and syncs are sent to
+ * the `Upstream`: the local leader service or the link to the leader. Without a leader, a server
+ * cannot know what is committed, so its clients wait for the next leader and are disconnected after
+ * a timeout.
  *
- * Must never answer a session out of order, or show a client an older state than it has seen.
+ * It must never reply to a session out of order, or show a client an older state than it has seen.
  */
 import { WallTime } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
@@ -38,7 +39,7 @@ import { admitLocalWrite } from './session-upgrade.ts';
 import { SlicedWork, WorkUnits } from './sliced-work.ts';
 import type { Downstream, Upstream } from './upstream.ts';
 
-/** A sync names a path; for the leader's answer it does not matter which. */
+/** A sync needs a path, but the leader ignores it. */
 const ROOT_RECORD = Uint8Array.of(0, 0, 0, 1, 0x2f);
 
 export class ClientService implements SessionHost, HandshakeHost, Downstream {
@@ -54,7 +55,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   readonly latency = new LatencyStats();
   readonly responseBytes = new SizeStats();
   upstream: Upstream | null = null;
-  /** The last epoch in which this peer has served. */
+  /** The last epoch in which this server served clients. */
   epoch = 0;
   authFailures = 0;
   private readonly options: ClientServiceOptions;
@@ -62,14 +63,14 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   private readonly wallTime: WallTime;
   private readonly clients = new Map<number, Client>();
   private readonly bySession = new SessionMap<Client>();
-  /** The sessions that wait for a sync, oldest first: the answers come in this order. */
+  /** Sessions waiting for a sync, oldest first, which is the order of the responses. */
   private readonly syncs = new PendingQueue<ClientSession>();
   readonly throttle: ConnectionThrottle;
   readonly admission: Admission;
   readonly readLimits: ReadLimits;
   private readonly handshake: Handshake;
   private readonly pause: ElectionPause;
-  /** Null while local sessions are off and there has been no inner connection. */
+  /** Null if local sessions are disabled and there has been no in-process connection. */
   private ownSessions: LocalSessions | null;
   private readOnly: ReadOnlyService | null = null;
 
@@ -113,12 +114,12 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return this.readOnly !== null;
   }
 
-  /** The sessions that only this peer knows; null when it makes none. */
+  /** The sessions that exist only on this server; null if it creates none. */
   get localSessions(): LocalSessions | null {
     return this.readOnly?.sessions ?? this.ownSessions;
   }
 
-  /** Where a new session of this connection lives: at this peer alone, or null: in every tree. */
+  /** The table for a new local session on this connection, or null if the session is global. */
   newSessionsOf({ isInner }: ClientConnection): LocalSessions | null {
     const areLocal = isInner || this.isReadOnly || this.options.localSessions !== 'off';
     return areLocal ? this.localSessions : null;
@@ -134,9 +135,9 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /**
-   * Serving begins in this epoch; what was committed before it has been applied. If the epoch is
-   * the same as before, only the link to the leader was lost: the leader may have read requests
-   * that it has not committed yet. With `isOldLinkClosed` it reads no more requests from that link.
+   * Starts serving in this epoch; everything committed earlier has been applied. If the epoch is
+   * unchanged, only the link to the leader was lost, and the leader may have read requests that it
+   * has not committed yet. `isOldLinkClosed` means that it reads no more requests from that link.
    */
   begin(upstream: Upstream, epoch: number, isOldLinkClosed = true): void {
     const isSameEpoch = epoch === this.epoch;
@@ -144,22 +145,22 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (!this.pause.isOn) return this.goOn(upstream);
     if (!isSameEpoch) return this.pause.afterStep(() => this.goOn(upstream));
     if (!isOldLinkClosed) {
-      this.end('the leader may still carry out requests that it got over a lost link');
+      this.end('the leader may still execute requests that it received on a lost link');
       return this.goOn(upstream);
     }
     this.pause.awaitSync(() => this.goOn(upstream));
     upstream.sync(NO_SESSION, 0, ROOT_RECORD, []);
   }
 
-  /** Serving begins without a leader, for reads only. */
+  /** Starts serving without a leader, for reads only. */
   beginReadOnly(): void {
     this.readOnly = new ReadOnlyService(this, this.ownSessions ?? this.newLocalSessions());
-    // A client that waits for a new session stays: it may accept a read-only server.
-    this.letGo('this peer is read-only now', (client) => !client.wanted.isNone);
+    // Keep clients that are waiting for a new session: they may accept a read-only server.
+    this.letGo('this server is now read-only', (client) => !client.wanted.isNone);
     this.goOn(this.readOnly);
   }
 
-  /** The leader is lost: clients stay, and wait for the next one. */
+  /** The leader is lost: clients stay connected and wait for the next one. */
   suspend(): void {
     if (this.upstream === null) return;
     if (!this.pause.begin()) return this.end();
@@ -168,25 +169,25 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     while (this.syncs.length > 0) this.syncs.shift();
     this.admission.pause();
     for (const { session } of this.clients.values()) {
-      if (this.admission.isAmbiguous(session)) session.connection.close('it has used an xid twice');
+      if (this.admission.isAmbiguous(session)) session.connection.close('the client reused an xid');
       const write = lostTwice(session);
       if (write !== null) this.giveUp(session, write);
     }
   }
 
   private giveUp({ connection }: ClientSession, write: string): void {
-    const reason = 'two leaders in a row were lost while they had the same write of this client';
+    const reason = 'two consecutive leaders were lost while processing the same write from this client';
     this.log.warn(`closed the connection from ${connection.remote}: ${reason}`, { write });
     connection.close(reason);
   }
 
-  /** A tree does not show which waiting requests were committed, nor which events were missed. */
+  /** A snapshot does not show which pending requests were committed or which events were missed. */
   treeReplaced(): void {
-    if (this.pause.isOn) this.end('the tree was replaced by a snapshot of the leader');
+    if (this.pause.isOn) this.end('the tree was replaced by a snapshot from the leader');
   }
 
-  /** Serving ends: every client has to look for another peer. */
-  end(reason = 'this peer has no leader'): void {
+  /** Stops serving and disconnects all clients, which must find another server. */
+  end(reason = 'this server has no leader'): void {
     this.pause.end();
     this.upstream = null;
     this.localSessions?.end();
@@ -194,7 +195,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.letGo(reason, () => true);
   }
 
-  /** A client that stays must have asked for nothing but its session: all else is forgotten. */
+  /** A client may stay only if it has requested nothing but its session; other state is cleared. */
   private letGo(reason: string, isToGo: (client: Client) => boolean): void {
     for (const [id, client] of [...this.clients]) {
       if (!isToGo(client)) continue;
@@ -215,7 +216,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.localSessions?.begin((id) => this.replica.tree.sessions.has(id));
     const clients = [...this.clients.values()];
     const known = clients.filter(({ held }) => held === null);
-    // Held clients first: one that has come back on a new connection closes its old connection.
+    // Held clients first: one that has reconnected closes its old connection.
     for (const client of clients) this.beginHeld(client);
     let resent = 0;
     for (const client of known) {
@@ -228,7 +229,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     }
     this.admission.goOn();
     if (clients.length === 0) return;
-    this.log.info('clients are served again', { clients: clients.length, pausedMs, resent });
+    this.log.info('resumed serving clients', { clients: clients.length, pausedMs, resent });
   }
 
   private beginHeld(client: Client): void {
@@ -260,7 +261,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (client === undefined) return;
     if (this.upstream === null && !this.pause.isOn) {
       this.metrics.counters.cnxn_closed_without_zk_server_running += 1;
-      connection.close('this peer does not serve');
+      connection.close('this server is not serving');
       return;
     }
     if (!client.session.id.isNone) this.admission.submit(client.session, frame);
@@ -278,7 +279,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.handshake.forget(client);
   }
 
-  /** In slices: a client may have 100,000 watches, and thousands of clients may leave together. */
+  /** Time-sliced: a client may have 100,000 watches, and thousands may disconnect together. */
   private forgetWatches(session: ClientSession): void {
     const { watches } = this.replica;
     if (watches.countOf(session) === 0) return;
@@ -300,8 +301,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   /**
-   * A transaction has been applied here: whoever waits for it gets its answer. True when that was
-   * a client of this peer.
+   * Replies to the request that is waiting for this applied transaction, if any. True if the
+   * request came from a client of this server.
    */
   applied({ header, txn, result }: Applied): boolean {
     const isOrphan = this.admission.applied(header.session, header.cxid);
@@ -318,7 +319,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     if (isAwaited) session.complete(header.cxid, header.zxid, result);
     else if (txn.type === OpCode.closeSession) session.connection.close('its session has expired');
     else if (this.pause.isOn && !isOrphan && session.hasWrites) {
-      session.connection.close('its session has been used through another server');
+      session.connection.close('its session was used through another server');
     }
     return isAwaited || isOrphan;
   }

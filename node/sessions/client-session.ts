@@ -1,9 +1,9 @@
 /**
- * The requests of one client, in the order in which they came. Writes go upstream at once; a read
- * waits until the session's earlier writes are applied here, and every reply leaves after those
- * before it.
+ * Processes one client's requests in order. Writes are sent upstream immediately, a read waits
+ * until the session's earlier writes are applied locally, and replies are sent in request order.
  *
- * Must never answer out of order. A request that makes no sense ends this connection, not the peer.
+ * It must never reply out of order. A malformed request closes this connection and never stops the
+ * server.
  */
 import { invariant } from '../core/invariant.ts';
 import { ErrorCode } from '../core/request/error-code.ts';
@@ -56,7 +56,7 @@ export class ClientSession implements Watcher {
   private readonly pending: SessionQueue;
   private readonly replies: SessionReplies;
   private readonly reads: SessionReads;
-  /** The client has closed the session, or sent what ends the connection: the rest is not read. */
+  /** Set after closeSession or a request that closes the connection; later frames are ignored. */
   private isEnding = false;
   private isPausedForLimit = false;
 
@@ -75,7 +75,7 @@ export class ClientSession implements Watcher {
     return this.sessionId;
   }
 
-  /** Who the client has shown to be. */
+  /** The client's authenticated identities. */
   get ids(): Ids {
     return this.shownIds;
   }
@@ -84,7 +84,7 @@ export class ClientSession implements Watcher {
     return this.sessionTimeoutMs;
   }
 
-  /** What counts against the limit of this session; a read in slices exceeds every limit. */
+  /** The load counted against this session's limit; infinite during a time-sliced read. */
   get pendingWeight(): number {
     return this.reads.isBusy ? Number.POSITIVE_INFINITY : this.pending.weight;
   }
@@ -93,22 +93,22 @@ export class ClientSession implements Watcher {
     return !this.connection.isUsable;
   }
 
-  /** Writes that have gone upstream and are not answered, oldest first. */
+  /** Writes sent upstream that have no reply yet, oldest first. */
   pendingWrites(): IterableIterator<WriteInFlight> {
     return this.pending.writes();
   }
 
-  /** The connection has ended: nobody waits for replies. */
+  /** Called when the connection has closed and replies are no longer needed. */
   left(): void {
     this.pending.leave();
   }
 
-  /** All that is not answered, oldest first. */
+  /** All requests without a reply, oldest first. */
   waiting(): IterableIterator<Pending> {
     return this.pending.items();
   }
 
-  /** Since when at least one side has not heard of the other. */
+  /** The earlier of the last request and the last reply. */
   get inTouchMs(): number {
     return Math.min(this.heardAtMs, this.replies.lastAtMs);
   }
@@ -117,12 +117,12 @@ export class ClientSession implements Watcher {
     return this.pendingWrites().next().done !== true;
   }
 
-  /** True when the write `cxid` is what this session waits for next. */
+  /** True if the write `cxid` is at the head of this session's queue. */
   awaits(cxid: number): boolean {
     return this.pending.awaits(cxid);
   }
 
-  /** The session is valid and belongs to this connection: requests are read from now on. */
+  /** Binds a valid session to this connection and starts reading requests. */
   establish(id: SessionId, timeoutMs: number): void {
     this.sessionId = id;
     this.sessionTimeoutMs = timeoutMs;
@@ -132,7 +132,7 @@ export class ClientSession implements Watcher {
     this.connection.resume();
   }
 
-  /** One request frame; with `isThrottled` it has waited too long and is refused. */
+  /** Handles one request frame. With `isThrottled`, it has waited too long and is rejected. */
   frame(frame: Buffer, isThrottled = false): void {
     if (this.isEnding) return;
     this.heardAtMs = this.host.nowMs();
@@ -197,7 +197,7 @@ export class ClientSession implements Watcher {
     host.upstream?.request(this.sessionId, xid, opCode, body, this.ids);
   }
 
-  /** Answers with an error, after the replies to earlier requests. */
+  /** Replies with an error, after the replies to earlier requests. */
   private refuse(xid: number, err: ErrorCode): void {
     this.enqueue({ kind: 'refusal', xid, err, isLast: false });
   }
@@ -218,7 +218,7 @@ export class ClientSession implements Watcher {
     this.host.upstream?.sync(this.sessionId, xid, body, this.ids);
   }
 
-  /** Null for a malformed record, which is answered with an error in its turn, as a write's is. */
+  /** Null for a malformed record, which gets an in-order error reply, as a malformed write does. */
   private decode(xid: number, opCode: number, reader: JuteReader): Request | null {
     try {
       return decodeRequest(opCode, reader);
@@ -232,7 +232,7 @@ export class ClientSession implements Watcher {
   /** The transaction of one of this session's writes has been applied. */
   complete(cxid: number, zxid: Zxid, result: TxnResult): void {
     const { head } = this.pending;
-    // A write that the session sent through another server, before it moved here.
+    // Ignore a write that the session sent through another server before it moved here.
     if (head === undefined || head.kind !== 'write' || head.xid !== cxid) return;
     this.pending.committed();
     this.pending.shift();
@@ -255,18 +255,18 @@ export class ClientSession implements Watcher {
   }
 
   /**
-   * The session's write `cxid` is the next to be applied, and the leader that was asked for the
-   * syncs before that write is gone. What was committed when that leader was asked is applied, so
-   * the syncs are done, and reads behind them are answered from the state before the write.
+   * Called before the session's write `cxid` is applied, when the leader that received the earlier
+   * syncs is gone. Everything committed when that leader received them has been applied, so the
+   * syncs are complete, and reads queued behind them see the state before the write.
    */
   settleSyncsBefore(cxid: number): void {
     while (this.pending.head?.kind === 'sync' && this.pending.hasWrite(cxid)) this.syncDone();
   }
 
-  /** The oldest sync of this session is done: its earlier writes are, too. */
+  /** Completes the session's oldest sync; its earlier writes have already completed. */
   syncDone(): void {
     const { head } = this.pending;
-    invariant(head?.kind === 'sync', 'a sync is answered in its turn', { head: head?.kind });
+    invariant(head?.kind === 'sync', 'a sync completes in request order', { head: head?.kind });
     this.pending.shift();
     const zxid = this.host.replica.tree.lastZxid;
     this.replies.send(OpCode.sync, head.xid, zxid, head.startMs, (writer) =>
@@ -287,7 +287,7 @@ export class ClientSession implements Watcher {
     this.host.replica.metrics.counters.watch_bytes += bytes ?? 0;
   }
 
-  /** Reading stops while there is too much to do, and goes on when there is not. */
+  /** Pauses or resumes reading, for backpressure. */
   throttle(isTooMuch: boolean): void {
     if (isTooMuch === this.isPausedForLimit) return;
     this.isPausedForLimit = isTooMuch;
@@ -302,7 +302,9 @@ export class ClientSession implements Watcher {
     if (this.pending.length > 0) this.host.admission.enqueued(this);
   }
 
-  /** Answers what stands at the head, up to the next write, sync or large read that is not done. */
+  /**
+   * Replies to requests from the head of the queue, up to an unfinished write, sync or large read.
+   */
   private drain(isAfterWrite: boolean): void {
     let reads = 0;
     while (!this.reads.isBusy) {
@@ -344,7 +346,7 @@ export class ClientSession implements Watcher {
         this.connection.end();
         return;
       case 'refusal':
-        // As in ZooKeeper, the reply to a request that is not understood names no zxid.
+        // As in ZooKeeper, the reply to an unknown request carries no zxid.
         this.connection.write((writer) =>
           writeHeaderReply(writer, item.xid, item.isLast ? NO_ZXID : zxid, item.err),
         );
@@ -355,13 +357,13 @@ export class ClientSession implements Watcher {
     }
   }
 
-  /** Answers at once without a token, as a ZooKeeper without SASL: the client does without it. */
+  /** Replies immediately without a token, as ZooKeeper does without SASL; the client continues. */
   private answerSasl(xid: number, reader: JuteReader): void {
     if (reader.bufferOrNull() === null) throw new JuteError('SASL token is null');
     this.connection.write((writer) => writeSaslReply(writer, xid));
   }
 
-  /** Answered at once, in front of what waits: the client matches it by its own xid. */
+  /** Replies immediately, ahead of queued requests: the client matches the reply by its xid. */
   private authenticate(xid: number, request: AuthRequest): void {
     const ids = idsAfter(this.ids, request, this.host);
     if (ids === null) {
@@ -370,7 +372,7 @@ export class ClientSession implements Watcher {
       this.connection.end();
       return;
     }
-    // Requests that are on their way keep the ids they were sent with.
+    // Requests in flight keep the ids they were sent with.
     this.shownIds = ids;
     this.connection.write((writer) => writeHeaderReply(writer, xid, 0, ErrorCode.ok));
   }

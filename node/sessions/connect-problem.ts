@@ -1,6 +1,6 @@
 /**
- * Whether this peer can serve a client that asks for a connection. If not, the connection is closed
- * without an answer: the client keeps its session and tries another server.
+ * Decides whether this server can accept a connect request. If not, the connection is closed
+ * without a response, so that the client keeps its session and tries another server.
  */
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { formatZxid, makeZxid } from '../core/zxid.ts';
@@ -9,29 +9,29 @@ import { JuteError } from '../jute/errors.ts';
 
 export interface ServingState {
   readonly tree: DataTree;
-  /** The last epoch in which this peer has served. */
+  /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly isReadOnly: boolean;
 }
 
-/** Why the client must go elsewhere, or null. */
+/** Why the client must use another server, or null. */
 export function connectProblem(request: ConnectRequest, state: ServingState): string | null {
   const { tree, epoch, isReadOnly } = state;
   if (isReadOnly && !request.readOnly) {
-    return 'this peer is read-only, and the client did not say that it accepts that';
+    return 'this server is read-only, and the client does not allow read-only mode';
   }
-  // As in ZooKeeper: without a leader, nobody here knows whether the session has moved or expired.
+  // As in ZooKeeper: without a leader, it is unknown whether the session has moved or expired.
   if (isReadOnly && tree.sessions.has(request.session)) {
-    return "this peer is read-only, and cannot vouch for the ensemble's sessions";
+    return 'this server is read-only and cannot validate global sessions';
   }
-  // An Apache leader shows (e, 0) to its clients before the first transaction of its epoch.
+  // A ZooKeeper leader reports (e, 0) to its clients before the first transaction of its epoch.
   const lastZxid = Math.max(tree.lastZxid, makeZxid(epoch, 0));
   if (request.lastZxidSeen <= lastZxid) return null;
   const [seen, last] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];
-  return `the client has seen a later state, ${seen}, than this peer has, ${last}`;
+  return `the client has seen zxid ${seen}, which is ahead of this server's ${last}`;
 }
 
-/** The request, or what is wrong with it. */
+/** The request, or an error message. */
 export function parseConnectRequest(frame: Buffer): ConnectRequest | string {
   try {
     return decodeConnectRequest(frame);

@@ -1,28 +1,29 @@
 /**
- * The time between the loss of a leader and the next leader. Clients stay connected and their
- * requests wait, until the new leader's history shows which of them were committed, or patience
- * ends. A client is disconnected before it would give up by itself and take its session elsewhere.
+ * Holds clients between the loss of a leader and the start of the next. They stay connected and
+ * their requests wait until the new leader's history shows which were committed, or until a
+ * timeout. A client is disconnected before it would time out by itself and move its session to
+ * another server.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Client } from './handshake.ts';
 
 export interface ElectionPauseOptions {
-  /** picket.clients.electionPatienceMs; 0: there is no pause. */
+  /** picket.clients.electionPatienceMs; 0 disables the pause. */
   readonly patienceMs: number;
   readonly clock: Clock;
   readonly clients: () => Iterable<Client>;
-  /** The patience for all clients has run out. */
+  /** Called when the pause times out. */
   readonly onOver: () => void;
 }
 
-/** Clients give up after two thirds of their timeout without a word from the server. */
+/** Clients disconnect after two thirds of their session timeout without a response. */
 const TIMEOUT_PART = 1 / 2;
 
 export class ElectionPause {
   private readonly options: ElectionPauseOptions;
   /** Infinity while there is no pause. */
   private sinceMs = Number.POSITIVE_INFINITY;
-  /** Counts beginnings and ends, so that an action put off in one pause never runs after it. */
+  /** Incremented on each start and end, so that a deferred action never runs after its pause. */
   private turn = 0;
   private cancel: Cancel | null = null;
   private onSynced: (() => void) | null = null;
@@ -39,7 +40,7 @@ export class ElectionPause {
     return this.isOn ? Math.round(this.options.clock.monotonicMs() - this.sinceMs) : 0;
   }
 
-  /** False when clients are not to wait at all. */
+  /** False if the pause is disabled. */
   begin(): boolean {
     const { patienceMs, clock } = this.options;
     if (patienceMs === 0) return false;
@@ -57,13 +58,13 @@ export class ElectionPause {
     this.cancel = null;
   }
 
-  /** A connect request waits; nothing more is read from that client. */
+  /** Holds a connect request and stops reading from that client. */
   hold(client: Client, frame: Buffer): void {
     client.session.connection.pause();
     client.held = frame;
   }
 
-  /** Runs `action` when the step in progress is over, if the pause lasts so long. */
+  /** Runs `action` after the current core step, unless the pause has ended by then. */
   afterStep(action: () => void): void {
     const { turn } = this;
     this.options.clock.afterTurn(() => {
@@ -76,7 +77,7 @@ export class ElectionPause {
     this.onSynced = action;
   }
 
-  /** A sync was answered: true when it was the one that is awaited. */
+  /** Called when a sync completes; true if it was the awaited one. */
   synced(): boolean {
     if (this.onSynced === null) return false;
     this.afterStep(this.onSynced);
@@ -84,7 +85,7 @@ export class ElectionPause {
     return true;
   }
 
-  /** Disconnects the clients whose time is up, and looks again when the next one's is. */
+  /** Disconnects the clients that have timed out, and schedules the next check. */
   private check(): void {
     const { clock, clients, patienceMs, onOver } = this.options;
     const nowMs = clock.monotonicMs();
@@ -95,7 +96,7 @@ export class ElectionPause {
       if (session.isGone || session.id.isNone) continue;
       const dueMs = session.inTouchMs + session.timeoutMs * TIMEOUT_PART;
       if (dueMs > nowMs) nextMs = Math.min(nextMs, dueMs);
-      else session.connection.close('no leader in time for its session timeout');
+      else session.connection.close('no leader was elected in time for its session timeout');
     }
     this.cancel = clock.after(Math.ceil(nextMs - nowMs), () => this.check());
   }

@@ -1,6 +1,6 @@
 /**
- * The beginning of a client connection: from the connect request to the session that it gets, new,
- * resumed, or refused. Nothing is read from the client in between.
+ * The client handshake: creates, resumes or refuses a session in response to a connect request.
+ * Nothing else is read from the client until it completes.
  */
 
 import type { Log } from '../core/log-sink.ts';
@@ -25,34 +25,34 @@ import type { LocalSessions } from './local-sessions.ts';
 import { requestSession } from './session-upgrade.ts';
 import type { Upstream } from './upstream.ts';
 
-/** A connection with what is known of its session. */
+/** A connection and its session state. */
 export interface Client {
   readonly session: ClientSession;
   /** Set while the session `wanted` is being created or revalidated. */
   connect: ConnectRequest | null;
   /**
-   * Transactions up to here came of earlier connections. Clients that count their requests anew on
-   * each connection use the cxids of those again.
+   * Transactions up to this zxid belong to earlier connections. Clients that restart their xid
+   * counter on each connection reuse those cxids.
    */
   sinceZxid: Zxid;
   wanted: SessionId;
   timeoutMs: number;
-  /** When the client asked, monotonic. */
+  /** When the connect request arrived, on the monotonic clock. */
   askedAtMs: number;
-  /** A connect request that came while there was no leader. */
+  /** A connect request that arrived while there was no leader. */
   held: Buffer | null;
 }
 
-/** What a handshake needs of the service. */
+/** The part of `ClientService` that the handshake uses. */
 export interface HandshakeHost {
   readonly replica: Replica;
   readonly log: Log;
   readonly upstream: Upstream | null;
   readonly isReadOnly: boolean;
   readonly localSessions: LocalSessions | null;
-  /** Where a new session of this connection lives; null: in every tree. */
+  /** The table for a new local session on this connection, or null if the session is global. */
   newSessionsOf(connection: ClientConnection): LocalSessions | null;
-  /** The last epoch in which this peer has served. */
+  /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly throttle: ConnectionThrottle;
   nowMs(): number;
@@ -76,8 +76,8 @@ export class Handshake {
     this.host = host;
     this.rules = rules;
     this.bySession = bySession;
-    // Where the clock begins anew with each start, ids of ended sessions would be given out again,
-    // and their clients, coming back late, would take over the sessions of others.
+    // If the clock resets at each boot, the ids of closed sessions would be reused, and a client
+    // that reconnects late would take over another client's session. Adding the zxid prevents that.
     const writtenSoFar = host.replica.tree.lastZxid % 2 ** 40;
     this.ids = new SessionIdGenerator(rules.sid, rules.clock.wallMs() + writtenSoFar);
     this.bursts = new LogBurst(rules.clock);
@@ -102,12 +102,12 @@ export class Handshake {
     const { epoch, isReadOnly } = host;
     const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (problem !== null) {
-      // Inner clients ask every second until the quorum is back, which would fill the log.
+      // In-process clients retry every second until there is a quorum, which would flood the log.
       host.log[connection.isInner ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
       connection.close(problem);
       return;
     }
-    // Nothing is read until the session is settled.
+    // Nothing is read until the session is established.
     connection.pause();
     client.connect = request;
     client.askedAtMs = host.nowMs();
@@ -118,8 +118,8 @@ export class Handshake {
   }
 
   /**
-   * The last leader did not answer the request for this session, and the new leader's history does
-   * not settle it: asks the new leader.
+   * Resends a session request to the new leader, if the previous leader did not respond and the new
+   * leader's history does not resolve it.
    */
   askAgain({ connect, wanted, timeoutMs }: Client): void {
     const { upstream } = this.host;
@@ -128,7 +128,7 @@ export class Handshake {
     else upstream.revalidate(wanted, timeoutMs);
   }
 
-  /** `lastZxid`: the last transaction that the leader has proposed, as far as it says so. */
+  /** `lastZxid` is the leader's last proposed transaction, if the leader reports it. */
   accept(client: Client, id: SessionId, lastZxid: Zxid = 0): void {
     const { connection } = client.session;
     const request = client.connect;
@@ -143,13 +143,13 @@ export class Handshake {
         hasReadOnly: request?.hasReadOnly ?? false,
       }),
     );
-    // An observer hears of a transaction only when it is committed.
+    // An observer receives a transaction only after it is committed.
     client.sinceZxid = Math.max(this.rules.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
     if (request?.session.isNone === true) this.noteCreated(client);
   }
 
-  /** Timeout 0 tells the client that its session is gone. */
+  /** A timeout of 0 means that the session has expired. */
   refuse(client: Client): void {
     const { connection } = client.session;
     const hasReadOnly = client.connect?.hasReadOnly ?? false;
@@ -159,7 +159,7 @@ export class Handshake {
     connection.end();
   }
 
-  /** The session does not belong to this connection any more. */
+  /** Unbinds the session from this connection. */
   forget(client: Client): void {
     if (this.bySession.get(client.wanted) === client) this.bySession.delete(client.wanted);
   }
@@ -181,10 +181,10 @@ export class Handshake {
   private throttled(connection: ClientConnection): void {
     const hidden = this.bursts.open('throttled');
     if (hidden !== null) {
-      const why = 'too many connect at once; connection_throttle_tokens allows more';
+      const why = 'too many clients are connecting; raise connection_throttle_tokens to allow more';
       this.host.log.warn(`closed the connection from ${connection.remote}: ${why}`, { hidden });
     }
-    connection.close('the connection throttle has no token left', 'throttled');
+    connection.close('the connection throttle has no tokens left', 'throttled');
   }
 
   private create(client: Client): void {
@@ -201,7 +201,7 @@ export class Handshake {
     }
   }
 
-  /** A board whose clock stands still without power may start twice at the same time. */
+  /** A board without a real-time clock may start twice with the same timestamp. */
   private newId(): SessionId {
     let id = this.ids.next();
     while (this.host.replica.tree.sessions.has(id)) id = this.ids.next();
@@ -217,7 +217,7 @@ export class Handshake {
       return;
     }
     const other = this.bySession.get(session);
-    other?.session.connection.close('its session has come back on another connection');
+    other?.session.connection.close('its session was resumed on another connection');
     client.wanted = session;
     this.bySession.set(session, client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;

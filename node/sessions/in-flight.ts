@@ -1,7 +1,7 @@
 /**
- * The writes of this peer's clients that have gone upstream and are not applied yet, by number and
- * by bytes. A write counts until it is applied, also when its client has gone: a client that
- * connects, writes and hangs up at once must not get more in than others.
+ * Counts the number and bytes of local clients' writes that have been sent upstream and not yet
+ * applied. A write still counts after its client disconnects (an orphan), so that a client cannot
+ * bypass the limits by connecting, writing and disconnecting.
  */
 import type { SessionId } from '../core/session-id.ts';
 
@@ -11,12 +11,12 @@ export interface WriteInFlight {
 }
 
 export class InFlight {
-  /** Writes whose client waits for the answer. */
+  /** Writes whose client is waiting for the reply. */
   awaited = 0;
   private awaitedBytes = 0;
   /**
-   * The sizes of writes whose client has gone, the oldest first. A client that counts its requests
-   * anew on each connection has several with one cxid.
+   * The sizes of orphaned writes, oldest first. A client that restarts its xid counter on each
+   * connection can have several with the same cxid.
    */
   private readonly orphans = new Map<string, number[]>();
   private orphanCount = 0;
@@ -49,7 +49,7 @@ export class InFlight {
     if (this.isLarge(bytes)) this.largeBytes -= bytes;
   }
 
-  /** The client of these writes has gone while they were under way. */
+  /** The client disconnected while these writes were in flight. */
   orphan(session: SessionId, writes: Iterable<WriteInFlight>): void {
     for (const { cxid, bytes } of writes) {
       this.done(bytes);
@@ -57,7 +57,7 @@ export class InFlight {
     }
   }
 
-  /** A write that begins after its client has gone. */
+  /** Adds a write that starts after its client has disconnected. */
   addOrphan(session: SessionId, cxid: number, bytes: number): void {
     const key = keyOf(session, cxid);
     const earlier = this.orphans.get(key);
@@ -68,17 +68,17 @@ export class InFlight {
     if (this.isLarge(bytes)) this.largeBytes += bytes;
   }
 
-  /** This write has been applied; true when nobody waited for it any more. */
+  /** Records an applied write; true if it was an orphan. */
   applied(session: SessionId, cxid: number): boolean {
     return this.orphanCount > 0 && this.forgetOldest(keyOf(session, cxid));
   }
 
-  /** Whether a write with this cxid is under way whose client has gone. */
+  /** Whether an orphaned write with this cxid is in flight. */
   isOrphan(session: SessionId, cxid: number): boolean {
     return this.orphans.has(keyOf(session, cxid));
   }
 
-  /** The writes of clients that have gone were lost with the leader. */
+  /** Drops the orphaned writes, which were lost with the leader. */
   forgetOrphans(): void {
     for (const key of [...this.orphans.keys()]) while (this.forgetOldest(key));
   }

@@ -1,16 +1,16 @@
 /**
- * The one way in for parts of this process that act for somebody else: a web page, a registry,
- * requests over MQTT. Each identity gets the product's own client, over a connection within the
- * process, with a session of its own. It passes the client port like every other connection, so
- * order, ACLs, limits, statistics and resending are the same.
+ * In-process clients: the only way for components that act on behalf of others (the web UI, the
+ * service registry, MQTT requests) to access the tree. Each identity gets an instance of Picket's
+ * client library, with a separate session, over an in-process connection. That connection passes
+ * through the client port, so ordering, ACLs, limits, statistics and resending work as for any
+ * other.
  *
- * An inner connection shows the address and the credentials of whoever asked, never those of this
- * peer: an ACL for `ip:127.0.0.1` would otherwise be open to the whole network. Looking leaves no
- * trace in any journal, for the session is local to this peer until its first write.
+ * An in-process connection uses the requester's address and credentials, never the server's:
+ * otherwise an ACL for `ip:127.0.0.1` would be open to the whole network. Reads cause no journal
+ * writes, because the session stays local until its first write.
  *
- * Call `clientFor` again for each piece of work, and keep no client: a session that nobody has
- * asked for is closed after a while, or earlier where another needs its place, and its watches and
- * ephemerals go with it.
+ * Call `clientFor` for each operation and do not keep the client. An unused session is closed after
+ * an idle timeout, or earlier if its slot is needed, and its watches and ephemerals are removed.
  */
 
 import { isIP } from 'node:net';
@@ -26,7 +26,7 @@ import { SessionId } from '../core/session-id.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
 import { plainAddress } from '../net/java-address.ts';
 
-/** What an auth packet says: `digest` and `user:password`, say. */
+/** The contents of an auth packet, for example `digest` and `user:password`. */
 export interface Credentials {
   readonly scheme: string;
   readonly auth: string;
@@ -34,22 +34,22 @@ export interface Credentials {
 
 export interface Identity {
   /**
-   * The IP address that the request came from; 0.0.0.0 where it is unknown, as for a message that
-   * came through an MQTT broker.
+   * The request's source IP address; 0.0.0.0 if unknown, as for a message received through an MQTT
+   * broker.
    */
   readonly address: string;
-  /** What the request has brought to prove who it is from; empty for a stranger. */
+  /** The request's credentials; empty if it is anonymous. */
   readonly auth: readonly Credentials[];
 }
 
-/** Without the calls that change for whom the client acts, or how long it lasts. */
+/** A client without the methods that change its identity or lifetime. */
 export type InnerClient = Omit<ZooKeeperClient, 'connect' | 'close' | 'detach' | 'addAuth'>;
 
 export interface InnerClientsOptions {
   readonly port: Pick<ClientPort, 'connectFor' | 'refusalOf'>;
   readonly clientsMax: number;
   readonly timers: Timers;
-  /** True for a global session while the peer is read-only: the port refuses it then. */
+  /** True for a global session while the server is read-only and therefore refuses it. */
   readonly isShutOut: (session: SessionId) => boolean;
 }
 
@@ -60,16 +60,16 @@ interface Entry {
   askedAtMs: number;
 }
 
-/** How long a session is kept that nobody asks for. */
+/** How long an unused session is kept. */
 const IDLE_MS = 5 * 60_000;
-/** How long a peer that stops waits for its inner sessions to end in good order. */
+/** How long a stopping server waits for in-process sessions to close gracefully. */
 const GOODBYE_MS = 1_000;
-/** Stands in the client's errors where others name the host of their server. */
+/** Appears in the client's error messages in place of a server's host name. */
 const CONNECT_STRING = 'inner';
 
 export class InnerClients {
   private readonly options: InnerClientsOptions;
-  /** By identity; the entry that nobody has asked for the longest comes first. */
+  /** Keyed by identity, least recently used first. */
   private readonly entries = new Map<string, Entry>();
   private readonly separate = new Set<ZooKeeperClient>();
   private cancelSweep: Cancel | null = null;
@@ -84,11 +84,11 @@ export class InnerClients {
   }
 
   /**
-   * The client of this identity. Throws ZooKeeperError: BadArguments for an address that is none,
-   * ThrottledOp where a limit has no room for a further client, ConnectionLoss when the peer stops.
+   * The client for this identity. Throws ZooKeeperError: BadArguments for an invalid address,
+   * ThrottledOp if a client limit is reached, ConnectionLoss if the server is stopping.
    *
-   * A read waits for the earlier writes of its session, and so for the leader. Reads that must not
-   * wait take the identity's second client, `reading`.
+   * A read waits for its session's earlier writes, and therefore for the leader. Reads that must
+   * not wait should use the identity's second client, `reading`.
    */
   clientFor({ address, auth }: Identity, use: 'any' | 'reading' = 'any'): InnerClient {
     const plain = this.admitted(address);
@@ -111,8 +111,8 @@ export class InnerClients {
   }
 
   /**
-   * A client whose session is shared with nobody, and which needs a quorum. The caller ends it, and
-   * limits how many there are. Throws as `clientFor` does.
+   * A client with an unshared session, which requires a quorum. The caller must close it and limit
+   * the number of such clients. Throws like `clientFor`.
    */
   separateClient(
     { address, auth }: Identity,
@@ -127,8 +127,8 @@ export class InnerClients {
   }
 
   /**
-   * Ends every session; the leader, if there is one, hears of the end of global sessions. Resolves
-   * soon in any case, and leaves nothing that would keep the process alive.
+   * Closes all sessions; global ones are closed through the leader, if there is one. Always
+   * resolves promptly, and leaves nothing that keeps the process alive.
    */
   async close(): Promise<void> {
     this.isClosed = true;
@@ -148,9 +148,9 @@ export class InnerClients {
   }
 
   private admitted(address: string): string {
-    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this peer stops');
+    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'the server is stopping');
     if (isIP(address) === 0) {
-      const reason = `'${address}' is no IP address: name the one that the request came from`;
+      const reason = `'${address}' is not an IP address: pass the request's source address`;
       throw refusal(ErrorCode.badArguments, reason);
     }
     return plainAddress(address);
@@ -178,13 +178,13 @@ export class InnerClients {
       dial: () => port.connectFor(address),
       ...options,
     });
-    // The next request of the caller fails with the same error.
+    // Errors are ignored here: the caller's next request fails with the same error.
     for (const { scheme, auth: secret } of auth) client.addAuth(scheme, secret).catch(ignore);
     client.connect().catch(ignore);
     return client;
   }
 
-  /** Ends the client that has been idle the longest, of the address that has the most clients. */
+  /** Evicts the least recently used idle client of the address that has the most clients. */
   private makeRoom(): void {
     const counts = new Map<string, number>();
     for (const { address } of this.entries.values()) {
@@ -199,7 +199,7 @@ export class InnerClients {
       victim = key;
     }
     if (victim !== null) return this.end(victim);
-    const reason = `${this.entries.size} clients within this peer are at work; ask again later`;
+    const reason = `all ${this.entries.size} in-process clients are busy; try again later`;
     throw refusal(ErrorCode.throttledOp, reason);
   }
 
@@ -219,14 +219,14 @@ export class InnerClients {
     for (const [key, { client, askedAtMs }] of [...this.entries]) {
       const leftMs = askedAtMs + IDLE_MS - nowMs;
       if (leftMs > 0) return this.scheduleSweep(leftMs);
-      // A busy client is looked at again by the next sweep.
+      // A busy client is checked again by the next sweep.
       if (!client.isBusy) this.end(key);
     }
     if (this.entries.size > 0) this.scheduleSweep(IDLE_MS);
   }
 }
 
-/** Its session has expired, or what should have proven the identity proves nothing. */
+/** True if the session has expired or authentication has failed. */
 function hasEnded({ state }: ZooKeeperClient): boolean {
   return state === 'CLOSED' || state === 'AUTH_FAILED';
 }

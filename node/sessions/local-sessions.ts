@@ -1,10 +1,10 @@
 /**
- * The sessions that live at this peer alone: no transaction makes or ends them and no other peer
- * knows of them, so they can own no ephemeral and cannot be taken elsewhere. This peer lets them
- * expire, in the buckets in which a leader lets the global ones expire.
+ * Local sessions exist only on this server. No transaction creates or closes them, so they cannot
+ * own ephemerals or move to another server. This server expires them, using the same buckets as a
+ * leader uses for global sessions.
  *
- * They outlive a change of leader, which ZooKeeper's do not: while this peer does not serve nothing
- * expires, and when it serves again each has its full timeout.
+ * Unlike ZooKeeper's, they survive a leader change: nothing expires while the server is not
+ * serving, and each session gets its full timeout when serving resumes.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import { type SessionId, SessionMap } from '../core/session-id.ts';
@@ -13,7 +13,7 @@ import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
 export interface LocalSessionsOptions {
   readonly tickTimeMs: number;
   readonly clock: Clock;
-  /** The time of a session is up; it is no local session any more. */
+  /** Called after an expired session has been removed. */
   readonly onExpired: (session: SessionId) => void;
 }
 
@@ -28,7 +28,7 @@ const ENDED_A_TURN = 256;
 export class LocalSessions {
   private readonly options: LocalSessionsOptions;
   private readonly timeouts = new SessionMap<number>();
-  /** Sessions that are becoming global: their transaction is on its way. */
+  /** Sessions whose upgrade to global is in flight. */
   private readonly upgrading = new SessionMap<number>();
   private readonly tracker: SessionTracker;
   private cancelExpiry: Cancel | null = null;
@@ -52,8 +52,8 @@ export class LocalSessions {
   }
 
   /**
-   * Serving begins. `isGlobal` tells which sessions the tree holds, and so whether an upgrade that
-   * was on its way when serving ended has happened.
+   * Starts expiry when serving starts. `isGlobal` reports which sessions are in the tree, and thus
+   * whether an upgrade that was in flight when serving stopped was committed.
    */
   begin(isGlobal: (id: SessionId) => boolean): void {
     for (const [id, timeoutMs] of [...this.upgrading.entries()]) this.timeouts.set(id, timeoutMs);
@@ -65,7 +65,7 @@ export class LocalSessions {
     this.scheduleExpiry();
   }
 
-  /** Serving ends: no client can be heard, so no session expires. */
+  /** Suspends expiry when serving stops, since clients cannot renew their sessions. */
   end(): void {
     this.cancelExpiry?.();
     this.cancelExpiry = null;
@@ -77,7 +77,7 @@ export class LocalSessions {
     this.tracker.track(id, timeoutMs, this.nowMs());
   }
 
-  /** The client was heard of. False when there is no such local session. */
+  /** Renews a session. False if there is no such local session. */
   touch(id: SessionId, timeoutMs: number): boolean {
     return this.tracker.touch(id, timeoutMs, this.nowMs());
   }
@@ -87,7 +87,7 @@ export class LocalSessions {
     this.tracker.remove(id);
   }
 
-  /** The session is to be global: its timeout, for the transaction. Null when it is not local. */
+  /** Starts an upgrade to global and returns the session's timeout; null if it is not local. */
   upgrade(id: SessionId): number | null {
     const timeoutMs = this.timeouts.get(id);
     if (timeoutMs === undefined) return null;
@@ -96,7 +96,7 @@ export class LocalSessions {
     return timeoutMs;
   }
 
-  /** The session is global now, also where the transaction was sent in an earlier epoch. */
+  /** Completes an upgrade, even one whose transaction was sent in an earlier epoch. */
   upgraded(id: SessionId): void {
     this.upgrading.delete(id);
     this.close(id);
@@ -105,7 +105,7 @@ export class LocalSessions {
   private scheduleExpiry(): void {
     const { clock, tickTimeMs } = this.options;
     this.cancelExpiry?.();
-    // What arrived while this process could not run is read before anyone is expired.
+    // Read any input that arrived during a process pause before expiring sessions.
     this.cancelExpiry = clock.after(tickTimeMs / 2, () => clock.afterTurn(() => this.expire()));
   }
 
@@ -115,7 +115,7 @@ export class LocalSessions {
     this.scheduleExpiry();
   }
 
-  /** Each ends a connection: thousands at once would hold everybody else up. */
+  /** Works in batches: closing thousands of connections would block the event loop. */
   private endExpired(ids: readonly SessionId[]): void {
     for (const id of ids.slice(0, ENDED_A_TURN)) {
       this.close(id);
@@ -123,7 +123,7 @@ export class LocalSessions {
     }
     if (ids.length <= ENDED_A_TURN) return;
     this.options.clock.afterTurn(() => {
-      // Serving may have ended meanwhile, and then no session expires.
+      // Serving may have stopped in the meantime, which suspends expiry.
       if (this.cancelExpiry !== null) this.endExpired(ids.slice(ENDED_A_TURN));
     });
   }
@@ -133,7 +133,7 @@ export class LocalSessions {
   }
 }
 
-/** A tracker's buckets on the wall clock. */
+/** A tracker's expiry buckets, in wall-clock time. */
 export function setsOf(tracker: SessionTracker, clock: Clock): SessionSet[] {
   const offsetMs = clock.wallMs() - clock.monotonicMs();
   return tracker.sets.map(({ deadlineMs, ids }) => ({

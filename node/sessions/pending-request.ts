@@ -1,4 +1,4 @@
-/** A request that a session has sent and that is not answered yet. */
+/** A session's request that has no reply yet. */
 import type { Ids, ReadRequest } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
 
@@ -7,11 +7,11 @@ export type Pending =
       readonly kind: 'write';
       readonly xid: number;
       readonly opCode: number;
-      /** With the ids that it was sent with: a new leader may have to be asked again. */
+      /** Kept with its ids, in case it must be resent to a new leader. */
       readonly body: Buffer;
       readonly ids: Ids;
       readonly startMs: number;
-      /** A second leader has been asked for it. */
+      /** Set once it has been resent to a second leader. */
       isResent?: true;
     }
   | {
@@ -31,7 +31,7 @@ export type Pending =
       weight?: number;
     }
   | { readonly kind: 'ping'; readonly xid: number; readonly startMs: number }
-  /** A write that did not go upstream: this peer knows its answer. */
+  /** A write whose result is known locally, so it was not sent upstream. */
   | {
       readonly kind: 'unsent';
       readonly xid: number;
@@ -39,9 +39,9 @@ export type Pending =
       readonly result: TxnResult;
       readonly startMs: number;
     }
-  /** The end of a session that is local to this peer. */
+  /** A closeSession for a local session. */
   | { readonly kind: 'close'; readonly xid: number; readonly startMs: number }
-  /** An error, in its turn; it may end the connection. */
+  /** An in-order error reply; `isLast` closes the connection after it. */
   | {
       readonly kind: 'refusal';
       readonly xid: number;

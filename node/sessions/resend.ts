@@ -6,15 +6,19 @@ import { OpCode } from '../core/request/op-code.ts';
 import type { ClientSession } from './client-session.ts';
 import type { SessionHost } from './session-host.ts';
 
-/** Returns how many requests were sent. */
+/**
+ * Resends a session's pending requests to a new leader, in order and with the same cxids, and
+ * returns their number. They are not in the new leader's history, so they never took effect and
+ * never will.
+ */
 export function resend(session: ClientSession, host: SessionHost): number {
   let sent = 0;
-  // An answer may come at once and takes its request from the queue.
+  // Iterate over a copy: a synchronous reply removes its request from the queue.
   for (const item of [...session.waiting()]) {
     const { upstream } = host;
     if (upstream === null || session.isGone) break;
     if (item.kind === 'write') {
-      // A local session whose upgrade was lost needs it again.
+      // A local session whose upgrade was lost must be upgraded again.
       host.admitWrite(session, item.opCode, item.body);
       item.isResent = true;
       upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);
@@ -28,9 +32,9 @@ export function resend(session: ClientSession, host: SessionHost): number {
 }
 
 /**
- * A write that this session has sent to two leaders, both of which are lost; null when there is
- * none. The write may be what made them fail, so it must not reach a third: its client loses the
- * connection, and knows that it has to look what became of the write.
+ * Describes a write that this session sent to two leaders that were both lost; null if there is
+ * none. The write may have caused the failures, so it must not reach a third leader. Its client is
+ * disconnected instead, which signals that the outcome is unknown.
  */
 export function lostTwice(session: ClientSession): string | null {
   for (const item of session.waiting()) {

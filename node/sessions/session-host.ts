@@ -1,4 +1,4 @@
-/** What a client session asks of the service that it belongs to. */
+/** The part of `ClientService` that a client session uses. */
 import type { Log } from '../core/log-sink.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -18,32 +18,32 @@ export interface SessionHost {
   readonly log: Log;
   /** jute.maxbuffer. */
   readonly frameBytesMax: number;
-  /** The largest reply. */
+  /** Maximum reply size. */
   readonly replyBytesMax: number;
-  /** Work that is done in slices, so that others need not wait for it. */
+  /** The scheduler for time-sliced work. */
   readonly slices: SlicedWork;
-  /** Long lists that several clients ask for. */
+  /** Encoded child lists shared between clients. */
   readonly names: SharedNames;
-  /** Told of what waits and what is under way, and says who is not read from meanwhile. */
+  /** Tracks queued and in-flight requests, and applies backpressure. */
   readonly admission: Admission;
-  /** Told of reads that ask for too much. */
+  /** Logs reads that exceed a limit. */
   readonly readLimits: ReadLimits;
-  /** Null while this peer does not serve. */
+  /** Null while this server is not serving. */
   readonly upstream: Upstream | null;
   /** Only reads are served. */
   readonly isReadOnly: boolean;
-  /** The sessions that only this peer knows; null when it makes none. */
+  /** The sessions that exist only on this server; null if it creates none. */
   readonly localSessions: LocalSessions | null;
   /** Monotonic. */
   nowMs(): number;
-  /** Since 1970, at that monotonic time. */
+  /** Converts a monotonic time to milliseconds since 1970. */
   wallMsAt(nowMs: number): number;
   touch(session: ClientSession): void;
-  /** Asked before a write goes upstream: null when it may, else its answer. */
+  /** Called before a write is sent upstream. Null allows it; otherwise returns its result. */
   admitWrite(session: ClientSession, opCode: number, body: Buffer): TxnResult | null;
-  /** A sync is on its way; answers come in the order of these calls. */
+  /** Registers a pending sync. Syncs complete in the order of these calls. */
   awaitSync(session: ClientSession): void;
-  /** A reply of so many bytes has left, to a request of this age. */
+  /** Records the latency and size of a reply. */
   noteReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
   noteAuthFailure(remote: string, scheme: string): void;
 }

@@ -1,7 +1,6 @@
 /**
- * The requests of one session that are not answered yet, in order. A write or a sync at the head
- * holds back the requests behind it. The queue keeps the metrics that ZooKeeper has for the queues
- * of its CommitProcessor.
+ * One session's pending requests, in order. A write or sync at the head blocks the requests behind
+ * it. The queue maintains the metrics of ZooKeeper's CommitProcessor queues.
  */
 
 import { PendingQueue } from '../core/pending-queue.ts';
@@ -16,9 +15,9 @@ export class SessionQueue {
   private readonly replica: Pick<Replica, 'tree' | 'metrics'>;
   private readonly metrics: MetricsRegistry;
   private writeCount = 0;
-  /** The largest write since the queue last held none. */
+  /** The largest write since the queue last had no writes. */
   private largestWriteBytes = 0;
-  /** What reads count for beyond one request each. */
+  /** The total weight of the queued reads beyond one request each. */
   private extraWeight = 0;
   private hasLeft = false;
 
@@ -27,7 +26,7 @@ export class SessionQueue {
     this.metrics = replica.metrics;
   }
 
-  /** The length, with reads of much counted as several requests. */
+  /** The queue length, with large reads counted as several requests. */
   get weight(): number {
     return this.length + this.extraWeight;
   }
@@ -45,7 +44,7 @@ export class SessionQueue {
     return this.pending.items();
   }
 
-  /** True when the write `cxid` is what the session waits for next. */
+  /** True if the write `cxid` is at the head of the queue. */
   awaits(cxid: number): boolean {
     const { head } = this.pending;
     return head?.kind === 'write' && head.xid === cxid;
@@ -61,7 +60,7 @@ export class SessionQueue {
     return false;
   }
 
-  /** Writes that have gone upstream and are not answered, oldest first. */
+  /** Writes sent upstream that have no reply yet, oldest first. */
   *writes(): IterableIterator<WriteInFlight> {
     for (const item of this.pending.items()) {
       if (item.kind === 'write') yield { cxid: item.xid, bytes: item.body.length };
@@ -69,7 +68,7 @@ export class SessionQueue {
   }
 
   push(item: Pending): void {
-    // A read that finds the queue empty is answered at once and needs no weight.
+    // A read that enters an empty queue is served immediately and needs no weight.
     if (item.kind === 'read' && this.length > 0) {
       item.weight = readWeight(this.replica.tree, item.request, this.largestWriteBytes);
     }
@@ -84,26 +83,26 @@ export class SessionQueue {
     return item;
   }
 
-  /** The commit of the write at the head has come. */
+  /** Records that the write at the head was committed. */
   committed(): void {
     const { summaries, queues } = this.metrics;
     summaries.pending_session_queue_size.note(queues.sessions);
     summaries.requests_in_session_queue.note(this.length);
   }
 
-  /** `afterMs`: from the write to its commit, and the few microseconds that the reply took. */
+  /** `afterMs` is the time from the write to its commit, plus microseconds for the reply. */
   writeDone(afterMs: number): void {
     this.metrics.detailed.write_commitproc_time_ms.note(afterMs);
   }
 
-  /** A read had to wait so long for its turn, and has been answered so long after that. */
+  /** Records how long a read was queued and how long it then took. */
   readDone(waitedMs: number, tookMs: number): void {
     const { read_commitproc_time_ms, read_final_proc_time_ms } = this.metrics.detailed;
     read_commitproc_time_ms.note(waitedMs);
     read_final_proc_time_ms.note(tookMs);
   }
 
-  /** So many reads have been answered, because a write before them is done or there was none. */
+  /** Records the number of reads served together, and whether they followed a write. */
   drained(reads: number, isAfterWrite: boolean): void {
     const { summaries, queues } = this.metrics;
     if (!isAfterWrite) {
@@ -115,7 +114,7 @@ export class SessionQueue {
     queues.drainedReads += reads;
   }
 
-  /** The client has gone: nothing here waits for an answer any more. */
+  /** Removes this queue from the metrics when the client disconnects. */
   leave(): void {
     if (this.hasLeft) return;
     const { queues } = this.metrics;

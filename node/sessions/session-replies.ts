@@ -1,6 +1,6 @@
 /**
- * How the replies of one session leave: each as its bytes, or as an error where no reply may be
- * that large. Counts what ZooKeeper counts of a reply, for its connection and for the whole peer.
+ * Sends one session's replies, replacing an oversized reply with an error. Maintains ZooKeeper's
+ * reply statistics for the connection and the server.
  */
 import { ErrorCode } from '../core/request/error-code.ts';
 import type { Zxid } from '../core/zxid.ts';
@@ -9,11 +9,11 @@ import type { JuteWriter } from '../jute/writer.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import type { SessionHost } from './session-host.ts';
 
-/** A function that appends a frame, or the parts of a long frame; null: the reply is too large. */
+/** A function that appends a frame, the parts of a large frame, or null if it is too large. */
 export type Answer = ((writer: JuteWriter) => void) | readonly Uint8Array[] | null;
 
 export class SessionReplies {
-  /** When the last one left. */
+  /** When the last reply was sent. */
   lastAtMs = 0;
   private readonly connection: ClientConnection;
   private readonly host: SessionHost;
@@ -23,7 +23,7 @@ export class SessionReplies {
     this.host = host;
   }
 
-  /** The bytes of the reply; null when it was too large, and an error has left in its place. */
+  /** Returns the reply size, or null if it was too large and an error was sent instead. */
   send(
     opCode: number,
     xid: number,

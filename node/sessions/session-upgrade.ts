@@ -1,8 +1,8 @@
 /**
- * Writes of a session that is local to this peer: one that makes an ephemeral needs a global
- * session, so the session is upgraded first, or the write is refused here (ZooKeeper's
- * checkUpgradeSession). An inner session is upgraded by its first write of any kind: where local
- * sessions are off, a leader refuses their writes.
+ * Checks writes of local sessions, like ZooKeeper's checkUpgradeSession. Creating an ephemeral
+ * requires a global session, so the session is upgraded first or the write is rejected. An
+ * in-process session is upgraded on its first write of any kind, because a leader with local
+ * sessions disabled would reject its writes.
  */
 import { ErrorCode } from '../core/request/error-code.ts';
 import { OpCode } from '../core/request/op-code.ts';
@@ -19,14 +19,14 @@ export interface LocalSessionRules {
   readonly sessions: LocalSessions;
   /** localSessionsUpgradingEnabled */
   readonly canUpgrade: boolean;
-  /** The session is one of this process's own clients. */
+  /** The session belongs to an in-process client. */
   readonly isInner?: boolean;
 }
 
 /**
- * Call it before a write goes upstream. Null: the write may go, and the upgrade that it needs has
- * gone before it; else the answer to the write. A closeSession comes here only when it is sent
- * again because the upgrade before it was lost.
+ * Call before a write is sent upstream. Returns null if it can proceed, after sending any required
+ * upgrade; otherwise returns the write's result. A closeSession reaches this function only when it
+ * is resent because the preceding upgrade was lost.
  */
 export function admitLocalWrite(
   rules: LocalSessionRules,
@@ -50,14 +50,14 @@ function upgrade({ sessions }: LocalSessionRules, upstream: Upstream, session: S
   return null;
 }
 
-/** Asks the leader for the transaction that makes a global session. */
+/** Sends a createSession request to the leader. */
 export function requestSession(upstream: Upstream, session: SessionId, timeoutMs: number): void {
   const body = Buffer.alloc(4);
   body.writeInt32BE(timeoutMs);
   upstream.request(session, 0, OpCode.createSession, body, []);
 }
 
-/** Null for what cannot make an ephemeral, and for a malformed record: the leader refuses that. */
+/** Null if the op cannot create an ephemeral, or is malformed and left to the leader to reject. */
 function decodeCreating(opCode: number, body: Buffer): Request | null {
   if (opCode !== OpCode.create && opCode !== OpCode.create2 && opCode !== OpCode.multi) return null;
   try {
@@ -73,12 +73,12 @@ function createsEphemeral(request: Request): boolean {
   return isEphemeralCreate(request);
 }
 
-/** Tells by the flags, which only creates have. */
+/** Only create operations have flags. */
 function isEphemeralCreate(op: { readonly type: number; readonly flags?: number }): boolean {
   return op.flags !== undefined && isEphemeralMode(op.flags);
 }
 
-/** As the leader would answer: in a multi the error stands with the operation it belongs to. */
+/** The result that the leader would return: in a multi, the error is on the failing operation. */
 function refusalOf(request: Request): TxnResult {
   if (request.type !== OpCode.multi) return failed(ErrorCode.ephemeralOnLocalSession);
   const failedAt = request.ops.findIndex(isEphemeralCreate);

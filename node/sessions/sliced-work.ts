@@ -1,37 +1,36 @@
 /**
- * Work that would hold everybody else up if it were done at once: it is done a slice in each turn
- * of the event loop, and between two turns this peer hears its ensemble and its other clients.
- * Turns begin alternately with the smallest job, so that it need not wait for larger ones, and with
- * the oldest job, so that a large one does not wait for ever.
+ * Time-slices large jobs so that they do not block the event loop. One slice runs per iteration,
+ * and the server handles peers and other clients in between. Iterations start alternately with the
+ * smallest job, so that it does not wait for larger ones, and with the oldest, so that none
+ * starves.
  */
 import type { Timers } from '../core/clock.ts';
 
 export interface SlicedJob {
-  /** About how much there is left to do, in units: see `WorkUnits`. */
+  /** The approximate remaining work: see `WorkUnits`. */
   readonly remaining: number;
-  /** True while the job must end before the next transaction is applied. */
+  /** True while the job must finish before the next transaction is applied. */
   readonly isBoundToState: boolean;
-  /** Does about so many units. True when it is done. */
+  /** Does about `units` of work. Returns true when the job is done. */
   run(units: number): boolean;
 }
 
 /**
- * What each kind of work counts for. One unit is to write the name of a child, some 0.15 µs on a
- * desktop and 0.6 µs on a Raspberry Pi 4.
+ * The cost of each kind of work. One unit is writing a child's name: about 0.15 µs on a desktop.
  */
 export const WorkUnits = {
   name: 1,
-  /** To make a path from the names in it. */
+  /** Building a path from its names. */
   path: 4,
-  /** To find a znode and write what it holds. */
+  /** Looking up a znode and writing its contents. */
   znode: 10,
   watch: 12,
 } as const;
 
 export class SlicedWork {
-  /** What is done in one turn: 10 ms on a Raspberry Pi 4. */
+  /** The work budget of one event-loop iteration. */
   readonly unitsATurn: number;
-  /** Jobs that wait or are under way, oldest first. */
+  /** Queued and running jobs, oldest first. */
   private readonly jobs = new Set<SlicedJob>();
   private readonly timers: Pick<Timers, 'afterTurn'>;
   private readonly onIdle: () => void;
@@ -57,7 +56,7 @@ export class SlicedWork {
     this.schedule();
   }
 
-  /** Does at once what is left of a job. */
+  /** Runs the rest of a job synchronously. */
   finish(job: SlicedJob): void {
     this.jobs.delete(job);
     while (!job.run(Number.POSITIVE_INFINITY));

@@ -1,6 +1,6 @@
 /**
- * A program that joins with the sid of a peer that is down, and then says whatever it likes: the
- * leader drops it or answers, and serves its clients all the same.
+ * A program joins with the sid of a stopped server and then sends arbitrary messages. The leader
+ * responds or disconnects it, and keeps serving clients.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ const WAIT_MS = 20_000;
 const IMPOSTORS = 20;
 const MESSAGES = 100;
 
-/** The quorum port of a learner that goes through the handshake and no further. */
+/** A fake learner that implements only the handshake. */
 class Impostor {
   readonly heard: ZabMessage[] = [];
   isDown = false;
@@ -56,7 +56,7 @@ class Impostor {
     this.port.send(this.link, message);
   }
 
-  /** Waits for a message of this type; null when the leader has hung up instead. */
+  /** Waits for a message of this type; null if the leader disconnects instead. */
   async hear(type: ZabMessage['type']): Promise<ZabMessage | null> {
     return await until(`${type} from the leader`, WAIT_MS, () => {
       const message = this.heard.find((it) => it.type === type);
@@ -64,7 +64,7 @@ class Impostor {
     });
   }
 
-  /** Joins as far as UPTODATE; false when the leader would not have it. */
+  /** Runs the handshake up to UPTODATE; false if the leader refuses. */
   async join(sid: number, lastZxid: number): Promise<boolean> {
     const info = { acceptedEpoch: 0, sid, protocolVersion: 0x10000, configVersion: 0 };
     this.send({ type: 'learnerInfo', isObserver: false, ...info });
@@ -105,7 +105,7 @@ function nonsense(prng: Prng): ZabMessage {
   }
 }
 
-test('a learner that speaks nonsense after its handshake', async (context) => {
+test('the leader survives a learner that sends garbage after its handshake', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const leader = await awaitLeader(ensemble);
@@ -117,7 +117,7 @@ test('a learner that speaks nonsense after its handshake', async (context) => {
   for (let seed = 1; seed <= IMPOSTORS; seed += 1) {
     const prng = new Prng(seed);
     const impostor = new Impostor(down, ensemble.server(leader));
-    // A zxid before, in and far beyond the history: the answer is a DIFF, a TRUNC or a SNAP.
+    // Zxids before, within and far beyond the history, to get a DIFF, a TRUNC or a SNAP.
     const lastZxid = prng.pick([0, makeZxid(1, 1), makeZxid(1, 1000), makeZxid(900, 3), -1]);
     if (await impostor.join(down, lastZxid)) joined += 1;
     for (let i = 0; i < MESSAGES && !impostor.isDown; i += 1) impostor.send(nonsense(prng));
@@ -125,14 +125,14 @@ test('a learner that speaks nonsense after its handshake', async (context) => {
     await impostor.close();
     assert.equal(await ensemble.mode(leader), 'leader', logsOf(ensemble));
   }
-  assert.ok(joined > IMPOSTORS / 2, `${joined} were let in`);
+  assert.ok(joined > IMPOSTORS / 2, `${joined} were accepted`);
   await ensemble.restart(down);
   await client.close();
   const tree = await assertEqualTrees(ensemble);
   assert.equal(String(tree.get('/kept')?.data), `seed ${IMPOSTORS}`);
   for (const { sid } of ensemble.servers) {
     const errors = ensemble.log(sid, 100_000).match(/.*"level":"error".*/g) ?? [];
-    // The impostors have acknowledged in its name what it never had.
+    // The impostors acknowledged transactions under this sid that the real server never had.
     const others = errors.filter(
       (line) => sid !== down || !/lost what was acknowledged/.test(line),
     );

@@ -1,7 +1,6 @@
 /**
- * What does not belong on a port: garbage, lengths that lie, other protocols, connections that say
- * nothing or claim to be someone. Three peers under a light load go on through all of it, and each
- * such connection ends.
+ * Invalid input on every port: garbage, false lengths, other protocols, idle connections and false
+ * identities. Three lightly loaded servers keep serving and close each such connection.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -55,7 +54,7 @@ function rssKib(sid: number): number {
   return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]);
 }
 
-/** Every port of every peer, with a name for messages. */
+/** Every port of every server, with a name for messages. */
 function ports(): [name: string, port: number][] {
   return ensemble.servers.flatMap(
     ({ sid, clientPort, quorumPort, electionPort }): [string, number][] => [
@@ -66,12 +65,10 @@ function ports(): [name: string, port: number][] {
   );
 }
 
-/**
- * Each writer has writes acknowledged that it began after this call, without having lost anything.
- */
+/** Asserts that each writer completes new writes and that memory use stays bounded. */
 async function assertGoesOn(): Promise<void> {
   const before = writers.map((writer) => writer.acknowledged);
-  await until('the writers to go on', WAIT_MS, () =>
+  await until('the writers to make progress', WAIT_MS, () =>
     writers.every((writer, i) => writer.acknowledged > (before[i] ?? 0) + 1),
   );
   for (const sid of SIDS) {
@@ -96,7 +93,7 @@ const BAD: readonly (readonly [what: string, bytes: Buffer])[] = [
   ['a long line', Buffer.alloc(2_000_000, 'a')],
 ];
 
-test('connections that say nothing keep no peer out', async () => {
+test('idle connections do not lock a peer out', async () => {
   const connectAll = async (places: readonly [string, number][], count: number) => {
     const connections = places.flatMap((place) => Array.from({ length: count }, () => place));
     const opened = connections.map(async ([name, port], i) => {
@@ -110,7 +107,7 @@ test('connections that say nothing keep no peer out', async () => {
   const leader = await awaitLeader(ensemble);
   const follower = SIDS.find((sid) => sid !== leader) ?? 0;
   await ensemble.kill(follower);
-  // Its place, too: none is left at the quorum port of the leader when it comes back.
+  // Fill its slot too, so that the leader's quorum port is full when it restarts.
   const quorumPort = `quorum port of ${leader}`;
   await connectAll(
     ports().filter(([name]) => name === quorumPort),
@@ -119,7 +116,7 @@ test('connections that say nothing keep no peer out', async () => {
   await ensemble.restart(follower);
   assert.equal(await ensemble.mode(follower), 'follower');
   const waiting = silent.filter(({ name, raw }) => name === quorumPort && !raw.isClosed);
-  assert.ok(waiting.length > 100, `${waiting.length} of the silent ones are still there`);
+  assert.ok(waiting.length > 100, `${waiting.length} idle connections are still open`);
   rssBefore.set(follower, rssKib(follower));
   await assertGoesOn();
 });
@@ -134,13 +131,13 @@ for (const [what, bytes] of BAD) {
       }),
     );
     await Promise.all(
-      sockets.map(({ name, raw }) => within(WAIT_MS, `the ${name} to hang up`, raw.closed())),
+      sockets.map(({ name, raw }) => within(WAIT_MS, `the ${name} to disconnect`, raw.closed())),
     );
     await assertGoesOn();
   });
 }
 
-test('messages that end in the middle', async () => {
+test('truncated messages close the connection', async () => {
   const hello = encodeMessage(new JuteWriter(), learnerInfo(2)).take();
   const initial = encodeInitialMessage(2, '127.0.0.1:3888');
   const connect = framed(Buffer.alloc(44));
@@ -150,7 +147,7 @@ test('messages that end in the middle', async () => {
         ports().map(async ([name, port]) => {
           const raw = await RawSocket.connect(port);
           raw.socket.end(whole.subarray(0, part));
-          await within(WAIT_MS, `the ${name} to hang up`, raw.closed());
+          await within(WAIT_MS, `the ${name} to disconnect`, raw.closed());
         }),
       );
     }
@@ -169,13 +166,13 @@ function learnerInfo(sid: number, acceptedEpoch = 0) {
   } as const;
 }
 
-test('a learner with a sid that is not in the ensemble, and one with the sid of the leader', async () => {
+test("the leader refuses a learner with an unknown sid or with the leader's sid", async () => {
   const leader = await awaitLeader(ensemble);
   for (const sid of [9, 0, -1, leader]) {
     const raw = await RawSocket.connect(ensemble.server(leader).quorumPort);
     raw.write(encodeMessage(new JuteWriter(), learnerInfo(sid, 1000)).take());
-    await within(WAIT_MS, 'the leader to hang up', raw.closed());
-    assert.equal(raw.received.length, 0, 'it is told nothing');
+    await within(WAIT_MS, 'the leader to disconnect', raw.closed());
+    assert.equal(raw.received.length, 0, 'it gets no response');
   }
   assert.equal(await ensemble.leader(), leader);
   await assertGoesOn();
@@ -183,7 +180,7 @@ test('a learner with a sid that is not in the ensemble, and one with the sid of 
   assert.match(ensemble.log(leader, 200), new RegExp(`claims to be ${leader}, which is this peer`));
 });
 
-test('a voter with a sid that is not in the ensemble, and one with the sid of the peer itself', async () => {
+test("a server refuses a voter with an unknown sid or with the server's own sid", async () => {
   const vote = { leader: 9, zxid: 2 ** 50, peerEpoch: 2 ** 20, electionEpoch: 2 ** 30 };
   const notification = { ...vote, state: PeerState.looking, version: 2, config: '' };
   const leader = await awaitLeader(ensemble);
@@ -192,7 +189,7 @@ test('a voter with a sid that is not in the ensemble, and one with the sid of th
       const raw = await RawSocket.connect(electionPort);
       raw.write(encodeInitialMessage(sid, '127.0.0.1:3888'));
       raw.write(framed(encodeNotification(notification)));
-      await within(WAIT_MS, 'the peer to hang up', raw.closed());
+      await within(WAIT_MS, 'the peer to disconnect', raw.closed());
     }
     assert.match(ensemble.log(own, 200), /there is no server\.9 here/);
     assert.match(ensemble.log(own, 200), new RegExp(`claims this peer's own sid ${own}`));
@@ -201,14 +198,14 @@ test('a voter with a sid that is not in the ensemble, and one with the sid of th
   await assertGoesOn();
 });
 
-test('the silent ones have been hung up on by now, or soon are', async () => {
+test('the idle connections are eventually closed', async () => {
   for (const { name, raw } of silent) {
-    await within(WAIT_MS, `the ${name} to hang up`, raw.closed());
+    await within(WAIT_MS, `the ${name} to disconnect`, raw.closed());
   }
   await assertGoesOn();
 });
 
-test('the ensemble has come through: one leader, equal trees, no error in a log', async () => {
+test('afterwards the trees are equal and no server has logged an error', async () => {
   isOver = true;
   await runs.catch(() => undefined);
   await Promise.all(writers.map((writer) => writer.client.close()));

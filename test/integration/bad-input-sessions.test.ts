@@ -1,6 +1,6 @@
 /**
- * Clients that have a session and misuse it: requests that are not what their op code says, replies
- * and events that they do not read. It costs them their connection, and nobody else anything.
+ * Clients that misuse their session: they send malformed requests, or do not read replies and
+ * events. They lose their connection, and no other client is affected.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -43,13 +43,13 @@ function procFile(sid: number, name: string): string {
   return `/proc/${ensemble.pid(sid)}/${name}`;
 }
 
-/** KiB of memory that the peer has taken at most since `forgetPeak`. */
+/** The server's peak memory use since `forgetPeak`, in KiB. */
 function peakKib(sid: number): number {
   const status = fs.readFileSync(procFile(sid, 'status'), 'utf8');
   return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]);
 }
 
-/** The peak is from now on what is taken at this moment, in KiB. */
+/** Resets the peak to the current memory use, and returns it in KiB. */
 function forgetPeak(sid: number): number {
   fs.writeFileSync(procFile(sid, 'clear_refs'), '5');
   return peakKib(sid);
@@ -77,7 +77,7 @@ const ints = (...values: number[]) => {
   return writer.take();
 };
 
-/** Records that are none of any op code, or lie about what follows. */
+/** Request bodies that are invalid for every op code or contain false lengths. */
 const BODIES: readonly (readonly [what: string, body: Uint8Array])[] = [
   ['nothing', Buffer.alloc(0)],
   ['one byte', Buffer.alloc(1)],
@@ -85,15 +85,15 @@ const BODIES: readonly (readonly [what: string, body: Uint8Array])[] = [
   ['a length beyond the frame', ints(1000, 0)],
   ['a length of 2 GiB', ints(0x7fffffff, 0, 0)],
   ['a negative length', ints(-2, 0, 0)],
-  ['a path that is no UTF-8', Buffer.concat([ints(4), Buffer.from('2fffc0aa', 'hex'), ints(0, 0)])],
+  ['a path that is not UTF-8', Buffer.concat([ints(4), Buffer.from('2fffc0aa', 'hex'), ints(0, 0)])],
   ['a path with a null character', new JuteWriter().string('/a\0b').int(0).int(0).take()],
-  ['a path that is none', new JuteWriter().string('no/slash//..').int(0).int(0).take()],
+  ['an invalid path', new JuteWriter().string('no/slash//..').int(0).int(0).take()],
   ['a vector of 2^31 - 1', Buffer.concat([ints(0, 0, 0x7fffffff), Buffer.alloc(20)])],
   ['noise', prng.bytes(100)],
-  ['much noise', prng.bytes(100_000)],
+  ['a lot of noise', prng.bytes(100_000)],
 ];
 
-/** Op codes that change no znode, and a multi, which none of these bodies gives an operation. */
+/** Op codes that change no znode, plus multi, which is empty with any of these bodies. */
 const CHANGE_NOTHING: ReadonlySet<number> = new Set([
   OpCode.exists,
   OpCode.getData,
@@ -110,7 +110,7 @@ const CHANGE_NOTHING: ReadonlySet<number> = new Set([
   OpCode.multiRead,
 ]);
 
-test('requests of every op code that are malformed', async () => {
+test('malformed requests of every op code do no harm', async () => {
   const opCodes: number[] = [...Object.values(OpCode), 10, 99, 500, 0x7fffffff, -0x80000000];
   const sid = (await awaitLeader(ensemble)) % 3;
   let refused = 0;
@@ -120,8 +120,8 @@ test('requests of every op code that are malformed', async () => {
       connection.sendRaw(request(i + 1, opCode, body));
       const reply = await connection.reply();
       const isHarmless = opCode === OpCode.ping || opCode === OpCode.closeSession;
-      // As ZooKeeper does, what stands behind a record is skipped, so that some of these are
-      // records for somebody: they may be answered, but nothing may come of them.
+      // As in ZooKeeper, trailing bytes are ignored, so some bodies are valid for some op codes.
+      // Those may succeed, but must have no effect.
       if (reply !== null && reply.err === ErrorCode.ok && !isHarmless) {
         assert.ok(CHANGE_NOTHING.has(opCode), `${opCode} of ${what}`);
       }
@@ -136,7 +136,7 @@ test('requests of every op code that are malformed', async () => {
   await assertUnharmed();
 });
 
-test('frames of every wrong size in a session', async () => {
+test('frames with an invalid size close the connection', async () => {
   for (const bytes of [ints(-1), ints(0x00100000), ints(0), ints(3, 0), ints(0x7fffffff)]) {
     const connection = await wire(2);
     connection.sendRaw(bytes);
@@ -155,14 +155,14 @@ test('frames of every wrong size in a session', async () => {
   await assertUnharmed();
 });
 
-test('a second connect request is no request', async () => {
+test('a second connect request closes the connection', async () => {
   const connection = await wire(1);
   assert.equal(await connection.hello().catch(() => null), null);
   await connection.closed();
   await assertUnharmed();
 });
 
-test('a client that asks for much and reads nothing is held, and closed when its time is up', async () => {
+test('a client that does not read its replies is paused, and closed when its session expires', async () => {
   await client.create('/big', Buffer.alloc(BIG_BYTES, 1));
   const leader = await awaitLeader(ensemble);
   await Promise.all(
@@ -171,11 +171,11 @@ test('a client that asks for much and reads nothing is held, and closed when its
       const [connection, session] = await wireSession(sid, 2000);
       connection.pause();
       const read = new JuteWriter().string('/big').boolean(true).take();
-      // 900 MB of replies, if they were made.
+      // The replies would total 900 MB.
       for (let xid = 1; xid <= 1000; xid += 1) {
         connection.sendRaw(request(xid, OpCode.getData, read));
       }
-      // Its pings, if it sent any, would stand behind what it does not read.
+      // Any pings would be queued behind the paused requests.
       const hasExpired = new RegExp(`session ${session} has expired|have expired: .*${session}\\b`);
       await until('its session to expire', WAIT_MS, () =>
         hasExpired.test(ensemble.log(leader, 10_000)),
@@ -196,7 +196,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
   await client.create(path, '');
   const before = forgetPeak(sid);
   const connection = await wire(sid);
-  // Persistent and recursive: every change below is told.
+  // A persistent recursive watch fires for every change in the subtree.
   const watch = new JuteWriter().string('/busy').int(1).take();
   connection.sendRaw(request(1, OpCode.addWatch, watch));
   assert.equal((await connection.reply())?.err, ErrorCode.ok);

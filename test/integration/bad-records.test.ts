@@ -1,7 +1,7 @@
 /**
- * Every bad record of the table to the leader of an ensemble and to a follower: each is answered
- * with the error that the table states, or costs its connection. The peers come through, the tree
- * is as it was, and another client notices nothing.
+ * Sends every malformed record in the table to a leader and to a follower. Each gets the expected
+ * error or closes the connection. The servers survive, the tree is unchanged, and another client is
+ * unaffected.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -34,7 +34,7 @@ after(async () => {
   await ensemble.stop();
 });
 
-/** Of the peer that leads, or of one that follows. */
+/** The client port of the leader or of a follower. */
 async function portOf(role: 'leader' | 'follower'): Promise<number> {
   const leader = await awaitLeader(ensemble);
   const sid = role === 'leader' ? leader : (leader % 3) + 1;
@@ -42,7 +42,7 @@ async function portOf(role: 'leader' | 'follower'): Promise<number> {
 }
 
 for (const role of ['leader', 'follower'] as const) {
-  test(`every bad record to a ${role}`, async () => {
+  test(`a ${role} rejects every malformed record`, async () => {
     const session = bystander.sessionId;
     const { version } = (await bystander.getData('/mine')).stat;
     const tree = JSON.stringify([...(await readTree(bystander)).keys()]);
@@ -65,7 +65,7 @@ for (const role of ['leader', 'follower'] as const) {
     assert.deepEqual(
       Object.keys(OUTCOMES).filter((it) => !(it in summary)),
       [],
-      'nothing is stated that is not tried',
+      'every expected outcome is tested',
     );
     assert.equal(bystander.sessionId, session);
     assert.equal(JSON.stringify([...(await readTree(bystander)).keys()]), tree);
@@ -76,7 +76,7 @@ for (const role of ['leader', 'follower'] as const) {
   });
 }
 
-test('the peers have come through: equal trees, no error in a log', async () => {
+test('afterwards the trees are equal and no server has logged an error', async () => {
   await assertEqualTrees(ensemble);
   for (const sid of SIDS) {
     assert.doesNotMatch(ensemble.log(sid, 100_000), /"level":"error"/, logsOf(ensemble));

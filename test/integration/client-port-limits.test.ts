@@ -1,4 +1,4 @@
-/** What the client port bounds: replies, what waits for one client, for all, and connections. */
+/** Client port limits: reply size, per-client and total backlog, and connection count. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import type { ClientConnection } from '../../node/net/client/client-connection.ts';
@@ -57,16 +57,16 @@ async function deaf(port: ClientPort): Promise<[RawSocket, ClientConnection]> {
   const before = port.connectionCount;
   const raw = await connect(port);
   raw.socket.pause();
-  await eventually('it is let in', () => port.connectionCount > before);
+  await eventually('it is accepted', () => port.connectionCount > before);
   const connection = [...port.connections].at(-1);
   assert.ok(connection);
   return [raw, connection];
 }
 
-test('a reply larger than what may wait is delivered to a client that reads', async () => {
+test('a reply larger than the backlog limit is delivered to a client that reads', async () => {
   const port = await started({ outboundBytesMax: MIB });
   const raw = await connect(port);
-  await eventually('it is let in', () => port.connectionCount === 1);
+  await eventually('it is accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
   const reply = framed(Buffer.alloc(8 * MIB, 7));
   assert.equal(
@@ -76,16 +76,16 @@ test('a reply larger than what may wait is delivered to a client that reads', as
   await eventually('all of it', () => raw.received.length === reply.length);
   assert.ok(raw.received.equals(reply));
   assert.equal(connection?.isUsable, true);
-  // The next one is no worse off.
+  // The next reply is unaffected.
   connection?.send(framed(Buffer.from('next')));
   await eventually('the next', () => raw.received.length === reply.length + 8);
 });
 
-test('a client for which too much waits already is closed', async () => {
+test('a client whose backlog exceeds the limit is closed', async () => {
   const port = await started({ outboundBytesMax: MIB });
   const [raw, connection] = await deaf(port);
   connection.send(framed(Buffer.alloc(8 * MIB)));
-  // Nobody could have read that by now, and what comes behind it is not much.
+  // The large reply is exempt, and the data behind it is within the limit.
   connection.send(framed(Buffer.alloc(MIB / 2)));
   assert.equal(connection.isUsable, true);
   connection.send(framed(Buffer.alloc(MIB)));
@@ -95,10 +95,10 @@ test('a client for which too much waits already is closed', async () => {
   assert.equal(log.count(/does not read: more than 1048576 bytes wait/), 1);
 });
 
-test('a reply beyond any limit is taken back, and what was written before it is sent', async () => {
+test('an oversized reply is rolled back, and earlier replies are still sent', async () => {
   const port = await started({ replyBytesMax: 64 * 1024 });
   const raw = await connect(port);
-  await eventually('it is let in', () => port.connectionCount === 1);
+  await eventually('it is accepted', () => port.connectionCount === 1);
   const [connection] = port.connections;
   const endless = connection?.write((writer) => {
     for (;;) writer.int(1);
@@ -116,13 +116,13 @@ test('a reply beyond any limit is taken back, and what was written before it is 
   assert.equal(connection?.stats.sent, 2);
 });
 
-test('of clients that read nothing, the worst is closed when all together have too much', async () => {
+test('the client with the largest backlog is closed when the total exceeds the limit', async () => {
   const port = await started({ outboundTotalBytesMax: 20 * MIB });
   const deafOnes = [await deaf(port), await deaf(port), await deaf(port)];
   const sizes = [7, 9, 8];
   for (const [i, [, connection]] of deafOnes.entries()) {
     connection.send(framed(Buffer.alloc((sizes[i] ?? 0) * MIB)));
-    // Past the kernel's buffers, so that the number below is what waits here.
+    // The sizes exceed the kernel's buffers, so the backlog stays in the server.
     assert.equal(connection.isUsable, true);
   }
   const [raw, reader] = await deaf(port);
@@ -133,26 +133,26 @@ test('of clients that read nothing, the worst is closed when all together have t
     deafOnes.map(([, connection]) => connection.isUsable),
     [true, false, true],
   );
-  await eventually('it is gone', () => port.stats.endings.slowReader === 1);
+  await eventually('it is closed', () => port.stats.endings.slowReader === 1);
   assert.equal(log.count(/too many for all clients together/), 1);
-  // There is room now.
+  // The total is below the limit again.
   deafOnes[0]?.[1].send(framed(Buffer.from('more')));
   assert.equal(deafOnes[0]?.[1].isUsable, true);
 });
 
-test('connections end where the reserve of open files begins', async () => {
+test('connections are refused before they use the reserved open files', async () => {
   const port = await started({ openFilesForClients: 2 });
   const first = await connect(port);
   await connect(port);
-  await eventually('two are in', () => port.connectionCount === 2);
+  await eventually('two are connected', () => port.connectionCount === 2);
   const third = await connect(port);
   await third.closed();
   assert.equal(port.connectionCount, 2);
   assert.equal(port.stats.refused, 1);
   assert.equal(log.count(/limit of open files \(ulimit -n\) leaves room for 2 clients/), 1);
   first.socket.destroy();
-  await eventually('one has gone', () => port.connectionCount === 1);
+  await eventually('one has closed', () => port.connectionCount === 1);
   const fourth = await connect(port);
-  await eventually('there is room again', () => port.connectionCount === 2);
+  await eventually('a slot is free again', () => port.connectionCount === 2);
   assert.equal(fourth.isClosed, false);
 });

@@ -1,4 +1,4 @@
-/** The client port on real sockets: frames, words, limits and clients that misbehave. */
+/** The client port on real sockets: frames, four-letter words, limits and misbehaving clients. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import type { ClientConnection } from '../../node/net/client/client-connection.ts';
@@ -70,7 +70,7 @@ class Server {
     const before = this.port.connectionCount;
     const raw = await RawSocket.connect(this.port.port, allowHalfOpen);
     cleanups.push(() => raw.socket.destroy());
-    await eventually('it is let in', () => this.port.connectionCount > before);
+    await eventually('it is accepted', () => this.port.connectionCount > before);
     return raw;
   }
 }
@@ -83,7 +83,7 @@ async function started(over: Partial<ClientPortOptions> = {}): Promise<Server> {
 
 const frame = (text: string) => framed(Buffer.from(text, 'latin1'));
 
-test('frames arrive in order however they are cut', async () => {
+test('frames arrive in order however they are split', async () => {
   const server = await started();
   const raw = await server.connect();
   const texts = ['a', '', 'stat', 'x'.repeat(1000)];
@@ -98,7 +98,7 @@ test('frames arrive in order however they are cut', async () => {
   assert.equal(server.connection.stats.received, 4);
 });
 
-test('the replies of one turn leave in one write', async () => {
+test('the replies of one event-loop iteration are sent in one write', async () => {
   const server = await started();
   server.onFrame = (connection, bytes) => {
     for (let i = 0; i < 50; i += 1) connection.send(frame(`${bytes}${i}`));
@@ -119,13 +119,13 @@ for (const [what, send] of [
   ['alone', (raw: RawSocket) => raw.write('stat')],
   ['with a newline', (raw: RawSocket) => raw.write('stat\n')],
   ['byte by byte', (raw: RawSocket) => [...'stat'].map((letter) => raw.write(letter))],
-  ['and shut down', (raw: RawSocket) => raw.socket.end('stat')],
+  ['followed by a half-close', (raw: RawSocket) => raw.socket.end('stat')],
 ] as const) {
-  test(`a four-letter word ${what} is answered, then the connection ends`, async () => {
+  test(`a four-letter word ${what} gets a response, then the connection closes`, async () => {
     const server = await started();
     const raw = await server.connect(true);
     send(raw);
-    await eventually('the answer ends', () => raw.isEnded);
+    await eventually('the response is complete', () => raw.isEnded);
     assert.equal(raw.received.toString(), 'you said stat');
     raw.socket.end();
     await raw.closed();
@@ -138,7 +138,7 @@ for (const [what, send] of [
   });
 }
 
-test('an answer that takes a while reaches a client that has shut its side down', async () => {
+test('a delayed response reaches a client that has half-closed', async () => {
   const server = await started({
     handlers: {
       onFrame: () => undefined,
@@ -148,11 +148,11 @@ test('an answer that takes a while reaches a client that has shut its side down'
   });
   const raw = await server.connect(true);
   raw.socket.end('stat');
-  await eventually('the answer ends', () => raw.isEnded);
+  await eventually('the response is complete', () => raw.isEnded);
   assert.equal(raw.received.toString(), 'late');
 });
 
-test('a paused connection can be ended', async () => {
+test('a paused connection can be closed', async () => {
   const server = await started();
   server.onFrame = (connection) => connection.pause();
   const raw = await server.connect();
@@ -167,22 +167,22 @@ test('a paused connection can be ended', async () => {
   assert.deepEqual(server.frames, ['connect']);
 });
 
-test('what comes behind a word does not reset the answer', async () => {
+test('data after a four-letter word does not reset the connection', async () => {
   const server = await started();
   const raw = await server.connect(true);
   raw.write('stat');
-  await eventually('the answer', () => raw.isEnded);
+  await eventually('the response', () => raw.isEnded);
   for (let i = 0; i < 10; i += 1) raw.write('more');
   raw.socket.end();
   await raw.closed();
   assert.equal(raw.received.toString(), 'you said stat');
 });
 
-test('a client that does not hang up after its answer is hung up on', async () => {
+test('a client that stays connected after its response is disconnected', async () => {
   const server = await started();
   const raw = await server.connect(true);
   raw.write('stat');
-  await eventually('the answer', () => raw.isEnded);
+  await eventually('the response', () => raw.isEnded);
   server.timers.advance(1999);
   assert.deepEqual(server.closed, []);
   server.timers.advance(1);
@@ -191,11 +191,11 @@ test('a client that does not hang up after its answer is hung up on', async () =
 });
 
 for (const [what, bytes, pattern] of [
-  ['letters that are no word', Buffer.from('abcd'), /Len error 1633837924/],
+  ['an unknown four-letter word', Buffer.from('abcd'), /Len error 1633837924/],
   ['a negative length', Buffer.from('ffffffff', 'hex'), /Len error -1/],
   ['a length above jute.maxbuffer', Buffer.from('000003e9', 'hex'), /Len error 1001/],
 ] as const) {
-  test(`${what}: the connection is closed with a line in the log`, async () => {
+  test(`${what}: the connection is closed and the reason is logged`, async () => {
     const server = await started();
     const raw = await server.connect();
     raw.write(bytes);
@@ -216,7 +216,7 @@ test('frames before a bad length are delivered', async () => {
   assert.deepEqual(server.frames, ['good']);
 });
 
-test('a paused connection delivers nothing, not even of the same chunk, until resumed', async () => {
+test('a paused connection delivers nothing until resumed, even from the same chunk', async () => {
   const server = await started();
   server.onFrame = (connection, bytes) => {
     if (bytes.toString() === 'connect') connection.pause();
@@ -233,7 +233,7 @@ test('a paused connection delivers nothing, not even of the same chunk, until re
   assert.deepEqual(server.frames, ['connect', 'one', 'two']);
 });
 
-test('a connection without a session has until the deadline, one with a session stays', async () => {
+test('the handshake deadline closes only connections without a session', async () => {
   const server = await started({ handshakeTimeoutMs: 10_000 });
   const settled = await server.connect();
   server.connection.settle();
@@ -249,7 +249,7 @@ test('a connection without a session has until the deadline, one with a session 
   assert.equal(server.port.connectionCount, 1);
 });
 
-test('connections of one address are limited, with one line a burst', async () => {
+test('connections per address are limited, and a burst of refusals is logged once', async () => {
   const server = await started({ maxClientCnxns: 2 });
   const first = await server.connect();
   await server.connect();
@@ -259,13 +259,13 @@ test('connections of one address are limited, with one line a burst', async () =
   }
   assert.equal(server.log.count(/it has 2 connections already; maxClientCnxns/), 1);
   assert.equal(server.port.stats.refused, 5);
-  assert.deepEqual(server.closed, [], 'what was never opened is not closed');
+  assert.deepEqual(server.closed, [], 'onClose is not called for a refused connection');
   first.socket.destroy();
-  await eventually('room again', () => server.port.connectionCount === 1);
+  await eventually('a slot is free again', () => server.port.connectionCount === 1);
   await server.connect();
 });
 
-test('connections in all are limited', async () => {
+test('the total number of connections is limited', async () => {
   const server = await started({ maxCnxns: 1 });
   await server.connect();
   const refused = await RawSocket.connect(server.port.port);
@@ -273,7 +273,7 @@ test('connections in all are limited', async () => {
   assert.equal(server.log.count(/there are 1 connections already; maxCnxns/), 1);
 });
 
-test('a client that does not read is closed when too much waits', async () => {
+test('a client that does not read is closed when its backlog exceeds the limit', async () => {
   const server = await started({ outboundBytesMax: 1024 * 1024 });
   const raw = await server.connect();
   raw.socket.pause();
@@ -288,7 +288,7 @@ test('a client that does not read is closed when too much waits', async () => {
   assert.ok(!connection.isUsable);
 });
 
-test('a client that asks faster than it reads is slowed down, not closed', async () => {
+test('a client that sends faster than it reads is slowed down, not closed', async () => {
   const server = await started({ outboundBytesMax: 4 * 1024 * 1024 });
   const reply = frame('y'.repeat(100_000));
   server.onFrame = (connection) => connection.send(reply);
@@ -310,7 +310,7 @@ test('a client that asks faster than it reads is slowed down, not closed', async
   assert.deepEqual(server.closed, []);
 });
 
-test('end sends what waits, close does not', async () => {
+test('end flushes pending data, close does not', async () => {
   const server = await started();
   const ending = await server.connect();
   server.connection.send(frame('bye'));
@@ -327,7 +327,7 @@ test('end sends what waits, close does not', async () => {
   assert.deepEqual(server.closed, ['ended by this server', 'session expired']);
 });
 
-test('after close nothing is delivered, not even of the same chunk', async () => {
+test('nothing is delivered after close, even from the same chunk', async () => {
   const server = await started();
   server.onFrame = (connection) => connection.close('enough');
   const raw = await server.connect();
@@ -337,7 +337,7 @@ test('after close nothing is delivered, not even of the same chunk', async () =>
   assert.deepEqual(server.closed, ['enough']);
 });
 
-test('a client that shuts its side down is closed', async () => {
+test('a half-closed connection is closed', async () => {
   const server = await started();
   const raw = await server.connect();
   raw.socket.end(frame('last'));
@@ -348,7 +348,7 @@ test('a client that shuts its side down is closed', async () => {
   assert.deepEqual([received, bytesReceived, endings.client], [1, 8, 1]);
 });
 
-test('a reset is no more than an ending', async () => {
+test('a reset counts as a close by the client', async () => {
   const server = await started();
   const raw = await server.connect();
   raw.socket.resetAndDestroy();
@@ -357,7 +357,7 @@ test('a reset is no more than an ending', async () => {
   assert.equal(server.port.stats.endings.client, 1);
 });
 
-test('a connection is shown as ZooKeeper shows it', async () => {
+test('addresses are formatted as in ZooKeeper', async () => {
   const server = await started();
   const raw = await server.connect();
   assert.equal(server.connection.remote, `/127.0.0.1:${raw.socket.localPort}`);
@@ -368,7 +368,7 @@ test('a connection is shown as ZooKeeper shows it', async () => {
   assert.equal(formatJavaAddress('::', 80), '/[0:0:0:0:0:0:0:0]:80');
 });
 
-test('latencies are summed up as cons shows them, and reset', async () => {
+test('latency statistics match cons and can be reset', async () => {
   const server = await started();
   await server.connect();
   const { stats } = server.connection;
@@ -381,18 +381,18 @@ test('latencies are summed up as cons shows them, and reset', async () => {
   assert.deepEqual([stats.lastOpCode, stats.maxLatencyMs, stats.lastLatencyMs], [null, 0, 0]);
 });
 
-test('a port that is taken is named', async () => {
+test('the error names a port that is in use', async () => {
   const server = await started();
   const second = new Server({ listenPort: server.port.port });
   await assert.rejects(second.port.start(), /client port \d+ on 127.0.0.1 is taken.*clientPort/);
 });
 
-test('close ends every connection, lingering ones too', async () => {
+test('close closes every connection, including lingering ones', async () => {
   const server = await started();
   await server.connect();
   const lingering = await server.connect(true);
   lingering.write('stat');
-  await eventually('the answer', () => lingering.isEnded);
+  await eventually('the response', () => lingering.isEnded);
   await server.port.close();
   await eventually('both are closed', () => server.closed.length === 2);
   assert.equal(server.port.connectionCount, 0);

@@ -1,4 +1,4 @@
-/** What a client hears from one peer in the odd cases, as the bytes of the replies. */
+/** A single server's replies in edge cases, checked at the wire level. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
@@ -42,7 +42,7 @@ function createOf(path: string, acl: AclList): Request {
   return { type: OpCode.create, path, data: null, acl, flags: 0, ttlMs: 0 };
 }
 
-test('a read or sync with a bad record is answered in its turn, and the connection stays', async () => {
+test('a malformed read or sync gets an in-order error, and the connection stays open', async () => {
   const connection = await connected();
   connection.sendRaw(
     Buffer.concat([
@@ -59,7 +59,7 @@ test('a read or sync with a bad record is answered in its turn, and the connecti
   connection.drop();
 });
 
-test('an op code that nobody knows is answered without a zxid, and that is the end', async () => {
+test('an unknown op code gets a reply without a zxid, then the connection closes', async () => {
   const connection = await connected();
   connection.sendRaw(rawRequest(7, 99, ''));
   const reply = await connection.reply();
@@ -67,7 +67,7 @@ test('an op code that nobody knows is answered without a zxid, and that is the e
   await connection.closed();
 });
 
-test('who proves the same thing twice has it once', async () => {
+test('authenticating twice with the same credentials adds one id', async () => {
   const connection = await connected();
   const auth: Request = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('bob:pw') };
   await connection.call(Xid.auth, auth);
@@ -81,7 +81,7 @@ test('who proves the same thing twice has it once', async () => {
   connection.drop();
 });
 
-test('nobody hears of a change of what he may not read', async () => {
+test('a client gets no watch events for znodes that it cannot read', async () => {
   const watcher = await connected();
   const writer = await connected();
   const own: AclList = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
@@ -99,7 +99,7 @@ test('nobody hears of a change of what he may not read', async () => {
   writer.drop();
 });
 
-test('without SASL a token is answered with none, at once and without a zxid', async () => {
+test('without SASL, a token gets an immediate reply with no token and no zxid', async () => {
   const connection = await connected();
   connection.sendRaw(rawRequest(3, OpCode.sasl, '00000002abcd'));
   const reply = await connection.reply();
@@ -111,13 +111,13 @@ test('without SASL a token is answered with none, at once and without a zxid', a
   assert.equal(await connection.reply(), null);
 });
 
-test('a ping is answered with the xid of pings, whatever it came with', async () => {
+test('a ping reply always has the ping xid', async () => {
   const connection = await connected();
   assert.equal((await connection.call(7, PING))?.xid, Xid.ping);
   connection.drop();
 });
 
-test('a refused change of the membership takes a zxid, as every write that fails', async () => {
+test('a rejected reconfig consumes a zxid, like every failed write', async () => {
   const connection = await connected();
   const names = { joiningServers: null, leavingServers: '1', newMembers: null };
   const request: Request = { type: OpCode.reconfig, ...names, configVersion: -1 };

@@ -1,4 +1,4 @@
-/** A real peer whose date is set while it serves, as by NTP on a board without a clock. */
+/** A real server whose wall clock jumps while it serves, as under NTP on a board without an RTC. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -10,7 +10,7 @@ import { claimPorts, until } from '../helpers/system/processes.ts';
 const WAIT_MS = 30_000;
 const HOUR_MS = 3_600_000;
 
-test('TTL znodes live as long as they say, whatever the date is', {
+test('TTL znodes are unaffected by wall-clock jumps', {
   skip: FAKETIME === undefined && 'the Debian package faketime is not installed',
 }, async () => {
   const home = new ServerHome();
@@ -27,10 +27,10 @@ test('TTL znodes live as long as they say, whatever the date is', {
       await client.create(name, 'x', { flags: CreateMode.persistentWithTtl, ttlMs });
       return Number((await client.exists(name))?.ctime);
     };
-    /** A look of the leader at all znodes, the oldest first, that began after this was called. */
+    /** Waits until the leader has completed a new expiry scan of all znodes. */
     const isLookedAt = async (): Promise<void> => {
       await create('/short', 1);
-      await until('/short to go', WAIT_MS, async () => !(await isThere('/short')) || undefined);
+      await until('/short to expire', WAIT_MS, async () => !(await isThere('/short')) || undefined);
     };
     const bornMs = await create('/lease', HOUR_MS);
     assert.equal(new Date(bornMs).getUTCFullYear(), 1970);

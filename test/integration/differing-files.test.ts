@@ -1,4 +1,6 @@
-/** Peers whose zoo.cfg or cluster key is not that of the others, and warnings of a lone peer. */
+/**
+ * Servers whose zoo.cfg or cluster key differs from the others', and standalone server warnings.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -54,7 +56,7 @@ async function statusAt({ clientPort }: LocalPeer): Promise<string> {
   return `${text.replace(/\s+/g, ' ')}exit ${code}`;
 }
 
-test('observers that only their own zoo.cfg names join, and make no quorum', async (t) => {
+test('observers listed only in their own zoo.cfg join, and do not count toward a quorum', async (t) => {
   const members = await claimMembers(4);
   const voters = serverLines(members.slice(1, 3));
   const [two, three] = [await start(t, 2, voters), await start(t, 3, voters)];
@@ -77,7 +79,7 @@ test('observers that only their own zoo.cfg names join, and make no quorum', asy
 });
 
 for (const canAsk of [true, false]) {
-  test(`a voter that an older list lacks says so; client ports known: ${canAsk}`, async (t) => {
+  test(`a voter missing from an older server list reports that; client ports known: ${canAsk}`, async (t) => {
     const ports = await claimPorts(3);
     const members = (await claimMembers(3)).map(
       (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),
@@ -97,7 +99,7 @@ for (const canAsk of [true, false]) {
   });
 }
 
-test('a cluster key that differs or is missing is named on both sides', async (t) => {
+test('a different or missing cluster key is reported on both sides', async (t) => {
   const lines = serverLines(await claimMembers(4, 1, 2));
   const [same, leader] = [await start(t, 1, lines, 'key'), await start(t, 2, lines, 'key')];
   const [other, none] = [await start(t, 3, lines, 'other'), await start(t, 4, lines)];
@@ -111,7 +113,7 @@ test('a cluster key that differs or is missing is named on both sides', async (t
   await eventually('server 3 to be forgotten', () => String(leader.runtime.otherKeySids) === '4');
 });
 
-test('exceeded quotas and slow flushes reach the log', async (t) => {
+test('exceeded quotas and slow flushes are logged', async (t) => {
   const peer = await start(t, 1, ['fsync.warningthresholdms=0', 'enforceQuota=false']);
   const soft = ['create /a', 'setquota -n 1 /a', 'create /a/x', 'create /a/y'];
   await cli(peer, ...soft, 'create /b', 'setquota -B 2 /b', 'set /b 12345');

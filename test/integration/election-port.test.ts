@@ -1,4 +1,4 @@
-/** Election ports on real sockets: who dials whom, what is sent again, and who is turned away. */
+/** Election ports on real sockets: dial direction, resending and refused connections. */
 
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
@@ -37,7 +37,7 @@ function vote(round: number): Notification {
   };
 }
 
-/** A port with the log of what its handlers were told. */
+/** A port that records its handler calls. */
 class Peer {
   readonly heard: [number, number][] = [];
   readonly events: string[] = [];
@@ -82,7 +82,7 @@ async function pair(): Promise<[Peer, Peer]> {
   return [one, two];
 }
 
-/** A peer with sid 2 whose neighbours 1 and 3 are the test's raw sockets. */
+/** A peer with sid 2, whose neighbors 1 and 3 are raw sockets of the test. */
 async function lonePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer]> {
   const neighbour = await RawServer.listen();
   cleanups.push(() => neighbour.close());
@@ -95,40 +95,40 @@ async function lonePeer(timers: Timers = systemTimers): Promise<[Peer, RawServer
 
 const initial = (sid: number) => encodeInitialMessage(sid, '127.0.0.1:1');
 
-test('the larger sid dials and both hear each other over one connection', async () => {
+test('the larger sid dials, and votes flow both ways over one connection', async () => {
   const [one, two] = await pair();
   two.port.send(1, vote(2));
-  await eventually('one hears two', () => one.hasHeard(2, 2));
+  await eventually('a vote from 2 at 1', () => one.hasHeard(2, 2));
   one.port.send(2, vote(1));
-  await eventually('two hears one', () => two.hasHeard(1, 1));
+  await eventually('a vote from 1 at 2', () => two.hasHeard(1, 1));
   assert.deepEqual(one.events, ['up 2']);
   assert.deepEqual(two.events, ['up 1']);
 });
 
-test('the smaller sid asks to be dialled and its vote arrives', async () => {
+test('the smaller sid requests a callback, and its vote arrives', async () => {
   const [one, two] = await pair();
   one.port.send(2, vote(1));
-  await eventually('two hears one', () => two.hasHeard(1, 1));
+  await eventually('a vote from 1 at 2', () => two.hasHeard(1, 1));
   assert.ok(one.port.isUp(2) && two.port.isUp(1));
   assert.deepEqual(one.events, ['up 2']);
 });
 
-test('both dialling at once settle on one connection', async () => {
+test('simultaneous dials settle on one connection', async () => {
   for (let round = 0; round < 20; round += 1) {
     const [one, two] = await pair();
     one.port.send(2, vote(1));
     two.port.send(1, vote(2));
-    await eventually('both hear', () => one.hasHeard(2, 2) && two.hasHeard(1, 1));
+    await eventually('both votes', () => one.hasHeard(2, 2) && two.hasHeard(1, 1));
     await eventually('both are up', () => one.port.isUp(2) && two.port.isUp(1));
     await one.port.close();
     await two.port.close();
   }
 });
 
-test('the smaller sid sends its initial message and hangs up', async () => {
+test('the smaller sid sends its initial message and disconnects', async () => {
   const [peer, neighbour] = await lonePeer();
   peer.port.send(3, vote(1));
-  await eventually('the request ends', () => neighbour.accepted[0]?.isEnded === true);
+  await eventually('the callback request is complete', () => neighbour.accepted[0]?.isEnded === true);
   assert.equal(neighbour.accepted[0]?.received.readBigInt64BE(8), 2n);
   assert.ok(!peer.port.isUp(3));
   const three = await RawSocket.connect(peer.port.port);
@@ -136,10 +136,10 @@ test('the smaller sid sends its initial message and hangs up', async () => {
   const expected = framed(encodeNotification(vote(1)));
   await eventually('the vote', () => three.received.equals(expected));
   three.write(framed(encodeNotification(vote(9))));
-  await eventually('the answer', () => peer.hasHeard(3, 9));
+  await eventually('the response', () => peer.hasHeard(3, 9));
 });
 
-test('a smaller sid that dials is dialled back, even if we thought it was connected', async () => {
+test('a smaller sid that dials is dialed back, even if it appeared connected', async () => {
   const [peer, neighbour] = await lonePeer();
   peer.port.send(1, vote(1));
   await eventually('the first dial', () => (neighbour.accepted[0]?.received.length ?? 0) > 40);
@@ -156,7 +156,7 @@ test('a smaller sid that dials is dialled back, even if we thought it was connec
   assert.deepEqual(peer.events, ['up 1', 'down 1', 'up 1']);
 });
 
-test('a connection that the smaller sid no longer has is given up at once', async () => {
+test('a connection that the smaller sid has lost is dropped immediately', async () => {
   const [peer, neighbour] = await lonePeer();
   peer.port.send(1, vote(1));
   await eventually('it is up', () => peer.port.isUp(1));
@@ -170,7 +170,7 @@ test('a connection that the smaller sid no longer has is given up at once', asyn
   assert.ok(!peer.port.isUp(1));
 });
 
-test('a newer connection of the larger sid takes the place of the older', async () => {
+test('a newer connection from the larger sid replaces the older one', async () => {
   const [peer] = await lonePeer();
   const first = await RawSocket.connect(peer.port.port);
   first.write(initial(3));
@@ -179,11 +179,11 @@ test('a newer connection of the larger sid takes the place of the older', async 
   second.write(initial(3));
   await first.closed();
   second.write(framed(encodeNotification(vote(4))));
-  await eventually('the second is heard', () => peer.hasHeard(3, 4));
+  await eventually('a vote on the second', () => peer.hasHeard(3, 4));
   assert.deepEqual(peer.events, ['up 3', 'up 3']);
 });
 
-test('own sid and impossible sids are refused with a reason', async () => {
+test("the server's own sid and invalid sids are refused with a reason", async () => {
   const [peer] = await lonePeer();
   const own = await RawSocket.connect(peer.port.port);
   own.write(initial(2));
@@ -200,7 +200,7 @@ test('own sid and impossible sids are refused with a reason', async () => {
   assert.deepEqual(peer.events, []);
 });
 
-test('servers without a line have 64 places, which they lose when they send no vote', async () => {
+test('unlisted servers have 64 slots, and lose them if they send no vote', async () => {
   const timers = new ManualTimers();
   const [peer] = await lonePeer(timers);
   const come = async (sid: number): Promise<RawSocket> => {
@@ -209,31 +209,31 @@ test('servers without a line have 64 places, which they lose when they send no v
     return raw;
   };
   for (let sid = 100; sid < 164; sid += 1) await come(sid);
-  await eventually('all are in', () => peer.events.length === 64);
+  await eventually('all are connected', () => peer.events.length === 64);
   await (await come(200)).closed();
   await come(3);
-  await eventually('a member is let in', () => peer.port.isUp(3));
+  await eventually('a member is accepted', () => peer.port.isUp(3));
   timers.advance(2000);
-  await eventually('a place is free', () => !peer.port.isUp(100));
+  await eventually('a slot is free', () => !peer.port.isUp(100));
   await come(200);
-  await eventually('the next is let in', () => peer.port.isUp(200) && peer.port.isUp(3));
+  await eventually('the next is accepted', () => peer.port.isUp(200) && peer.port.isUp(3));
 });
 
-test('an observer without a sid is heard and answered under a negative one', async () => {
+test('an observer without a sid exchanges votes under a negative sid', async () => {
   const [peer] = await lonePeer();
   const observer = await RawSocket.connect(peer.port.port);
   observer.write(Buffer.from('7fffffffffffffff', 'hex'));
   observer.write(framed(encodeNotification(vote(5))));
-  await eventually('the observer is heard', () => peer.hasHeard(-1, 5));
+  await eventually('a vote from the observer', () => peer.hasHeard(-1, 5));
   peer.port.send(-1, vote(6));
-  await eventually('the answer', () => observer.received.length > 4);
+  await eventually('the response', () => observer.received.length > 4);
   observer.socket.destroy();
   await eventually('it is forgotten', () => peer.events.includes('down -1'));
   peer.port.send(-1, vote(7));
   assert.equal(peer.log.count(/server -1 has no line in zoo.cfg here/), 1);
 });
 
-test('garbage costs its connection and nothing else', async () => {
+test('garbage closes only its own connection', async () => {
   const [peer] = await lonePeer();
   const good = await RawSocket.connect(peer.port.port);
   good.write(initial(3));
@@ -244,7 +244,7 @@ test('garbage costs its connection and nothing else', async () => {
     await bad.closed();
   }
   good.write(framed(encodeNotification(vote(3))));
-  await eventually('the good one is heard', () => peer.hasHeard(3, 3));
+  await eventually('a vote on the good connection', () => peer.hasHeard(3, 3));
 });
 
 for (const [what, bytes] of [
@@ -253,7 +253,7 @@ for (const [what, bytes] of [
   ['an empty notification', Buffer.from('00000000', 'hex')],
   ['a malformed notification', framed(Buffer.alloc(30))],
 ] as const) {
-  test(`${what} ends the link`, async () => {
+  test(`${what} closes the link`, async () => {
     const [peer] = await lonePeer();
     const bad = await RawSocket.connect(peer.port.port);
     bad.write(Buffer.concat([initial(3), bytes]));
@@ -263,7 +263,7 @@ for (const [what, bytes] of [
   });
 }
 
-test('a notification that ends in the middle is not heard', async () => {
+test('a truncated notification is not delivered', async () => {
   const [peer] = await lonePeer();
   const cut = await RawSocket.connect(peer.port.port);
   const bytes = Buffer.concat([initial(3), framed(encodeNotification(vote(3)))]);
@@ -272,7 +272,7 @@ test('a notification that ends in the middle is not heard', async () => {
   assert.deepEqual(peer.heard, []);
 });
 
-test('a connection that does not say who it is has until the deadline', async () => {
+test('a connection without an initial message is closed at the deadline', async () => {
   const timers = new ManualTimers();
   const [peer] = await lonePeer(timers);
   const slow = await RawSocket.connect(peer.port.port);
@@ -286,7 +286,7 @@ test('a connection that does not say who it is has until the deadline', async ()
   assert.equal(timers.pendingCount, 0);
 });
 
-test('only so many connections may wait for their initial message', async () => {
+test('the number of connections awaiting their initial message is limited', async () => {
   const [peer] = await lonePeer();
   const waiting = await Promise.all(
     Array.from({ length: 65 }, () => RawSocket.connect(peer.port.port)),
@@ -295,7 +295,7 @@ test('only so many connections may wait for their initial message', async () => 
   for (const { socket } of waiting) socket.destroy();
 });
 
-test('dials to a peer that is away keep a distance, and each send leads to one', async () => {
+test('dials to an offline peer back off, and each send causes at most one', async () => {
   const timers = new ManualTimers();
   const [peer, neighbour] = await lonePeer(timers);
   const away = await RawServer.listen();
@@ -313,14 +313,14 @@ test('dials to a peer that is away keep a distance, and each send leads to one',
   // Without another send there is no other dial.
   timers.advance(60_000);
   assert.equal(timers.pendingCount, 0);
-  assert.equal(peer.log.count(/warn: cannot reach server 1/), 1, 'said once');
+  assert.equal(peer.log.count(/warn: cannot reach server 1/), 1, 'logged once');
   // The address is looked up at every dial.
   peer.knows(1, neighbour.port);
   peer.port.send(1, vote(99));
   await eventually('it is up', () => peer.port.isUp(1));
 });
 
-test('of what waits for a peer that does not read only the newest is kept', async () => {
+test('only the newest notification is queued for a peer that does not read', async () => {
   const [peer] = await lonePeer();
   const slow = await RawSocket.connect(peer.port.port);
   slow.socket.pause();
@@ -349,7 +349,7 @@ test('of what waits for a peer that does not read only the newest is kept', asyn
   );
 });
 
-test('a port that is taken is named', async () => {
+test('the error names a port that is in use', async () => {
   const [peer] = await lonePeer();
   const second = new Peer(2, systemTimers, peer.port.port);
   const expected = new RegExp(`election port ${peer.port.port} on 127.0.0.1 is taken.*server.2`);
@@ -359,7 +359,7 @@ test('a port that is taken is named', async () => {
 test('after close nothing is delivered and the port is free', async () => {
   const [one, two] = await pair();
   two.port.send(1, vote(2));
-  await eventually('one hears two', () => one.hasHeard(2, 2));
+  await eventually('a vote from 2 at 1', () => one.hasHeard(2, 2));
   const { port } = one.port;
   await one.port.close();
   const events = [...one.events];
@@ -370,6 +370,6 @@ test('after close nothing is delivered and the port is free', async () => {
   await next.port.start();
   next.knows(2, two.port.port);
   next.port.send(2, vote(8));
-  await eventually('two hears the next one', () => two.hasHeard(1, 8));
+  await eventually('a vote from the new port at 2', () => two.hasHeard(1, 8));
   await eventually('the vote of two is sent again', () => next.hasHeard(2, 3));
 });

@@ -1,4 +1,4 @@
-/** What a watching election port sends to servers of this version, and to all others. */
+/** Connection monitoring on the election port, with and without ping support on the peer. */
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
@@ -27,7 +27,7 @@ const VOTE: Notification = {
 };
 const PING = framed(Buffer.of(0));
 
-/** Server 2, whose neighbour 3 is the test. */
+/** Server 2, whose neighbor 3 is played by the test. */
 async function lonePort(t: TestContext, network = systemNetwork) {
   const neighbour = await RawServer.listen();
   const timers = new ManualTimers();
@@ -61,7 +61,7 @@ async function lonePort(t: TestContext, network = systemNetwork) {
   return { port, neighbour, heard, pass, connect };
 }
 
-test('a server that states heartbeats is pinged, and replaced when it is silent', async (t) => {
+test('a server that advertises heartbeats is pinged, and redialed on timeout', async (t) => {
   const { port, neighbour, heard, pass, connect } = await lonePort(t);
   const raw = await connect({ ...VOTE, heartbeatMs: 100 });
   await eventually('its vote', () => heard.length === 1);
@@ -83,7 +83,7 @@ test('any other server gets no ping, and its idle connection stays open', async 
   await eventually('nothing but the vote', () => raw.received.equals(own));
 });
 
-test('any other server has syncLimit to answer in a new election', async (t) => {
+test('any other server must respond within syncLimit in a new election', async (t) => {
   const { port, heard, pass, connect } = await lonePort(t);
   await connect(VOTE);
   await eventually('its vote', () => heard.length === 1);
@@ -96,7 +96,7 @@ test('any other server has syncLimit to answer in a new election', async (t) => 
   assert.ok(!port.isUp(3));
 });
 
-test('an unanswered dial gets company every second, and is not cut short', async (t) => {
+test('a pending dial is kept, and another is started every second', async (t) => {
   const dials: net.Socket[] = [];
   const connect = (): net.Socket => {
     const socket = new net.Socket();
@@ -117,7 +117,7 @@ for (const [answer, leader, conflicts] of [
   ['other\n', undefined, [true]],
   ['', -(2 ** 63), [false]],
 ] as const) {
-  test(`a server behind NAT, when its address answers ${JSON.stringify(answer)}`, async (t) => {
+  test(`a server behind NAT, when the probe of its address returns ${JSON.stringify(answer)}`, async (t) => {
     const { port, neighbour, heard, connect } = await lonePort(t);
     const raw = await connect({ ...VOTE, boot: 'three' }, 1);
     await eventually('the probe', () => (neighbour.accepted[0]?.received.length ?? 0) > 0);

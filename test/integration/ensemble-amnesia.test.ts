@@ -1,4 +1,4 @@
-/** What happens when cards are replaced: real peers whose dataDir is empty all of a sudden. */
+/** Disk replacement: real servers that restart with an empty dataDir. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -16,7 +16,7 @@ function dataDirOf(ensemble: PicketEnsemble, sid: number): string {
   return path.join(ensemble.server(sid).dir, 'data');
 }
 
-/** Nothing stays but `myid`, as after a first boot with a new card. */
+/** Only `myid` remains, as after a first boot with a new SD card. */
 async function replaceCard(ensemble: PicketEnsemble, sid: number): Promise<void> {
   await ensemble.kill(sid);
   const dataDir = dataDirOf(ensemble, sid);
@@ -25,7 +25,7 @@ async function replaceCard(ensemble: PicketEnsemble, sid: number): Promise<void>
   fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
 }
 
-test('a card is replaced under load, and then another peer dies', async (context) => {
+test('no write is lost when a disk is replaced under load and then another server dies', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const first = await clientOf(ensemble, [1, 2, 3]);
@@ -51,7 +51,7 @@ test('a card is replaced under load, and then another peer dies', async (context
     fs.rmSync(path.join(ensemble.server(sid).dir, 'peer.log'));
     await ensemble.restart(sid, false);
     await until(`the vote of ${sid}`, WAIT_MS, () => REGAINED.test(ensemble.log(sid, 1000)));
-    // From here on it has to make up a quorum with the other follower.
+    // From here on, it must form a quorum with the other follower.
     await ensemble.kill(leader);
     await more();
     await ensemble.restart(leader);
@@ -63,7 +63,7 @@ test('a card is replaced under load, and then another peer dies', async (context
   for (const writer of writers) writer.assertIn(tree);
 });
 
-test('two cards of three: the ensemble stops until somebody vouches', async (context) => {
+test('with two of three disks replaced, the ensemble waits for a bootstrap marker', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const client = await clientOf(ensemble, [1, 2, 3]);
@@ -73,9 +73,9 @@ test('two cards of three: the ensemble stops until somebody vouches', async (con
   for (const sid of [2, 3]) await replaceCard(ensemble, sid);
   for (const sid of [2, 3]) await ensemble.restart(sid, false);
   for (const sid of [2, 3]) {
-    await until(`${sid} to say it`, WAIT_MS, () => /this peer has no vote/.test(ensemble.log(sid)));
+    await until(`${sid} to log it`, WAIT_MS, () => /this peer has no vote/.test(ensemble.log(sid)));
   }
-  await until('1 to say it', WAIT_MS, () =>
+  await until('1 to log it', WAIT_MS, () =>
     [2, 3].every((sid) => ensemble.log(1).includes(`peer ${sid} has no vote`)),
   );
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));
@@ -91,7 +91,7 @@ test('two cards of three: the ensemble stops until somebody vouches', async (con
   assert.equal(String(tree.get('/kept')?.data), 'data');
 });
 
-test('a new ensemble begins when its last server is there', async (context) => {
+test('a new ensemble starts when its last server is online', async (context) => {
   const ensemble = await PicketEnsemble.start(3, { wait: false });
   context.after(() => ensemble.stop());
   await ensemble.kill(1);

@@ -1,6 +1,6 @@
 /**
- * Peers that come back: a little behind, far behind, with an empty disk, with a tail that nobody
- * else has, under load; and the snapshots that a peer takes and starts from.
+ * Servers that rejoin: slightly behind, far behind, with an empty disk, with an uncommitted tail,
+ * and under load. Also covers taking snapshots and recovering from them.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -24,7 +24,7 @@ async function started(
   return ensemble;
 }
 
-/** `count` znodes of `bytes` each below `home`, written through `sids`. */
+/** Creates `count` znodes of `bytes` each under `home`, through the servers `sids`. */
 async function fill(
   ensemble: PicketEnsemble,
   sids: readonly number[],
@@ -42,7 +42,7 @@ async function fill(
   await client.close();
 }
 
-/** How the leader brought `sid` back, the last time. */
+/** How the leader last synchronized `sid`. */
 function syncOf(ensemble: PicketEnsemble, leader: number, sid: number): string | undefined {
   const said = new RegExp(`synchronising peer ${sid} by (DIFF|TRUNC|SNAP)`, 'g');
   return [...ensemble.log(leader, 100_000).matchAll(said)].at(-1)?.[1];
@@ -57,7 +57,7 @@ async function followerOf(ensemble: PicketEnsemble): Promise<[leader: number, fo
   return [leader, otherThan(leader)[0] ?? 0];
 }
 
-test('a follower that missed a little catches up by DIFF, one that missed much by SNAP', async (context) => {
+test('a follower catches up by DIFF if slightly behind, and by SNAP if far behind', async (context) => {
   const ensemble = await started((end) => context.after(end));
   const [leader, follower] = await followerOf(ensemble);
   await fill(ensemble, [leader], '/before', 20);
@@ -74,7 +74,7 @@ test('a follower that missed a little catches up by DIFF, one that missed much b
   await assertEqualTrees(ensemble);
   assert.equal(syncOf(ensemble, leader, follower), 'SNAP');
 
-  // What came as a snapshot is on the disk: the whole ensemble comes back without help.
+  // The received snapshot is on disk: the whole ensemble recovers from a restart.
   await Promise.all([1, 2, 3].map((sid) => ensemble.kill(sid)));
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
   await ensemble.serving();
@@ -82,7 +82,7 @@ test('a follower that missed a little catches up by DIFF, one that missed much b
   assert.equal([...tree.keys()].filter((it) => it.startsWith('/missed')).length, 147);
 });
 
-test('a peer whose disk was replaced copies everything', async (context) => {
+test('a server whose disk was replaced copies everything', async (context) => {
   const ensemble = await started((end) => context.after(end));
   const [leader, follower] = await followerOf(ensemble);
   await fill(ensemble, [leader], '/a', 50);
@@ -98,14 +98,14 @@ test('a peer whose disk was replaced copies everything', async (context) => {
   }
 });
 
-test('the uncommitted tail of a deposed leader is cut when it comes back', async (context) => {
+test('the uncommitted tail of a deposed leader is truncated when it rejoins', async (context) => {
   const ensemble = await started((end) => context.after(end), { tickTimeMs: 2000 });
   const [leader, follower] = await followerOf(ensemble);
   await fill(ensemble, [leader], '/kept', 5);
   await awaitEqualZxids(ensemble);
   const client = await clientOf(ensemble, [leader]);
   const others = otherThan(leader);
-  // At once: soon the leader knows that it is alone, and proposes nothing.
+  // Write immediately, before the leader detects that it has no quorum and stops proposing.
   const ends = Promise.all(others.map((sid) => ensemble.kill(sid)));
   const lost = Array.from({ length: 10 }, (_, i) => client.create(`/lost-${i}`, ''));
   const outcomes = await Promise.all(
@@ -135,7 +135,7 @@ test('the uncommitted tail of a deposed leader is cut when it comes back', async
   assert.ok(tree.has('/later/4'));
 });
 
-test('an uncommitted tail whose owner votes again is kept by all', async (context) => {
+test('an uncommitted tail is kept by all if its owner takes part in the election', async (context) => {
   const ensemble = await started((end) => context.after(end), { tickTimeMs: 2000 });
   const [leader] = await followerOf(ensemble);
   const client = await clientOf(ensemble, [leader]);
@@ -155,7 +155,7 @@ test('an uncommitted tail whose owner votes again is kept by all', async (contex
   assert.ok(tree.has('/tail'), 'the peer with the longest history leads');
 });
 
-test('peers that are restarted one after the other under load: no write is lost', async (context) => {
+test('a rolling restart under load loses no write', async (context) => {
   const ensemble = await started((end) => context.after(end));
   const first = await clientOf(ensemble, [1, 2, 3]);
   await first.create(LOAD, '');
@@ -173,19 +173,19 @@ test('peers that are restarted one after the other under load: no write is lost'
   ] as const) {
     await ensemble.kill(sid, signal);
     const before = writers.map((writer) => writer.acknowledged);
-    await until('each writer to go on', WAIT_MS, () =>
+    await until('each writer to make progress', WAIT_MS, () =>
       writers.every((writer, i) => writer.acknowledged > (before[i] ?? 0)),
     );
     await ensemble.restart(sid);
   }
   isOver = true;
-  await within(WAIT_MS, 'the writers to end', runs);
+  await within(WAIT_MS, 'the writers to finish', runs);
   await Promise.all(writers.map((writer) => writer.client.close()));
   const tree = await assertEqualTrees(ensemble);
   for (const writer of writers) writer.assertIn(tree);
 });
 
-test('snapshots are taken by log bytes, start a peer, and let old log go', async (context) => {
+test('journal growth triggers snapshots, which are used for recovery and purge old segments', async (context) => {
   const config = ['picket.journal.segmentBytes=1048576'];
   const ensemble = await PicketEnsemble.start(1, { config });
   context.after(() => ensemble.stop());
@@ -197,13 +197,13 @@ test('snapshots are taken by log bytes, start a peer, and let old log go', async
   const block = Buffer.alloc(500_000, 7);
   const [oldest = ''] = filesIn('journal');
   const written = (): number => ensemble.log(1, 10_000).split('wrote a snapshot').length - 1;
-  // Set again and again, so that the tree stays small and the log grows.
+  // Overwrite one znode, so that the tree stays small while the journal grows.
   const endMs = Date.now() + WAIT_MS;
   while (written() < 3) {
     assert.ok(Date.now() < endMs, 'three snapshots while the log grows');
     await client.setData('/s', block);
   }
-  await until('the log before the first of two snapshots to go', WAIT_MS, () => {
+  await until('the old segments to be purged', WAIT_MS, () => {
     return (
       filesIn('snapshots').filter(isSnapshot).length === 2 && !filesIn('journal').includes(oldest)
     );

@@ -1,6 +1,6 @@
 /**
- * A peer whose tree is not the quorum's: it halts, the others do not notice, and it comes back with
- * a leader's tree only; what it had is kept for examination.
+ * A server whose tree differs from the quorum's halts without affecting the others. It rejoins only
+ * with a leader's tree, and its old data is kept for diagnosis.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -37,14 +37,14 @@ function dataDirOf(ensemble: PicketEnsemble, sid: number): string {
 }
 
 async function awaitDivergence(ensemble: PicketEnsemble, sid: number): Promise<void> {
-  await until(`peer ${sid} to end`, WAIT_MS, () => ensemble.pid(sid) === undefined);
+  await until(`server ${sid} to exit`, WAIT_MS, () => ensemble.pid(sid) === undefined);
   assert.equal(ensemble.exitCode(sid), ExitCode.diverged, ensemble.log(sid));
   assert.match(ensemble.log(sid), /this peer stops: the tree differs from that of a quorum at 0x/);
   const marks = fs.readdirSync(path.join(dataDirOf(ensemble, sid), 'diverged'));
   assert.deepEqual(marks, ['found']);
 }
 
-/** It has to come back by a snapshot, with its past kept in `diverged`. */
+/** Asserts that the server rejoins by snapshot and keeps its old data in `diverged`. */
 async function assertRejoins(ensemble: PicketEnsemble, sid: number): Promise<void> {
   const dataDir = dataDirOf(ensemble, sid);
   const diverged = path.join(dataDir, 'diverged');
@@ -83,7 +83,7 @@ for (const [who, observers] of [
   ['follower', 0],
   ['observer', 1],
 ] as const) {
-  test(`a false ${who} halts, and nobody else is affected`, async (context) => {
+  test(`a diverged ${who} halts, and no other server is affected`, async (context) => {
     const ensemble = await ensembleOf(3, observers, (end) => context.after(end));
     const leader = await awaitLeader(ensemble);
     const others = [1, 2, 3, 4].slice(0, 3 + observers).filter((sid) => sid !== leader);
@@ -96,7 +96,7 @@ for (const [who, observers] of [
     await falsify(dataDirOf(ensemble, sid), sid, ZNODE, WRONG);
     await ensemble.restart(sid, false);
     await awaitDivergence(ensemble, sid);
-    // Meanwhile: the same leader, the same processes, the same session.
+    // The leader, the processes and the session are unchanged.
     await client.create('/meanwhile', '');
     assert.equal(await ensemble.leader(), leader);
     assert.deepEqual(
@@ -108,10 +108,10 @@ for (const [who, observers] of [
   });
 }
 
-test("a leader whose tree is not the quorum's halts, and another leads", async (context) => {
+test('a diverged leader halts, and another server leads', async (context) => {
   const ensemble = await ensembleOf(3, 0, (end) => context.after(end));
   for (const sid of [1, 2, 3]) await ensemble.kill(sid);
-  // Of equal histories that of the largest sid wins.
+  // With equal histories, the largest sid wins.
   await falsify(dataDirOf(ensemble, 3), 3, ZNODE, WRONG);
   for (const sid of [1, 2, 3]) await ensemble.restart(sid, false);
   await awaitDivergence(ensemble, 3);

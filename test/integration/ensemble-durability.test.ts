@@ -1,6 +1,6 @@
 /**
- * What was acknowledged is there after SIGKILL: of every peer at once, with writes in flight, and
- * of one leader after the other.
+ * Acknowledged writes survive SIGKILL: of all servers at once with writes in flight, and of
+ * successive leaders.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,14 +24,14 @@ async function startWriters(ensemble: PicketEnsemble, round: number): Promise<Wr
   return writers;
 }
 
-/** Lets the writers write until they have `count` acknowledgements, and one more each in flight. */
+/** Runs the writers until `count` writes are acknowledged, then calls `cut` with more in flight. */
 async function cutOff(writers: readonly Writer[], count: number, cut: () => Promise<void>) {
   let isCut = false;
   const runs = writers.map((writer) =>
     writer
       .run(() => !isCut)
       .catch((error: unknown) => {
-        // The client gives up what is in flight when it is closed below.
+        // The client abandons its in-flight requests when it is closed below.
         if (!hasCode(error, ErrorCode.sessionExpired)) throw error;
       }),
   );
@@ -40,7 +40,7 @@ async function cutOff(writers: readonly Writer[], count: number, cut: () => Prom
   isCut = true;
   await cut();
   await Promise.all(writers.map((writer) => writer.client.close()));
-  await within(WAIT_MS, 'the writers to end', Promise.all(runs));
+  await within(WAIT_MS, 'the writers to finish', Promise.all(runs));
 }
 
 for (const [peers, rounds] of [
@@ -48,7 +48,7 @@ for (const [peers, rounds] of [
   [3, 2],
   [5, 1],
 ] as const) {
-  test(`${peers} peers, all killed at once, ${rounds} times: nothing acknowledged is lost`, async (context) => {
+  test(`no acknowledged write is lost when all ${peers} servers are killed at once, ${rounds} times`, async (context) => {
     const ensemble = await PicketEnsemble.start(peers);
     context.after(() => ensemble.stop());
     const sids = ensemble.servers.map((server) => server.sid);
@@ -73,7 +73,7 @@ for (const [peers, rounds] of [
   });
 }
 
-test('the peer that acknowledged is killed in the same moment, again and again', async (context) => {
+test('a write survives when the leader is killed right after acknowledging it', async (context) => {
   const ensemble = await PicketEnsemble.start(3);
   context.after(() => ensemble.stop());
   const first = await clientOf(ensemble, [1, 2, 3]);
@@ -85,7 +85,7 @@ test('the peer that acknowledged is killed in the same moment, again and again',
     await client.create(`${LOAD}/${round}`, 'acknowledged');
     await ensemble.kill(leader);
     await client.close();
-    // The others alone must know of it.
+    // The remaining servers must have the write.
     const rest = [1, 2, 3].filter((sid) => sid !== leader);
     await until('another leader', WAIT_MS, () => ensemble.leader());
     const reader = await clientOf(ensemble, rest);
@@ -98,7 +98,7 @@ test('the peer that acknowledged is killed in the same moment, again and again',
   assert.equal([...tree.keys()].filter((path) => path.startsWith(`${LOAD}/`)).length, 4);
 });
 
-test('a leader whose followers stand still acknowledges nothing alone', async (context) => {
+test('a leader whose followers are frozen acknowledges nothing', async (context) => {
   const ensemble = await PicketEnsemble.start(3, { syncLimit: 4 });
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
@@ -108,7 +108,7 @@ test('a leader whose followers stand still acknowledges nothing alone', async (c
   await ensemble.kill(first, 'SIGSTOP');
   await client.create(`${LOAD}/two-of-three`, '');
   await ensemble.kill(second, 'SIGSTOP');
-  // The proposals reach the kernels of both, and no further.
+  // The proposals reach only the kernel buffers of both followers.
   const outcomes = await Promise.all(
     Array.from({ length: 10 }, (_, i) =>
       client.create(`${LOAD}/alone-${i}`, '').then(
@@ -126,7 +126,7 @@ test('a leader whose followers stand still acknowledges nothing alone', async (c
   assert.ok(tree.has(`${LOAD}/two-of-three`) && tree.has(`${LOAD}/after`));
 });
 
-test('a leader that stood still while the others went on follows when it wakes', async (context) => {
+test('a frozen leader that was replaced becomes a follower when it resumes', async (context) => {
   const ensemble = await PicketEnsemble.start(3, { syncLimit: 4 });
   context.after(() => ensemble.stop());
   const leader = await until('a leader', WAIT_MS, () => ensemble.leader());
@@ -135,15 +135,15 @@ test('a leader that stood still while the others went on follows when it wakes',
   const client = await clientOf(ensemble, others);
   await client.create(LOAD, '');
   await ensemble.kill(leader, 'SIGSTOP');
-  // In its sockets when it wakes: it must not answer them from what it was. They are done when its
-  // new leader has done them, or their client does not hear what became of them.
+  // These wait in its sockets, and it must not acknowledge them as the old leader. Either the new
+  // leader commits them, or the client gets a connection loss.
   const unanswered = [0, 1, 2].map((i) =>
     stale.create(`${LOAD}/stale-${i}`, '').then(
       () => 'acknowledged',
       (error: unknown) => (hasCode(error, ErrorCode.connectionLoss) ? 'lost' : String(error)),
     ),
   );
-  await until('the others to go on', WAIT_MS, () =>
+  await until('the others to resume writing', WAIT_MS, () =>
     client.create(`${LOAD}/on`, '').then(
       () => true,
       (error: unknown) => hasCode(error, ErrorCode.nodeExists),

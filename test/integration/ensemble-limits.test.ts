@@ -1,6 +1,6 @@
 /**
- * Clients that ask for as much as they are allowed to, all at once: the ensemble slows down and
- * goes on. Nobody is elected, no link is closed, no peer ends, and no memory is taken for it.
+ * Clients that all use their full allowance at the same time. The ensemble slows down but keeps
+ * serving: no election, no closed link, no exit and no memory growth.
  */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
@@ -42,10 +42,10 @@ function elections(peers: PicketEnsemble): number {
   );
 }
 
-test('large writes of many clients, while the followers are slow, cost no leader', async () => {
-  // Slow, not hung: the heartbeats would take followers that are stopped for dead.
+test('large writes from many clients with slow followers cause no election', async () => {
+  // Simulate slow followers: with heartbeats, the stopped processes would count as dead.
   const config = ['maxSessionTimeout=60000', 'picket.heartbeat.intervalMs=0'];
-  // 84 MB on three journals may take a disk that others use, too, longer than a leader waits.
+  // On a shared disk, writing 84 MB to three journals may exceed the leader's stall limit.
   config.push('picket.leader.stallLimitMs=0');
   const peers = await started(3, { tickTimeMs: 2000, config });
   const leader = await awaitLeader(peers);
@@ -63,9 +63,9 @@ test('large writes of many clients, while the followers are slow, cost no leader
       client.send(xid, { type: OpCode.setData, path, data, version: -1 });
     }
   }
-  // 84 MB of writes, more than may wait for one follower, and nobody reads.
+  // 84 MB of writes exceed a follower's backlog limit, and no follower is reading.
   const seen: number[] = [];
-  await until('the leader to take in no more', WAIT_MS, async () => {
+  await until('the leader to stop reading requests', WAIT_MS, async () => {
     const outstanding = (await serverReport(clientPort))?.outstanding ?? 0;
     if (outstanding !== seen[0]) seen.length = 0;
     return outstanding >= 8 && seen.push(outstanding) >= 10;
@@ -87,13 +87,13 @@ test('large writes of many clients, while the followers are slow, cost no leader
   }
 });
 
-test('a peer with as many clients as it may have open files goes on writing', async () => {
+test('a server keeps writing when clients reach the open file limit', async () => {
   const config = ['maxClientCnxns=0', 'picket.journal.segmentBytes=65536'];
   const peers = await started(1, { config, openFilesMax: 120 });
   const { clientPort } = peers.server(1);
   const writer = await connected(clientPort);
   const crowd = await Promise.all(Array.from({ length: 200 }, () => WireClient.open(clientPort)));
-  await until('some are turned away', WAIT_MS, () => crowd.some((client) => !client.isOpen));
+  await until('some clients to be refused', WAIT_MS, () => crowd.some((client) => !client.isOpen));
   assert.match(peers.log(1), /limit of open files \(ulimit -n\) leaves room for 30 clients/);
   // Several segments' worth, and a snapshot or two.
   const data = Buffer.alloc(30_000, 1);

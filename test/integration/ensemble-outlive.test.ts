@@ -1,6 +1,6 @@
 /**
- * Clients outlive the leader: those of the peers that are left keep their connections, sessions,
- * watches and requests in flight while the leader is killed again and again.
+ * Clients survive a failover: those on the remaining servers keep their connections, sessions,
+ * watches and in-flight requests while the leader is killed repeatedly.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ import { PicketEnsemble } from '../helpers/servers/picket.ts';
 
 const ROUNDS = 4;
 
-test('the leader of three is killed under busy clients of the others', async (context) => {
+test('busy clients of the followers survive repeated leader kills', async (context) => {
   const ensemble = await PicketEnsemble.start(3, { tickTimeMs: 2000 });
   context.after(() => ensemble.stop());
   for (let round = 1; round <= ROUNDS; round += 1) {
@@ -28,7 +28,7 @@ test('the leader of three is killed under busy clients of the others', async (co
   await awaitEqualZxids(ensemble);
 });
 
-test('with patience 0 connections end with the leader, as in ZooKeeper', async (context) => {
+test('with electionPatienceMs=0, connections close when the leader is lost, as in ZooKeeper', async (context) => {
   const ensemble = await PicketEnsemble.start(3, {
     config: ['picket.clients.electionPatienceMs=0'],
   });
@@ -41,7 +41,7 @@ test('with patience 0 connections end with the leader, as in ZooKeeper', async (
   assert.equal(connection.isOpen, false);
 });
 
-test('without a majority clients are kept for as long as patience lasts', async (context) => {
+test('without a quorum, clients are disconnected after electionPatienceMs', async (context) => {
   const ensemble = await PicketEnsemble.start(3, {
     config: ['picket.clients.electionPatienceMs=500'],
   });

@@ -1,6 +1,4 @@
-/**
- * Sessions on an ensemble: the handshake, taking a session elsewhere, its end, a change of leader.
- */
+/** Sessions on an ensemble: handshake, moving between servers, closing, expiry and failover. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -48,7 +46,7 @@ function portOf(sid: number): number {
   return ensemble.server(sid).clientPort;
 }
 
-/** A connection to peer `sid` with a session of its own. */
+/** A connection to server `sid` with a new session. */
 async function wire(sid: number, timeoutMs = 10_000): Promise<[WireClient, Credentials]> {
   const connection = await WireClient.open(portOf(sid));
   const answer = await connection.hello({ timeoutMs });
@@ -67,7 +65,7 @@ async function succeeds(connection: WireClient, xid: number, request: Request): 
   return reply;
 }
 
-/** Waits for the znode to be gone on every peer. */
+/** Waits until the znode is deleted on every server. */
 async function gone(path: string): Promise<void> {
   for (const sid of SIDS) {
     const reader = await clientOf(ensemble, [sid]);
@@ -76,7 +74,7 @@ async function gone(path: string): Promise<void> {
   }
 }
 
-test('the timeout is clamped, the password is of the session, readOnly comes back if sent', async () => {
+test('the connect response has a clamped timeout, the session password and readOnly', async () => {
   for (const [asked, granted] of [
     [1, 2 * TICK_MS],
     [5000, 5000],
@@ -96,7 +94,7 @@ test('the timeout is clamped, the password is of the session, readOnly comes bac
   }
 });
 
-test('a connect request without readOnly, 44 bytes, gets an answer without it', async () => {
+test('a 44-byte connect request without readOnly gets a response without it', async () => {
   const connection = await WireClient.open(portOf(1));
   const answer = await connection.hello({ hasReadOnly: false });
   assert.ok(answer !== null && answer.timeoutMs > 0);
@@ -105,7 +103,7 @@ test('a connect request without readOnly, 44 bytes, gets an answer without it', 
   connection.drop();
 });
 
-test('a session goes on at another peer with its ephemerals, and setWatches misses nothing', async () => {
+test('a session resumes on another server with its ephemerals, and setWatches misses nothing', async () => {
   await client.create('/resume', '');
   await client.create('/resume/changed', '');
   await client.create('/resume/calm', '');
@@ -151,7 +149,7 @@ async function assertEvent(connection: WireClient, type: number, path: string): 
   assert.deepEqual([got, where], [type, path]);
 }
 
-test('a write on the connection that a session has left does nothing but end it', async () => {
+test("a write on a session's old connection only closes that connection", async () => {
   for (const [from, to] of [
     [1, 2],
     [2, 3],
@@ -163,13 +161,13 @@ test('a write on the connection that a session has left does nothing but end it'
     assert.ok((await now.hello(credentials))?.timeoutMs);
     await succeeds(now, 10, createOf(`/moved-${from}`));
     old.send(1, { type: OpCode.setData, path: `/moved-${from}`, data: null, version: -1 });
-    assert.equal(await old.reply(), null, 'no reply, the connection ends');
+    assert.equal(await old.reply(), null, 'the connection closes without a reply');
     assert.equal((await client.exists(`/moved-${from}`))?.version, 0);
     await succeeds(now, 11, { type: OpCode.closeSession });
   }
 });
 
-test('on one peer the older connection of a session is closed', async () => {
+test('resuming a session on the same server closes its old connection', async () => {
   const [old, credentials] = await wire(3);
   const now = await WireClient.open(portOf(3));
   assert.ok((await now.hello(credentials))?.timeoutMs);
@@ -178,7 +176,7 @@ test('on one peer the older connection of a session is closed', async () => {
   await succeeds(now, 2, { type: OpCode.closeSession });
 });
 
-test('who closes a session finds its ephemerals gone when the answer comes', async () => {
+test("a session's ephemerals are deleted before the reply to closeSession", async () => {
   for (const sid of SIDS) {
     const [connection] = await wire(sid);
     const reader = await clientOf(ensemble, [sid]);
@@ -201,20 +199,20 @@ test('who closes a session finds its ephemerals gone when the answer comes', asy
   }
 });
 
-test('a session whose client has died expires: its ephemerals go, and it cannot come back', async () => {
+test("a dead client's session expires, loses its ephemerals and cannot be resumed", async () => {
   for (const sid of SIDS) {
     const [connection, credentials] = await wire(sid, 3 * TICK_MS);
     const startMs = performance.now();
     await succeeds(connection, 1, createOf('/expiring'));
     connection.drop();
     await gone('/expiring');
-    assert.ok(performance.now() - startMs >= 3 * TICK_MS - TICK_MS, 'not before its time');
+    assert.ok(performance.now() - startMs >= 3 * TICK_MS - TICK_MS, 'not before its timeout');
     await refused(sid, credentials);
     await refused((sid % 4) + 1, credentials);
   }
 });
 
-test('a client that is connected and silent expires; one that pings does not', async () => {
+test('a connected but idle client expires; one that pings does not', async () => {
   const [silent] = await wire(2, 3 * TICK_MS);
   const alive = await clientOf(ensemble, [2], 3 * TICK_MS);
   await succeeds(silent, 1, createOf('/silent'));
@@ -228,14 +226,14 @@ test('a client that is connected and silent expires; one that pings does not', a
 async function refused(sid: number, credentials: Credentials): Promise<void> {
   const connection = await WireClient.open(portOf(sid));
   const answer = await connection.hello(credentials);
-  assert.ok(answer !== null, 'it is told');
+  assert.ok(answer !== null, 'it gets a response');
   assert.equal(answer.timeoutMs, 0);
   assert.ok(answer.session.isNone);
   assert.deepEqual(answer.password, Buffer.alloc(16));
   await connection.closed();
 }
 
-test('a wrong password or a session that never was is answered with timeout 0', async () => {
+test('a wrong password or an unknown session gets a response with timeout 0', async () => {
   const [connection, credentials] = await wire(1);
   const { session } = credentials;
   for (const sid of SIDS) {
@@ -247,19 +245,19 @@ test('a wrong password or a session that never was is answered with timeout 0', 
   await succeeds(connection, 1, { type: OpCode.closeSession });
 });
 
-test('a client that has seen a later zxid than the peer is closed without an answer', async () => {
+test('a client that has seen a later zxid than the server is closed without a response', async () => {
   for (const sid of SIDS) {
     const connection = await WireClient.open(portOf(sid));
     assert.equal(await connection.hello({ lastZxidSeen: 2 ** 45 }), null);
     const [other, credentials] = await wire(sid);
     const again = await WireClient.open(portOf(sid));
     assert.equal(await again.hello({ ...credentials, lastZxidSeen: 2 ** 45 }), null);
-    // The attempt has cost the session nothing.
+    // The attempt has not affected the session.
     await succeeds(other, 1, { type: OpCode.closeSession });
   }
 });
 
-test('a change of leader costs no session, no ephemeral and no watch', async (context) => {
+test('a leader change loses no session, ephemeral or watch', async (context) => {
   const clients = await Promise.all(
     SIDS.map((sid) => clientOf(ensemble, [sid, (sid % 4) + 1, ((sid + 1) % 4) + 1], 20_000)),
   );
@@ -274,7 +272,7 @@ test('a change of leader costs no session, no ephemeral and no watch', async (co
   await ensemble.kill(leader);
   await awaitLeader(ensemble, leader);
   await ensemble.restart(leader);
-  // Longer than a write can take: the first to succeed is served by the new leader.
+  // Retry until the new leader commits the write.
   await until('a write', WAIT_MS, () =>
     client.create('/signal', '').then(
       () => true,

@@ -1,4 +1,4 @@
-/** Ensembles of every usual size, with and without observers, as real processes on loopback. */
+/** Ensembles of all common sizes, with and without observers, as real processes on loopback. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasCode } from '../../node/client/client-error.ts';
@@ -21,7 +21,7 @@ for (const [voters, observers] of [
   [3, 2],
 ] as const) {
   const name = observers === 0 ? `${voters} peers` : `${voters} peers and ${observers} observers`;
-  test(`${name}: a write through each is read through every other`, async (context) => {
+  test(`${name}: a write through any server can be read through all others`, async (context) => {
     const ensemble = await PicketEnsemble.start(voters + observers, { observers });
     context.after(() => ensemble.stop());
     const sids = sidsOf(ensemble);
@@ -46,7 +46,7 @@ for (const [voters, observers] of [
   });
 }
 
-test('observers do not count: three processes of five with one voter serve nobody', async (context) => {
+test('observers do not count toward a quorum: one voter and two observers do not serve', async (context) => {
   const ensemble = await PicketEnsemble.start(5, { observers: 2, syncLimit: 4 });
   context.after(() => ensemble.stop());
   const leader = await ensemble.leader();
@@ -57,12 +57,12 @@ test('observers do not count: three processes of five with one voter serve nobod
 
   const followers = [1, 2, 3].filter((sid) => sid !== leader);
   await Promise.all(followers.map((sid) => ensemble.kill(sid)));
-  // On its way to a leader that has lost its quorum: nobody may answer that it is done.
+  // This reaches a leader that has lost its quorum, so it must not be acknowledged.
   const unanswered = client.create('/unanswered', '').then(
     () => 'acknowledged',
     (error: unknown) => (hasCode(error, ErrorCode.connectionLoss) ? 'lost' : String(error)),
   );
-  await until('nobody to serve', WAIT_MS, async () => {
+  await until('all servers to stop serving', WAIT_MS, async () => {
     const modes = await Promise.all(sidsOf(ensemble).map((sid) => ensemble.mode(sid)));
     return modes.every((mode) => mode === undefined);
   });
@@ -71,7 +71,7 @@ test('observers do not count: three processes of five with one voter serve nobod
   const [back = 0, gone = 0] = followers;
   await ensemble.restart(back);
   await ensemble.serving([...observers, leader ?? 0]);
-  // The session has outlived the pause.
+  // The session has survived the outage.
   await client.create('/after', '');
   await Promise.all(observers.map((sid) => ensemble.kill(sid)));
   const voter = await clientOf(ensemble, [back]);

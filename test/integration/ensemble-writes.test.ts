@@ -1,7 +1,7 @@
 /**
- * Many writes by eight clients while the leader is killed three times: every acknowledged one is
- * there on every peer, each once, and the trees have equal digests. PICKET_WRITES sets how many;
- * `npm run test:durability` runs it with 100,000.
+ * Eight clients write while the leader is killed three times. Every acknowledged write exists
+ * exactly once on every server, and the trees have equal digests. PICKET_WRITES sets the number of
+ * writes; `npm run test:durability` uses 100,000.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -63,7 +63,7 @@ test(`${writes} writes by ${CLIENTS} clients, the leader killed ${KILLS} times`,
   const gapMs = Math.max(...writers.map((writer) => writer.longestGapMs));
   context.diagnostic(
     `${acknowledged()} acknowledged in ${seconds.toFixed(1)} s ` +
-      `(${Math.round(acknowledged() / seconds)}/s), ${found} found done after a lost answer, ` +
+      `(${Math.round(acknowledged() / seconds)}/s), ${found} found committed after a lost reply, ` +
       `longest pause of a client ${Math.round(gapMs)} ms, ${tree.size} znodes, ` +
       `digest ${digestOf(tree).toString(16)} on every peer`,
   );

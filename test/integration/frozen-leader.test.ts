@@ -17,7 +17,7 @@ test('the others do not wait initLimit for a leader that freezes when it is elec
     const others = [1, 2, 3].filter((sid) => sid !== old);
     const before = others.map((sid) => count(sid, 'elected leader'));
     await ensemble.kill(old, 'SIGSTOP');
-    // Without a pause: discovery and synchronisation take only milliseconds.
+    // Busy-wait: discovery and synchronization take only milliseconds.
     let elected: number | undefined;
     for (const endMs = Date.now() + 30_000; elected === undefined && Date.now() < endMs; ) {
       elected = others.find((sid, i) => count(sid, 'elected leader') !== before[i]);

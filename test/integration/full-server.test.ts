@@ -1,6 +1,7 @@
 /**
- * Memory that is full: clients see SystemError alone, and `picket cli` says what is full, where,
- * and which key allows more; also at a follower, and with the words that are allowed by default.
+ * Memory limits: clients see only SystemError, but `picket cli` reports which limit was reached, on
+ * which server, and which key raises it. This also works on a follower and with the default
+ * four-letter word whitelist.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -39,7 +40,7 @@ after(async () => {
   await ensemble.stop();
 });
 
-test('a create that the leader refuses for want of memory is explained at a follower', async () => {
+test("a create that exceeds the leader's tree limit is explained on a follower", async () => {
   const data = 'x'.repeat(600_000);
   assert.equal(await run('create', '/a', data), 0, err.join('\n'));
   assert.equal(await run('create', '/b', data), 0, err.join('\n'));
@@ -55,10 +56,10 @@ test('a create that the leader refuses for want of memory is explained at a foll
   assert.match(out[0] ?? '', /^znodes: 1\.1 MiB; the leader, server \d .*picket\.tree\.bytesMax/);
 });
 
-test('a watch that there is no room for is explained, too', async () => {
+test('a watch that exceeds the watch limit is explained', async () => {
   let count = 0;
   while ((await run('stat', '-w', `/none-${count}`)) === 1 && err.length === 1) count += 1;
-  assert.ok(count > 100, `there was room for ${count}: ${err}`);
+  assert.ok(count > 100, `the limit allowed ${count}: ${err}`);
   assert.match(err[0] ?? '', /SystemError/);
   assert.match(
     err[1] ?? '',

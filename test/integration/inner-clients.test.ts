@@ -1,6 +1,6 @@
 /**
- * Clients within a running peer that act for somebody else: they see and may do what that one
- * would over the network, leave no trace by looking, and end with the peer.
+ * In-process clients have the same permissions as their requester would have over the network,
+ * write nothing when they only read, and close with the server.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
@@ -57,8 +57,8 @@ async function onNetwork({ clientPort }: LocalPeer): Promise<ZooKeeperClient> {
 }
 
 /**
- * What has been written to the cards of all peers. In an ensemble a quorum is enough for an answer:
- * the flush of somebody else may come later, so only transactions are counted there.
+ * The journal statistics of all servers. In an ensemble, a reply needs only a quorum and other
+ * servers may flush later, so only transactions are counted.
  */
 function written({ peers }: LocalPeers): object {
   return peers.map(({ runtime }) => {
@@ -67,16 +67,16 @@ function written({ peers }: LocalPeers): object {
   });
 }
 
-/** How many transactions each tree has seen in this epoch. */
+/** The number of transactions that each tree has applied in this epoch. */
 function txns({ peers }: LocalPeers): number[] {
   return peers.map(({ runtime }) => runtime.replica.tree.lastZxid % 2 ** 32);
 }
 
 async function atRest(peers: LocalPeers): Promise<void> {
-  await eventually('all peers to have the same', () => new Set(txns(peers)).size === 1);
+  await eventually('all servers to be in sync', () => new Set(txns(peers)).size === 1);
 }
 
-check('an inner client may do what its address and credentials may', 1, async (peers) => {
+check('an in-process client has the rights of its address and credentials', 1, async (peers) => {
   const { inner } = peers.leader;
   const admin = await onNetwork(peers.leader);
   const aclOf = (scheme: string, id: string) => [{ perms: Perms.all, id: { scheme, id } }];
@@ -100,7 +100,7 @@ check('an inner client may do what its address and credentials may', 1, async (p
   assert.deepEqual(await inner.clientFor(BROWSER).whoAmI(), [{ scheme: 'ip', id: '10.0.0.7' }]);
 });
 
-check('credentials that prove nothing are refused each time, and only theirs', 1, async (peers) => {
+check('invalid credentials fail every time, and only for their client', 1, async (peers) => {
   const { inner } = peers.leader;
   const wrong = { ...BROWSER, auth: [{ scheme: 'none', auth: 'x' }] };
   const clients = [];
@@ -109,7 +109,7 @@ check('credentials that prove nothing are refused each time, and only theirs', 1
     await assert.rejects(client.getData('/'), { name: 'AuthFailed' });
     clients.push(client);
   }
-  assert.notEqual(clients[0], clients[1], 'one that has ended is not handed out again');
+  assert.notEqual(clients[0], clients[1], 'a failed client is not reused');
   await inner.clientFor(BROWSER).getData('/');
 });
 
@@ -118,7 +118,7 @@ for (const [name, config] of [
   ['on', ['localSessionsEnabled=true']],
   ['upgrading', ['localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true']],
 ] as const) {
-  test(`looking writes nothing anywhere, local sessions being ${name}`, { timeout: 120_000 }, () =>
+  test(`reads cause no writes, with local sessions ${name}`, { timeout: 120_000 }, () =>
     withPeers(4, { config, observers: 1 }, async (peers) => {
       const roles = peers.peers.map(({ runtime }) => runtime.role).sort();
       assert.deepEqual(roles, ['following', 'following', 'leading', 'observing']);
@@ -127,9 +127,9 @@ for (const [name, config] of [
   );
 }
 
-check('looking writes nothing where there is one peer', 1, looksAndWrites);
+check('reads cause no writes on a standalone server', 1, looksAndWrites);
 
-/** From every peer: a session that only looks, then one that writes once. */
+/** On every server, runs a session that only reads and then one that writes. */
 async function looksAndWrites(peers: LocalPeers): Promise<void> {
   for (const { inner, sid } of peers.peers) {
     await atRest(peers);
@@ -143,7 +143,7 @@ async function looksAndWrites(peers: LocalPeers): Promise<void> {
       looking.multiRead([{ type: 4, path: '/zookeeper' }]),
     ]);
     assert.notEqual(looking.sessionId, 0n);
-    // Its session ends as that of an idle one does.
+    // Close the session as the idle timeout would.
     await (looking as ZooKeeperClient).close();
     await turns();
     assert.deepEqual({ written: written(peers), txns: txns(peers) }, before, `by peer ${sid}`);
@@ -160,12 +160,12 @@ async function looksAndWrites(peers: LocalPeers): Promise<void> {
     assert.equal(txns(peers)[0], first + 3, 'the session and two writes');
     await (writing as ZooKeeperClient).close();
     await atRest(peers);
-    assert.equal(txns(peers)[0], first + 4, 'its end');
+    assert.equal(txns(peers)[0], first + 4, 'and its closeSession');
     assert.equal(await inner.clientFor(BROWSER).exists(`/by-${sid}`), null);
   }
 }
 
-check('statistics show an inner connection as one from its address', 1, async (peers) => {
+check('statistics list an in-process connection under its address', 1, async (peers) => {
   const { clientPort, inner } = peers.leader;
   const usual = await fourLetter(clientPort, 'dump');
   const client = inner.clientFor(BROWSER);
@@ -190,7 +190,7 @@ check('statistics show an inner connection as one from its address', 1, async (p
 });
 
 test(
-  'maxClientCnxns counts inner connections with the others of an address',
+  'maxClientCnxns counts in-process connections with the others from an address',
   { timeout: 60_000 },
   () =>
     withPeers(1, { config: ['maxClientCnxns=2'] }, async ({ leader }) => {
@@ -200,19 +200,19 @@ test(
       await inner.clientFor(here).getData('/');
       const isFull = (error: unknown): boolean => hasCode(error, ErrorCode.throttledOp);
       assert.throws(() => inner.clientFor({ ...here, auth: ANNA.auth }), isFull);
-      assert.equal(await fourLetter(leader.clientPort, 'ruok'), '', 'nor from outside');
+      assert.equal(await fourLetter(leader.clientPort, 'ruok'), '', 'TCP clients are refused too');
       await inner.clientFor(BROWSER).getData('/');
       await other.close();
-      await eventually('room', () => leader.runtime.clientPort.refusalOf('127.0.0.1') === null);
+      await eventually('a free slot', () => leader.runtime.clientPort.refusalOf('127.0.0.1') === null);
       await inner.clientFor({ ...here, auth: ANNA.auth }).getData('/');
       const { clientPort } = leader.runtime;
-      // As a socket shows an IPv4 address that listens to IPv6 as well.
+      // A dual-stack socket reports an IPv4 address with this prefix.
       for (const prefix of ['', '::ffff:']) clientPort.connectFor(`${prefix}10.0.0.9`);
       await eventually('both to count', () => clientPort.refusalOf('10.0.0.9') !== null);
     }),
 );
 
-check('a frame that is too large costs the connection, and not the session', 1, async (peers) => {
+check('an oversized frame closes the connection, but not the session', 1, async (peers) => {
   const client = peers.leader.inner.clientFor(BROWSER);
   await client.create('/a', Buffer.alloc(1_000_000, 7));
   const { sessionId } = client;
@@ -223,7 +223,7 @@ check('a frame that is too large costs the connection, and not the session', 1, 
   assert.equal(peers.leader.log.count(/closed the connection from \/10\.0\.0\.7:0: Len error/), 1);
 });
 
-check('an inner client outlives the leader, and its writes happen once', 3, async (peers) => {
+check('an in-process client survives a failover, and writes exactly once', 3, async (peers) => {
   const { leader, followers } = peers;
   const [home] = followers;
   assert.ok(home !== undefined);
@@ -245,7 +245,7 @@ check('an inner client outlives the leader, and its writes happen once', 3, asyn
   assert.deepEqual([client.sessionId, looking.sessionId], sessions);
 });
 
-test('a peer without a client port has inner clients all the same', { timeout: 60_000 }, () =>
+test('a server without a client port still has in-process clients', { timeout: 60_000 }, () =>
   withPeers(1, { hasClientPort: false }, async ({ leader: { runtime, inner } }) => {
     await inner.clientFor(BROWSER).create('/a', '');
     assert.equal(runtime.clientPort.port, 0);
@@ -253,7 +253,7 @@ test('a peer without a client port has inner clients all the same', { timeout: 6
   }),
 );
 
-test('a peer without a quorum is read by inner clients where it may be', { timeout: 60_000 }, () =>
+test('in-process clients can read from a server in read-only mode', { timeout: 60_000 }, () =>
   withPeers(3, { config: ['readonlymode.enabled=true'] }, async ({ followers, leader }) => {
     const [last, other] = followers;
     assert.ok(last !== undefined && other !== undefined);
@@ -271,7 +271,7 @@ test('a peer without a quorum is read by inner clients where it may be', { timeo
   }),
 );
 
-check('a leader with inner clients takes no write of a session that is over', 3, async (peers) => {
+check("a leader with in-process clients rejects a closed session's write", 3, async (peers) => {
   const { leader, followers } = peers;
   for (const { inner } of followers) await inner.clientFor(BROWSER).getData('/');
   leader.runtime.failStop('its plug was pulled');
@@ -296,8 +296,8 @@ check('a leader with inner clients takes no write of a session that is over', 3,
   assert.equal(await client?.exists('/late'), null);
 });
 
-describe('a peer that stops', () => {
-  check('ends its inner clients and their ephemerals', 3, async (peers) => {
+describe('a stopping server', () => {
+  check('closes its in-process clients and deletes their ephemerals', 3, async (peers) => {
     const [follower, witness] = peers.followers;
     assert.ok(follower !== undefined && witness !== undefined);
     for (const peer of [follower, peers.leader]) {
@@ -310,7 +310,7 @@ describe('a peer that stops', () => {
         event = type;
       });
       await peer.stop();
-      await eventually('the end of the ephemeral', () => event !== '');
+      await eventually('the ephemeral to be deleted', () => event !== '');
       assert.equal(event, 'NodeDeleted');
       assert.equal(client.state, 'CLOSED');
       await assert.rejects(client.exists('/mine'), { name: 'SessionExpired' });
@@ -318,7 +318,7 @@ describe('a peer that stops', () => {
     }
   });
 
-  test('does not wait for a leader that is not there, and lets its process end', async () => {
+  test('does not wait for a missing leader, and lets its process exit', async () => {
     const program = new Program(process.execPath, [
       `${REPO_DIR}/dist/test/helpers/clients/inner-program.js`,
     ]);

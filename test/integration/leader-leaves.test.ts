@@ -1,7 +1,7 @@
 /**
- * The ways in which a leader goes, other than by being killed: asked to stop, asked to let another
- * lead, hung, or with a last word about its power. Writers on the other peers lose nothing, and
- * nobody waits for syncLimit, which is set to a minute here.
+ * Ways to lose a leader other than SIGKILL: shutdown, leadership transfer, a hang and a dying gasp.
+ * Writers on the other servers lose nothing, and no server waits for syncLimit, which is one minute
+ * here.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -45,7 +45,9 @@ after(async () => {
   fs.rmSync(dir, { recursive: true });
 });
 
-/** Writes at the other peers while `leave` makes the leader go; resolves to both leaders. */
+/**
+ * Writes through the followers while `leave` removes the leader; returns the old and new leader.
+ */
 async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[number, number]> {
   await ensemble.serving(SIDS);
   const leader = await awaitLeader(ensemble);
@@ -67,7 +69,7 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
     const next = await awaitLeader(ensemble, leader);
     await haveWritten('writes after');
     isOver = true;
-    await within(WAIT_MS, 'the writers to end', runs);
+    await within(WAIT_MS, 'the writers to finish', runs);
     const reader = await clientOf(ensemble, survivors);
     const tree = await readTree(reader);
     await reader.close();
@@ -81,7 +83,7 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
   }
 }
 
-test('a leader that is asked to stop lets another lead first', async () => {
+test('a leader transfers leadership before it shuts down', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGTERM'));
   const log = ensemble.log(leader, 400);
   const handedOver = log.indexOf('leadership goes over: this peer stops');
@@ -91,7 +93,7 @@ test('a leader that is asked to stop lets another lead first', async () => {
   await ensemble.restart(leader);
 });
 
-test('a leader that is asked to hand over stays and follows', async () => {
+test('a leader becomes a follower after a requested leadership transfer', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGUSR2'));
   assert.notEqual(leader, next);
   await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
@@ -99,7 +101,7 @@ test('a leader that is asked to hand over stays and follows', async () => {
   await awaitEqualZxids(ensemble);
 });
 
-test('a follower that is asked to hand over takes no notice', async () => {
+test('a follower ignores a request for a leadership transfer', async () => {
   const leader = await awaitLeader(ensemble);
   const follower = SIDS.find((sid) => sid !== leader) ?? 0;
   await ensemble.kill(follower, 'SIGUSR2');
@@ -109,7 +111,7 @@ test('a follower that is asked to hand over takes no notice', async () => {
   assert.equal(await ensemble.leader(), leader);
 });
 
-test('a leader that hangs is found out long before syncLimit', async () => {
+test('a hung leader is detected long before syncLimit', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGSTOP'));
   assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} was silent for \\d+ ms`));
   await ensemble.kill(leader, 'SIGCONT');
@@ -117,11 +119,11 @@ test('a leader that hangs is found out long before syncLimit', async () => {
   await awaitEqualZxids(ensemble);
 });
 
-test('a leader that feels its power going says so and ends with 26', async () => {
+test('a leader that is losing power sends a dying gasp and exits with code 26', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGPWR'));
-  // Its datagram and the end of its connections go different ways: either may be noticed first.
+  // The datagram and the TCP close travel separately, so either may arrive first.
   const stops = `${leader} stops: SIGPWR: the power is failing`;
-  await until('the announcement', WAIT_MS, () => ensemble.log(next, 400).includes(stops));
+  await until('the dying gasp', WAIT_MS, () => ensemble.log(next, 400).includes(stops));
   assert.equal(ensemble.exitCode(leader), 26);
   await ensemble.restart(leader);
   await awaitEqualZxids(ensemble);

@@ -1,6 +1,6 @@
 /**
- * Local sessions on an ensemble: what a client sees at the leader, at a follower and at an
- * observer, with and without upgrading, and what a change of leader does to them.
+ * Local sessions on an ensemble: on the leader, a follower and an observer, with and without
+ * upgrading, and across a leader change.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,7 +27,7 @@ const TICK_MS = 400;
 const ENABLED = 'localSessionsEnabled=true';
 const UPGRADING = 'localSessionsUpgradingEnabled=true';
 
-/** Runs `body` on three peers and an observer. */
+/** Runs `body` on three voters and an observer. */
 async function withFour(
   config: readonly string[],
   body: (ensemble: PicketEnsemble, leader: number, others: readonly number[]) => Promise<void>,
@@ -47,7 +47,7 @@ async function withFour(
   }
 }
 
-test('with upgrading a session becomes global at its first ephemeral, and can move then', () =>
+test('with upgrading, a session becomes global at its first ephemeral and can then move', () =>
   withFour([ENABLED, UPGRADING], async (ensemble, leader, others) => {
     for (const [home, away] of routes(leader, others)) {
       const story = new SessionStory(ensemble, home, away, `/from-${home}`);
@@ -57,7 +57,7 @@ test('with upgrading a session becomes global at its first ephemeral, and can mo
     await electionSparesThem(ensemble, leader, others);
   }));
 
-test('without upgrading a local session owns no ephemeral, and goes on', () =>
+test('without upgrading, a local session cannot create an ephemeral but stays usable', () =>
   withFour([ENABLED], async (ensemble, leader, others) => {
     for (const [home, away] of routes(leader, others)) {
       const story = new SessionStory(ensemble, home, away, `/from-${home}`);
@@ -65,7 +65,7 @@ test('without upgrading a local session owns no ephemeral, and goes on', () =>
     }
   }));
 
-/** From the leader, a follower and the observer, each to another. */
+/** Moves from the leader, a follower and the observer, each to a different server. */
 function routes(leader: number, others: readonly number[]): Array<readonly [number, number]> {
   const [follower = 0] = others;
   const observer = others.at(-1) ?? 0;
@@ -76,7 +76,7 @@ function routes(leader: number, others: readonly number[]): Array<readonly [numb
   ];
 }
 
-/** The leader, who never made the session, lets it expire once it is global. */
+/** The leader expires an upgraded session although it did not create it. */
 async function ephemeralOfDeadClientGoes(ensemble: PicketEnsemble, home: number): Promise<void> {
   const before = await sessionCounts(ensemble, home);
   const { connection } = await newSession(ensemble, home, 2 * TICK_MS);
@@ -97,7 +97,7 @@ async function ephemeralOfDeadClientGoes(ensemble: PicketEnsemble, home: number)
   reader.connection.drop();
 }
 
-/** ZooKeeper forgets local sessions at an election; here they go on where they were. */
+/** ZooKeeper drops local sessions at an election; Picket keeps them on their server. */
 async function electionSparesThem(
   ensemble: PicketEnsemble,
   leader: number,
@@ -133,11 +133,11 @@ async function electionSparesThem(
     assert.equal((await again.call(3, request))?.err, ErrorCode.ok, what);
     again.drop();
   }
-  assert.equal(await resume(ensemble, sid, over.credentials), null, 'what is over stays so');
+  assert.equal(await resume(ensemble, sid, over.credentials), null, 'a closed session stays closed');
   await ensemble.restart(leader);
 }
 
-test('dump, cons and mntr know the two kinds of session', () =>
+test('dump, cons and mntr report local and global sessions', () =>
   withFour([ENABLED, UPGRADING], async (ensemble, leader, others) => {
     for (const sid of [leader, others[0] ?? 0]) {
       const { clientPort } = ensemble.server(sid);
@@ -170,7 +170,7 @@ test('dump, cons and mntr know the two kinds of session', () =>
     }
   }));
 
-test('a local session that pings lives, and nothing after its closeSession is read', () =>
+test('pings keep a local session alive, and requests after closeSession are ignored', () =>
   withFour([ENABLED], async (ensemble, _leader, others) => {
     const [sid = 0] = others;
     const { connection } = await newSession(ensemble, sid, 2 * TICK_MS);

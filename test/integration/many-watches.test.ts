@@ -1,6 +1,6 @@
 /**
- * Watches by the hundred thousand on one peer: what they take, what becomes of them when their
- * connection ends, and what a client is told that wants more than there is room for.
+ * Hundreds of thousands of watches on one server: memory use, cleanup on disconnect, and the errors
+ * beyond the memory limit.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -19,7 +19,7 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const WATCHES = 200_000;
-/** 300 bytes for each in the heap, and what the collector leaves lying about meanwhile. */
+/** 300 bytes of heap per watch, plus uncollected garbage. */
 const GROWTH_KIB_MAX = 160 * 1024;
 const PER_FRAME = 20_000;
 
@@ -60,7 +60,7 @@ function setWatches(existWatches: readonly string[]) {
   } as const;
 }
 
-test('200 000 watches fit, fire, and go with their connection', async () => {
+test('200,000 watches fit in memory, fire, and are removed with their connection', async () => {
   const client = await session();
   const before = rssKib();
   for (let from = 0; from < WATCHES; from += PER_FRAME) {
@@ -78,7 +78,7 @@ test('200 000 watches fit, fire, and go with their connection', async () => {
   assert.equal((await client.reply())?.xid, Xid.notification);
   client.drop();
   await until('the watches to be gone', WAIT_MS, async () => (await watchCount()) === 0);
-  // Had it looked at every watch for each, others would have waited for minutes.
+  // A quadratic cleanup would have blocked other clients for minutes.
   const read = { type: OpCode.exists, path, watch: false } as const;
   assert.equal((await other.call(2, read))?.err, ErrorCode.ok);
   const slowestMs = Number(parseMntr(await fourLetter(port, 'mntr')).get('zk_max_latency'));
@@ -88,7 +88,7 @@ test('200 000 watches fit, fire, and go with their connection', async () => {
 
 const longPath = (i: number) => `/${i}-`.padEnd(PATH_LENGTH_MAX, 'x');
 
-test('a client that wants more watches than there is room for gets errors, others go on', async () => {
+test('a client over the watch limit gets errors, and other clients are unaffected', async () => {
   const greedy = await session();
   let set = 0;
   for (let xid = 1; ; xid += 1) {
@@ -102,7 +102,7 @@ test('a client that wants more watches than there is room for gets errors, other
   assert.equal(set, Math.floor(LIMITS.connectionWatchBytesMax / watchBytes));
   assert.equal(await watchCount(), set);
   assert.match(peer.log(1), /refused a watch to \S+: watches take too much memory \(67108864 byte/);
-  // Without a watch it is answered, and so is a watch that it has.
+  // Reads still succeed without a watch, or with a watch that is already set.
   const unwatched = { type: OpCode.exists, path: longPath(9999), watch: false } as const;
   assert.equal((await greedy.call(10_000, unwatched))?.err, ErrorCode.noNode);
   const known = { type: OpCode.exists, path: longPath(1), watch: true } as const;
@@ -113,7 +113,7 @@ test('a client that wants more watches than there is room for gets errors, other
   const other = await session();
   assert.equal((await other.call(1, { ...known, path: '/mine' }))?.err, ErrorCode.noNode);
   assert.equal(await watchCount(), set + 1);
-  // Who sets watches again does not look at an error: it must go elsewhere.
+  // Clients ignore errors from setWatches, so this one must be disconnected.
   greedy.send(Xid.setWatches, setWatches([longPath(9998)]));
   await greedy.closed();
   assert.match(peer.log(1), /closed the connection from \S+: watches take too much memory/);

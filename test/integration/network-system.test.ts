@@ -1,4 +1,4 @@
-/** The network of the operating system: what every network does, and what only a real one can. */
+/** The system network: the shared contract tests, plus behavior specific to real sockets. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
@@ -25,7 +25,7 @@ datagramContract('real network', async () => {
   return { ...ON_LOOPBACK, ports: [first, second] };
 });
 
-/** Bytes that the kernel holds for a UDP port on loopback because nobody has read them yet. */
+/** Unread bytes in the kernel's receive queue of a UDP port on loopback. */
 function waitingAt(port: number): number {
   const hex = port.toString(16).toUpperCase().padStart(4, '0');
   const sockets = fs.readFileSync('/proc/net/udp', 'utf8');
@@ -35,14 +35,14 @@ function waitingAt(port: number): number {
   return Number.parseInt(bytes, 16);
 }
 
-test('a datagram has left when `send` returns', async () => {
+test('a datagram has been sent when `send` returns', async () => {
   const [to = 0, from = 0] = await claimPorts(2);
   const there = { host: HOST, port: to };
   const receiver = await systemNetwork.bindDatagrams(there, [], () => undefined);
   const sender = await systemNetwork.bindDatagrams({ host: HOST, port: from }, [there], () => {});
   try {
     assert.equal(waitingAt(to), 0);
-    sender.send(Buffer.from('the last words'), there);
+    sender.send(Buffer.from('the dying gasp'), there);
     assert.ok(waitingAt(to) > 0);
   } finally {
     sender.close();

@@ -1,7 +1,7 @@
 /**
- * The manual's table of opcodes is true: each opcode stands in it once, by its number, and a peer
- * answers as its row says. The rows that say "as from ZooKeeper" are asked of Apache's server too,
- * where it is installed; in the last row Apache must differ, or there were no reason for it.
+ * Verifies the manual's opcode table: each opcode appears once with its number, and a server
+ * responds as its row states. If ZooKeeper is installed, it is checked against the same rows, and
+ * must differ on the row that lists Picket's deviations.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -38,7 +38,7 @@ const XID = 7;
 const NODE = '/table';
 const NO_OPCODE = 99;
 
-test('the table of opcodes in docs/compatibility.md has each once, by its number', () => {
+test('the table in docs/compatibility.md lists each opcode once, with its number', () => {
   const claims = claimsOf(page());
   const numbers = Object.values(OpCode).sort((a, b) => a - b);
   assert.deepEqual(
@@ -47,7 +47,7 @@ test('the table of opcodes in docs/compatibility.md has each once, by its number
   );
 });
 
-test('a peer answers every opcode as docs/compatibility.md says', async () => {
+test('Picket handles every opcode as docs/compatibility.md states', async () => {
   const ensemble = await PicketEnsemble.start(1);
   try {
     await checkAll(ensemble, (claim) => claim);
@@ -56,7 +56,7 @@ test('a peer answers every opcode as docs/compatibility.md says', async () => {
   }
 });
 
-test('ZooKeeper answers every opcode as docs/compatibility.md says', {
+test('ZooKeeper handles every opcode as docs/compatibility.md states', {
   skip: apacheMissing() ?? false,
 }, async () => {
   const ensemble = await ApacheEnsemble.start(1, {
@@ -71,7 +71,7 @@ test('ZooKeeper answers every opcode as docs/compatibility.md says', {
 
 const PINGS = 30;
 
-/** Asks every opcode on a connection of its own; undefined expects anything but a refusal. */
+/** Sends each opcode on a separate connection; undefined expects anything but Unimplemented. */
 async function checkAll(
   ensemble: Ensemble,
   expected: (claim: Claim) => Claim | undefined,
@@ -90,7 +90,7 @@ async function checkAll(
   setUp.drop();
 }
 
-/** What the claim demands. The record of a served request is for other tests. */
+/** The response that a row requires. Other tests check the bodies of served requests. */
 function answerOf(claim: Claim, opCode: number, { body }: Answer): Answer {
   switch (claim) {
     case 'served':
@@ -112,7 +112,7 @@ async function ask(port: number, opCode: number): Promise<Answer> {
   connection.sendRaw(probe(opCode));
   const frame = await nextReply(connection);
   const answer = { err: frame?.readInt32BE(12) ?? null, body: frame?.toString('hex', 16) ?? '' };
-  // ZooKeeper may answer a ping or two between a refusal and the end of the connection.
+  // ZooKeeper may respond to a few pings between a rejection and closing the connection.
   let isOpen = true;
   for (let ping = 0; isOpen && ping < PINGS; ping += 1) {
     connection.send(Xid.ping, { type: OpCode.ping });
@@ -122,7 +122,7 @@ async function ask(port: number, opCode: number): Promise<Answer> {
   return { ...answer, isOpen };
 }
 
-/** The next frame that is no watch event. */
+/** The next frame that is not a watch event. */
 async function nextReply(connection: WireClient): Promise<Buffer | null> {
   for (;;) {
     const frame = await connection.frame();
@@ -137,7 +137,7 @@ async function connected(port: number): Promise<WireClient> {
   return connection;
 }
 
-/** A request that nothing stands in the way of; those that no client sends, byte by byte. */
+/** A valid request for the opcode. Those that no client sends are built from raw bytes. */
 function probe(opCode: number): Buffer {
   switch (opCode) {
     case OpCode.check:
@@ -235,7 +235,7 @@ function page(): string {
   return fs.readFileSync(path.join(REPO_DIR, PAGE), 'utf8');
 }
 
-/** Opcode to the claim of its row. A name must be ZooKeeper's for that number. */
+/** Maps each opcode to its row. Each name must be ZooKeeper's name for that number. */
 function claimsOf(text: string): Map<number, Claim> {
   const claims = new Map<number, Claim>();
   for (const line of text.split('\n')) {
@@ -244,7 +244,7 @@ function claimsOf(text: string): Map<number, Claim> {
     if (claim === undefined) continue;
     for (const [, name = '', number] of opcodes.matchAll(/`(\w+)` (-?\d+)/g)) {
       const opCode = Number(number);
-      assert.equal(claims.has(opCode), false, `${name} ${opCode} stands in the table twice`);
+      assert.equal(claims.has(opCode), false, `${name} ${opCode} appears in the table twice`);
       const known = Object.entries(OpCode).find(([, value]) => value === opCode)?.[0];
       assert.equal(known?.toLowerCase(), name.toLowerCase(), `the name of opcode ${opCode}`);
       claims.set(opCode, claim);

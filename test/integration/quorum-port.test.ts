@@ -1,4 +1,4 @@
-/** Quorum ports on real sockets: order, snapshots in slices, limits, and silence after close. */
+/** Quorum ports on real sockets: ordering, snapshot streaming, limits and behavior after close. */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { InvariantError } from '../../node/core/invariant.ts';
@@ -41,7 +41,7 @@ class Peer {
   readonly port: QuorumPort;
   /** The newest link that was accepted or came up. */
   link = 0;
-  /** Signs of life while a tree is on its way. */
+  /** The number of `onActive` calls. */
   activity = 0;
   onMessage: (link: number, message: ZabMessage) => void = () => undefined;
 
@@ -81,7 +81,7 @@ class Peer {
   }
 }
 
-/** A leader that accepts and a learner that has dialled it. */
+/** An accepting leader and a learner connected to it. */
 async function connected(
   over: Partial<QuorumPortOptions> = {},
   ofLearner: Partial<QuorumPortOptions> = {},
@@ -111,7 +111,7 @@ test('every message arrives, in order, both ways', async () => {
   assert.deepEqual(learner.events, ['up']);
 });
 
-test('a transaction from before there was a limit reaches a learner', async () => {
+test('an oversized transaction from an old journal reaches a learner', async () => {
   const bounds = { packetBytesMax: 1024, journaledBytesMax: 4_000_000, outboundBytesMax: 100_000 };
   const [leader, learner] = await connected(bounds, bounds);
   const txn = Buffer.alloc(3_000_000, 7);
@@ -119,14 +119,14 @@ test('a transaction from before there was a limit reaches a learner', async () =
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   await eventually('both arrive', () => learner.messages.length === 2);
   assert.deepEqual(learner.messages[0], { type: 'proposal', zxid: 1, txn });
-  // A learner makes none: its packets stay within what a request takes.
+  // A learner's packets are still limited to the request size.
   const request = { session: NO_SESSION, cxid: 1, opCode: OpCode.setData, ids: [] };
   learner.port.send(learner.link, { ...request, type: 'request', body: Buffer.alloc(2000) });
   await eventually('the link ends', () => leader.events.length === 2);
   assert.match(leader.events[1] ?? '', /QuorumPacket of \d+ bytes or more, 1024 allowed/);
 });
 
-test('what is sent in one turn leaves in one write', async () => {
+test('messages of one event-loop iteration are sent in one write', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;
@@ -141,7 +141,7 @@ test('what is sent in one turn leaves in one write', async () => {
   assert.equal(chunks, 1);
 });
 
-test('what is sent before a dial is through is not lost', async () => {
+test('messages sent before a dial completes are delivered', async () => {
   const [leader, learner] = [new Peer(), new Peer()];
   await leader.port.start();
   leader.port.accepting = true;
@@ -150,7 +150,7 @@ test('what is sent before a dial is through is not lost', async () => {
   await eventually('the ack', () => leader.messages.length === 1);
 });
 
-test('a tree is streamed, and what is sent meanwhile follows it', async () => {
+test('a snapshot is streamed, and messages sent in the meantime follow it', async () => {
   const [leader, learner] = await connected();
   const zxid = makeZxid(3, 9);
   const nodes = [...TREE, ...Array.from({ length: 20_000 }, (_, i) => znode(`/a/n${i}`))];
@@ -171,12 +171,12 @@ test('a tree is streamed, and what is sent meanwhile follows it', async () => {
     Array.from({ length: 48 }, (_, i) => ({ type: 'commit', zxid: i + 2 })),
   );
   assert.equal(source.closed, 1);
-  // Neither side says anything for as long as that takes: both must know that the other lives.
+  // No messages flow during the transfer, so both sides need another sign of liveness.
   assert.ok(leader.activity > 5, `${leader.activity} on the leader`);
   assert.ok(learner.activity > 5, `${learner.activity} on the learner`);
 });
 
-test('the tree is asked for only as fast as the learner reads', async () => {
+test('a snapshot is read only as fast as the learner consumes it', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;
@@ -200,13 +200,13 @@ test('the tree is asked for only as fast as the learner reads', async () => {
     before = asked;
     return isStill;
   });
-  assert.ok(asked < 100_000, `${asked} znodes were asked for`);
+  assert.ok(asked < 100_000, `${asked} znodes were read`);
   raw.socket.destroy();
   await eventually('it is down', () => leader.events.length === 2);
   assert.equal(source.closed, 1);
 });
 
-test('the source of a tree is closed when its link is closed or not there', async () => {
+test('the snapshot source is closed when its link is closed or unknown', async () => {
   const [leader] = await connected();
   const nodes = Array.from({ length: 20_000 }, (_, i) => znode(i === 0 ? '/' : `/n${i}`));
   const started = sourceOf(nodes, 1);
@@ -218,7 +218,7 @@ test('the source of a tree is closed when its link is closed or not there', asyn
   assert.equal(late.closed, 1);
 });
 
-test('a snapshot without its tree is a bug, and so are two at a time', async () => {
+test('a SNAP without a tree, or two snapshots at a time, violate an invariant', async () => {
   const [leader] = await connected();
   const snap: ZabMessage = { type: 'snap', zxid: 1, image: null };
   assert.throws(() => leader.port.send(leader.link, snap), InvariantError);
@@ -228,7 +228,7 @@ test('a snapshot without its tree is a bug, and so are two at a time', async () 
   assert.throws(() => leader.port.sendSnapshot(leader.link, 1, second), InvariantError);
 });
 
-test('a port that does not accept turns learners away and keeps those it has', async () => {
+test('a port that stops accepting refuses new learners and keeps existing ones', async () => {
   const [leader, learner] = await connected();
   leader.port.accepting = false;
   const raw = await RawSocket.connect(leader.port.port);
@@ -238,7 +238,7 @@ test('a port that does not accept turns learners away and keeps those it has', a
   assert.deepEqual(leader.events, ['accept']);
 });
 
-test('who is sent away before saying who it is is named by address, once in a while', async () => {
+test('closed unidentified connections are logged by address, once per burst', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;
@@ -252,7 +252,7 @@ test('who is sent away before saying who it is is named by address, once in a wh
   assert.equal(leader.log.count(says), 1);
 });
 
-test('only so many learners are let in', async () => {
+test('the number of learners is limited', async () => {
   const [leader] = await connected({ learnersMax: 1 });
   const raw = await RawSocket.connect(leader.port.port);
   await raw.closed();
@@ -261,10 +261,10 @@ test('only so many learners are let in', async () => {
   await RawSocket.connect(leader.port.port).then((again) =>
     cleanups.push(() => again.socket.destroy()),
   );
-  await eventually('there is room again', () => leader.events.length === 2);
+  await eventually('a slot is free again', () => leader.events.length === 2);
 });
 
-test('after close nothing of the link is delivered, not even of the same chunk', async () => {
+test('nothing is delivered after close, even from the same chunk', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;
@@ -276,7 +276,7 @@ test('after close nothing of the link is delivered, not even of the same chunk',
   assert.deepEqual(leader.events, ['accept']);
 });
 
-test('link numbers are not used again', async () => {
+test('link numbers are not reused', async () => {
   const [leader, learner] = await connected();
   const first = learner.link;
   learner.port.close(first);
@@ -294,7 +294,7 @@ for (const [what, bytes, reason] of [
   ['a packet of the other side', encode({ type: 'upToDate' }), /a learner does not send/],
   ['an oversized packet', Buffer.from(`${'00'.repeat(12)}7fffffff`, 'hex'), /QuorumPacket of/],
 ] as const) {
-  test(`${what} ends the link with a reason`, async () => {
+  test(`${what} closes the link with a reason`, async () => {
     const leader = new Peer();
     await leader.port.start();
     leader.port.accepting = true;
@@ -307,7 +307,7 @@ for (const [what, bytes, reason] of [
   });
 }
 
-test('a stream that ends in the middle of a packet is just down', async () => {
+test('a stream that ends in the middle of a packet counts as a normal disconnect', async () => {
   const leader = new Peer();
   await leader.port.start();
   leader.port.accepting = true;
@@ -318,7 +318,7 @@ test('a stream that ends in the middle of a packet is just down', async () => {
   assert.deepEqual(leader.messages, []);
 });
 
-test('a tree that the image refuses ends the link', async () => {
+test('a snapshot that the sink rejects closes the link', async () => {
   class Refusing extends RecordingImage {
     override addNode(): void {
       throw new Error('bad tree image: no');
@@ -336,7 +336,7 @@ test('a tree that the image refuses ends the link', async () => {
   assert.equal(learner.events[1], 'down: malformed stream: bad tree image: no');
 });
 
-test('a learner that does not read costs its link', async () => {
+test('a learner that does not read is disconnected', async () => {
   const leader = new Peer({ outboundBytesMax: 4 * 1024 * 1024 });
   await leader.port.start();
   leader.port.accepting = true;
@@ -344,7 +344,7 @@ test('a learner that does not read costs its link', async () => {
   raw.socket.pause();
   await eventually('it is accepted', () => leader.link > 0);
   const txn = Buffer.alloc(256 * 1024);
-  await eventually('it is given up', () => {
+  await eventually('it is closed', () => {
     for (let i = 0; i < 8; i += 1)
       leader.port.send(leader.link, { type: 'proposal', zxid: 1, txn });
     return leader.events.length === 2;
@@ -353,7 +353,7 @@ test('a learner that does not read costs its link', async () => {
   raw.socket.destroy();
 });
 
-test('a dial that fails says why', async () => {
+test('a failed dial reports the reason', async () => {
   const learner = new Peer();
   learner.port.dial(7);
   await eventually('no address', () => learner.events.length === 1);
@@ -366,30 +366,30 @@ test('a dial that fails says why', async () => {
   assert.match(learner.events[1] ?? '', /ECONNREFUSED/);
 });
 
-test('a dial has until its deadline', async () => {
+test('a dial times out at its deadline', async () => {
   const timers = new ManualTimers();
   const learner = new Peer({ timers });
   const server = await RawServer.listen();
   cleanups.push(() => server.close());
   learner.peers.set(1, { host: '127.0.0.1', port: server.port });
   learner.port.dial(1);
-  // In the same turn: the kernel's answer cannot have been heard.
+  // Same event-loop iteration, so the connect event cannot have arrived yet.
   timers.advance(2000);
-  await eventually('it is given up', () => learner.events.length === 1);
+  await eventually('it is closed', () => learner.events.length === 1);
   assert.match(learner.events[0] ?? '', /down: no answer from 127.0.0.1:\d+ within 2000 ms/);
   learner.port.dial(1);
   await eventually('the next is up', () => learner.events.length === 2);
   assert.equal(timers.pendingCount, 0, 'the deadline is for the dial alone');
 });
 
-test('a port that is taken is named', async () => {
+test('the error names a port that is in use', async () => {
   const leader = new Peer();
   await leader.port.start();
   const second = new Peer({ listenPort: leader.port.port });
   await assert.rejects(second.port.start(), /quorum port \d+ on 127.0.0.1 is taken.*server.1/);
 });
 
-test('closeAll silences every link at once', async () => {
+test('closeAll closes every link without further events', async () => {
   const [leader, learner] = await connected();
   leader.port.send(leader.link, { type: 'commit', zxid: 1 });
   await leader.port.closeAll();

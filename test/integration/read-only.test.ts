@@ -1,6 +1,6 @@
 /**
- * Read-only mode on real peers: one that is left alone serves reads of what was committed, to
- * clients that say that this is enough, and nothing else; whole again, all go on as before.
+ * Read-only mode on real servers. An isolated server serves only committed reads, and only to
+ * clients that allow read-only mode. Normal service resumes when the quorum is restored.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -53,7 +53,7 @@ async function gauge(sid: number, name: string): Promise<string | undefined> {
   return parseMntr(await word(sid, 'mntr')).get(`zk_${name}`);
 }
 
-/** A client that may be read-only, of all servers. It has its first session when this resolves. */
+/** A client that allows read-only mode. Resolves when it has its first session. */
 async function reader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({
     connectString: connectStringOf(ensemble, sids),
@@ -65,7 +65,7 @@ async function reader(sids: readonly number[] = SIDS): Promise<ZooKeeperClient> 
   return client;
 }
 
-/** Names and contents of everything that a peer keeps. */
+/** A hash of the names and contents of a server's journal and snapshot files. */
 function mediumOf(sid: number): string {
   const hash = createHash('sha1');
   const data = path.join(ensemble.server(sid).dir, 'data');
@@ -77,7 +77,7 @@ function mediumOf(sid: number): string {
   return hash.digest('hex');
 }
 
-test('one of three: reads, refuses writes, and lets go when the others are back', async () => {
+test('one server of three serves reads, rejects writes, and recovers with the quorum', async () => {
   const owner = await clientOf(ensemble, [1]);
   await owner.create('/a', 'one');
   await owner.create('/e', 'mine', { flags: CreateMode.ephemeral });
@@ -114,12 +114,12 @@ test('one of three: reads, refuses writes, and lets go when the others are back'
   assert.equal((await silent.hello({ readOnly: true, timeoutMs: 1 }))?.readOnly, true);
   assert.equal(await gauge(1, 'local_sessions'), '2');
   await silent.closed();
-  assert.equal(await gauge(1, 'local_sessions'), '1', 'a session from which nothing is heard');
-  assert.equal(mediumOf(1), medium, 'nothing of this is on the medium');
+  assert.equal(await gauge(1, 'local_sessions'), '1', 'an idle session expires');
+  assert.equal(mediumOf(1), medium, 'nothing was written to disk');
 
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);
-  await until('the client to be at a server that writes', WAIT_MS, () => {
+  await until('the client to reach a read-write server', WAIT_MS, () => {
     return client.state === 'CONNECTED';
   });
   assert.notEqual(client.sessionId, fake);
@@ -127,11 +127,11 @@ test('one of three: reads, refuses writes, and lets go when the others are back'
   await until('the watch, which has moved too', WAIT_MS, () => events.length > 0);
   assert.deepEqual(events, ['NodeDataChanged']);
   assert.equal((await owner.getData('/e')).data?.toString(), 'mine');
-  assert.equal(owner.sessionId, real, 'its time began anew with the leader');
+  assert.equal(owner.sessionId, real, 'the new leader restarted its timeout');
   await Promise.all([client.close(), owner.close()]);
 });
 
-test('picket cli -r reads on, and writes when it can', async () => {
+test('picket cli -r keeps reading, and writes when the quorum returns', async () => {
   await ensemble.serving();
   await ensemble.kill(2);
   await ensemble.kill(3);
@@ -152,7 +152,7 @@ test('picket cli -r reads on, and writes when it can', async () => {
   await cli.succeeded();
 });
 
-test('a session of the ensemble is not served without one, and is still valid after', async () => {
+test('a global session is not served without a quorum, and is still valid afterwards', async () => {
   await ensemble.serving();
   const client = await reader([1]);
   const real = client.sessionId;
@@ -171,7 +171,7 @@ test('a session of the ensemble is not served without one, and is still valid af
   await client.close();
 });
 
-test('what was proposed and not committed is not read, also after a restart', async () => {
+test('an uncommitted proposal is not readable, even after a restart', async () => {
   await ensemble.serving();
   const leader = await awaitLeader(ensemble);
   const others = SIDS.filter((sid) => sid !== leader);

@@ -1,4 +1,4 @@
-/** Every way in which `picket server` refuses to start or ends, with exit code and message. */
+/** Every way in which `picket server` refuses to start or exits, with exit code and message. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -18,7 +18,7 @@ import {
 import { serverAs } from '../helpers/system/other-user.ts';
 import { claimPorts, Program } from '../helpers/system/processes.ts';
 
-/** Its uid and gid wherever there is one. */
+/** The conventional uid and gid of the user nobody. */
 const NOBODY = 65_534;
 
 let home: ServerHome;
@@ -31,7 +31,7 @@ beforeEach(async () => {
 
 afterEach(() => home.remove());
 
-/** Lines of an ensemble of three, of which this peer is the first. */
+/** Configuration lines for an ensemble of three in which this is server 1. */
 async function members(own: { quorumPort?: number; electionPort?: number } = {}) {
   const ports = await claimPorts(6);
   const [quorumPort = 0, electionPort = 0, ...others] = ports;
@@ -49,7 +49,7 @@ async function members(own: { quorumPort?: number; electionPort?: number } = {})
 function assertEnd(end: ServerEnd, code: ExitCode, ...says: readonly RegExp[]): void {
   assert.equal(end.code, code, end.output);
   for (const pattern of says) assert.match(end.output, pattern);
-  assert.doesNotMatch(end.output, /\n +at |\\n +at /, 'no stack: it is the operator who must act');
+  assert.doesNotMatch(end.output, /\n +at |\\n +at /, 'an operator error has no stack trace');
 }
 
 async function withTaken(port: number, body: () => Promise<void>): Promise<void> {
@@ -62,7 +62,7 @@ async function withTaken(port: number, body: () => Promise<void>): Promise<void>
   }
 }
 
-test('SIGTERM and SIGINT end a peer with 0, whatever it is doing', async () => {
+test('SIGTERM and SIGINT exit with code 0 in any state', async () => {
   home.configure(clientPort);
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     const program = await home.serve();
@@ -70,7 +70,7 @@ test('SIGTERM and SIGINT end a peer with 0, whatever it is doing', async () => {
     assert.match(program.output, /"stopped"/);
   }
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')));
-  // Two of three are not there: it looks for a leader until it is stopped.
+  // The other two servers are offline, so it keeps looking for a leader.
   home.configure(clientPort, await members());
   const lonely = home.start();
   await lonely.waitFor(/looking for a leader/);
@@ -78,7 +78,7 @@ test('SIGTERM and SIGINT end a peer with 0, whatever it is doing', async () => {
   assert.deepEqual(await lonely.stop('SIGTERM'), { code: 0, signal: null });
 });
 
-test('a configuration that is missing or wrong names file, line and remedy', async () => {
+test('a missing or invalid configuration is reported with file, line and remedy', async () => {
   const missing = path.join(home.dir, 'none.cfg');
   assertEnd(await home.end(missing), ExitCode.invalidInvocation, /none\.cfg.*cannot be read/);
   home.configure('abc', ['tickTime=-1']);
@@ -89,7 +89,7 @@ test('a configuration that is missing or wrong names file, line and remedy', asy
   assertEnd(await home.end(home.configFile, env), ExitCode.invalidInvocation, /PICKET_LOG_LEVEL/);
 });
 
-test('wrong arguments', async () => {
+test('invalid arguments', async () => {
   for (const args of [
     ['server'],
     ['server', 'a', 'b'],
@@ -101,7 +101,7 @@ test('wrong arguments', async () => {
   }
 });
 
-test('a word of the whitelist that there is none of is named, by check and by the server', async () => {
+test('picket check and the server report an unknown four-letter word in the whitelist', async () => {
   home.configure(clientPort, ['4lw.commands.whitelist=mntr,rouk']);
   const says = /4lw\.commands\.whitelist: rouk: no such word/;
   const check = await endOf(new Program(process.execPath, [MAIN, 'check', home.configFile]));
@@ -111,13 +111,13 @@ test('a word of the whitelist that there is none of is named, by check and by th
   await program.stop();
 });
 
-test('a lock that is no file is named', async () => {
+test('a lock that is not a file is reported', async () => {
   home.configure(clientPort);
   fs.mkdirSync(path.join(home.dataDir, 'picket.lock'), { recursive: true });
   assertEnd(await home.end(), ExitCode.dataDir, /picket\.lock is not a file/);
 });
 
-test('a client port on every address is named so', async () => {
+test('a wildcard client port that is in use is reported as on all addresses', async () => {
   await withTaken(clientPort, async () => {
     home.configure(clientPort);
     const text = fs.readFileSync(home.configFile, 'utf8');
@@ -127,7 +127,7 @@ test('a client port on every address is named so', async () => {
   });
 });
 
-test('a client port that is taken, alone and in an ensemble', async () => {
+test('a client port that is in use, standalone and in an ensemble', async () => {
   await withTaken(clientPort, async () => {
     const says = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is taken`);
     home.configure(clientPort);
@@ -138,7 +138,7 @@ test('a client port that is taken, alone and in an ensemble', async () => {
   assert.ok(!fs.existsSync(path.join(home.dataDir, 'picket.lock')), 'the lock is released');
 });
 
-test('a quorum port or an election port that is taken', async () => {
+test('a quorum port or an election port that is in use', async () => {
   const [taken = 0] = await claimPorts(1);
   await withTaken(taken, async () => {
     home.configure(clientPort, await members({ quorumPort: taken }));
@@ -150,8 +150,8 @@ test('a quorum port or an election port that is taken', async () => {
   });
 });
 
-test('an address that is not of this board, where electionPortBindRetry sets a limit', async () => {
-  // 192.0.2.0/24 is kept for documentation: nobody has it.
+test('a non-local address, when electionPortBindRetry sets a limit', async () => {
+  // 192.0.2.0/24 is reserved for documentation, so no machine has it.
   const [, , , ...others] = await members();
   const own = 'server.1=192.0.2.1:2888:3888';
   home.configure(clientPort, [
@@ -164,7 +164,7 @@ test('an address that is not of this board, where electionPortBindRetry sets a l
   assertEnd(await home.end(), ExitCode.electionPort, /not an address of this machine/);
 });
 
-test('a broker that is not there keeps no peer from ending', async () => {
+test('an unreachable broker does not block the exit', async () => {
   const [broker = 0] = await claimPorts(1);
   home.configure(clientPort, [`picket.mqtt.url=mqtt://127.0.0.1:${broker}`]);
   await withTaken(clientPort, async () => {
@@ -172,7 +172,7 @@ test('a broker that is not there keeps no peer from ending', async () => {
   });
 });
 
-test('a dataDir below a file, that is a file, or whose folders are files', async () => {
+test('a dataDir that is under a file, is a file, or has files in place of its directories', async () => {
   const file = path.join(home.dir, 'file');
   fs.writeFileSync(file, '');
   for (const dataDir of [path.join(file, 'below'), file]) {
@@ -188,12 +188,12 @@ test('a dataDir below a file, that is a file, or whose folders are files', async
   }
 });
 
-/** Root may go anywhere: the peer becomes nobody when its modules are loaded. */
+/** Root bypasses permissions, so the server switches to nobody after loading its modules. */
 function endAsNobody(): Promise<ServerEnd> {
   return endOf(serverAs(NOBODY, home.configFile));
 }
 
-test('what a user may not enter, write to or read is named, wherever it lies', async () => {
+test('a permission error names the inaccessible path, at any level', async () => {
   const top = path.join(home.dir, 'top');
   const dataDir = path.join(top, 'data');
   const journal = path.join(dataDir, 'journal');
@@ -224,10 +224,10 @@ test('what a user may not enter, write to or read is named, wherever it lies', a
   assertEnd(end, ExitCode.dataDir, new RegExp(`sudo install -d -o \\d+ ${top}/not/there/yet"`));
 });
 
-test('read-only files of the journal are named before the peer serves', async () => {
+test('read-only journal files are reported before the server starts serving', async () => {
   home.configure(clientPort);
   await (await home.serve()).stop('SIGTERM');
-  // One that nobody reads at a start, and that the journal goes on in later.
+  // Spare segments are not read at startup, but the journal needs them later.
   const journal = path.join(home.dataDir, 'journal');
   const spares = ['00000000000000aa.spare', '00000000000000ab.spare'];
   for (const name of spares) fs.writeFileSync(path.join(journal, name), '');
@@ -242,7 +242,7 @@ test('read-only files of the journal are named before the peer serves', async ()
   assertEnd(await endAsNobody(), ExitCode.dataDir, says);
 });
 
-test('a myid that may not be read is not called missing', async () => {
+test('an unreadable myid is not reported as missing', async () => {
   home.configure(clientPort, await members());
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
@@ -250,7 +250,7 @@ test('a myid that may not be read is not called missing', async () => {
   assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*let .* read`));
 });
 
-test('a dataDir on a medium that is mounted read-only', { skip: mountMissing() }, async () => {
+test('a dataDir on a read-only file system', { skip: mountMissing() }, async () => {
   mountTmpfs(home.dataDir, 'size=1m,ro');
   try {
     home.configure(clientPort);
@@ -260,19 +260,19 @@ test('a dataDir on a medium that is mounted read-only', { skip: mountMissing() }
   }
 });
 
-test('a dataDir that another process uses; that process goes on', async () => {
+test('a dataDir in use by another process, which keeps running', async () => {
   home.configure(clientPort);
   const first = await home.serve();
   assertEnd(await home.end(), ExitCode.dataDirInUse, new RegExp(`process ${first.pid} is using`));
   assert.deepEqual(await first.stop('SIGTERM'), { code: 0, signal: null });
-  // A peer that was killed left its lock; nobody has to remove it.
+  // A killed server leaves a stale lock, which needs no manual removal.
   const killed = await home.serve();
   await killed.stop('SIGKILL');
   const again = await home.serve();
   assert.deepEqual(await again.stop('SIGTERM'), { code: 0, signal: null });
 });
 
-test('a dataDir that a peer of another container uses, and one that has just been left', async (t) => {
+test('a dataDir in use by another container, and one that it has just abandoned', async (t) => {
   const namespace = ['-pf', '--mount-proc', '--kill-child'];
   if (spawnSync('unshare', [...namespace, 'true']).status !== 0) {
     return t.skip('this user may not make a pid namespace');
@@ -288,7 +288,7 @@ test('a dataDir that a peer of another container uses, and one that has just bee
   await (await home.serve()).stop('SIGTERM');
 });
 
-test('a dataDir of another peer', async () => {
+test('a dataDir of another server', async () => {
   home.configure(clientPort, await members());
   const program = home.start();
   await program.waitFor(/picket is up/);

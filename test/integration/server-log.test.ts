@@ -1,4 +1,4 @@
-/** The server and the host agent with a log that is full, unread, or the journal. */
+/** The server and the host agent with a log that is full, unread, or the systemd journal. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -108,7 +108,7 @@ async function logOfFailedStart(env: Record<string, string>): Promise<string[]> 
   return fs.readFileSync(log, 'utf8').trimEnd().split('\n');
 }
 
-test('the journal gets the priority of each line, in both formats', { skip }, async () => {
+test('the systemd journal gets the priority of each line, in both formats', { skip }, async () => {
   const lines = await logOfFailedStart({});
   const levels = lines.map((line) => `${line.slice(0, 3)} ${JSON.parse(line.slice(3)).level}`);
   assert.deepEqual([...new Set(levels)], ['<3> error', '<4> warn']);

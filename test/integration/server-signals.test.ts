@@ -1,4 +1,7 @@
-/** Signals that must not end the server or the host agent, and what must not delay their exit. */
+/**
+ * Signals that must not terminate the server or the host agent, and delays that must not block
+ * their exit.
+ */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -77,7 +80,7 @@ test('a server in the foreground exits with code 0 when its terminal closes', {
   assert.equal((await endOf(new Program('python3', args))).output, '0\n');
 });
 
-/** Takes queries on loopback and answers none. Lookups give up after minutes. */
+/** Receives queries on loopback and never responds. Lookups time out after minutes. */
 const SILENT_NAME_SERVER = `require('node:dgram').createSocket('udp4')
   .on('message', () => console.log('query')).bind(53, '127.0.0.1').unref();`;
 const IN_NAMESPACES = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"';
@@ -93,7 +96,7 @@ const PENDING_LOOKUPS: ReadonlyArray<readonly [what: string, lines: string[], af
 ];
 
 for (const [what, lines, after] of PENDING_LOOKUPS) {
-  test(`SIGTERM ends a server while the lookup of ${what} is pending`, {
+  test(`SIGTERM stops a server while the lookup of ${what} is pending`, {
     skip: !works('unshare', '-mn', 'ip', 'link') && 'needs root and iproute2',
   }, async () => {
     home.configure(port, [NO_ADMIN, ...lines]);
@@ -108,7 +111,7 @@ for (const [what, lines, after] of PENDING_LOOKUPS) {
     await until('a query', 20_000, () => /query/.test(server.output));
     process.kill(server.pid, 'SIGTERM');
     assert.equal((await endOf(server)).code, 0, server.output);
-    await until('the resolver to end', 20_000, () => {
+    await until('the resolver to exit', 20_000, () => {
       return !works('pgrep', '-g', String(server.pid), '-r', 'R,S,D');
     });
   });

@@ -1,4 +1,4 @@
-/** Server 0 in an ensemble of real processes: nothing may take its id for "none". */
+/** Server 0 in an ensemble of real processes: no code may treat its id as "none". */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -14,13 +14,13 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 30_000;
 
-test('server 0 votes, leads, publishes, says its last words and is exported', async (t) => {
+test('server 0 votes, leads, publishes, sends a dying gasp and can be exported', async (t) => {
   const home = new ServerHome();
   const keyFile = path.join(home.dir, 'key');
   fs.writeFileSync(keyFile, '\ufeffa key that Notepad has saved\r\n', 'utf16le');
   const broker = await TestBroker.start();
   t.after(() => broker.stop().then(() => home.remove()));
-  // Of two voters each is needed, and the only successor of the other.
+  // With two voters, both are needed, and each is the other's only successor.
   const ensemble = await PicketEnsemble.start(2, {
     firstSid: 0,
     config: [`picket.cluster.keyFile=${keyFile}`, `picket.mqtt.url=${broker.url}`],
@@ -44,7 +44,7 @@ test('server 0 votes, leads, publishes, says its last words and is exported', as
       ['0 leading', '1 following'],
     );
     await ensemble.kill(0, 'SIGPWR');
-    await until('the last words', WAIT_MS, () => ensemble.log(1, 400).includes('0 stops: SIGPWR'));
+    await until('the dying gasp', WAIT_MS, () => ensemble.log(1, 400).includes('0 stops: SIGPWR'));
 
     const picket = (...args: string[]): unknown =>
       execFileSync(process.execPath, [MAIN, ...args], { cwd: home.dir });

@@ -1,4 +1,4 @@
-/** ZooKeeper's throttles by their keys, and replies that are too large, on a running peer. */
+/** ZooKeeper's throttling keys and oversized replies, on a running server. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { afterEach, test } from 'node:test';
@@ -55,7 +55,7 @@ async function started(...config: string[]): Promise<Peer> {
   return new Peer(peer);
 }
 
-/** Characters in the names of many children. */
+/** The name length of the children in the large list. */
 const NAME_BYTES = 1000;
 
 function createOp(path: string) {
@@ -66,14 +66,14 @@ function create(path: string, data: Buffer | null = null): Request {
   return { ...createOp(path), data };
 }
 
-test('handshakes beyond the tokens of the connection throttle are turned away', async () => {
+test('the connection throttle refuses handshakes when it runs out of tokens', async () => {
   const at = await started(
     'connection_throttle_tokens=5',
     'connection_throttle_fill_time=1000000',
     'connection_throttle_weight_enabled=true',
   );
   const { port } = at;
-  // A new session costs three, one that comes back two.
+  // A new session costs three tokens, and a resumed one two.
   const first = await WireClient.open(port);
   const answer = await first.hello();
   assert.ok(answer !== null);
@@ -92,7 +92,7 @@ test('handshakes beyond the tokens of the connection throttle are turned away', 
   assert.equal((await back.call(1, create('/still')))?.err, ErrorCode.ok);
 });
 
-test('who waits too long for the request throttler is answered ThrottledOp, in turn', async () => {
+test('a request that waits too long in the throttler gets ThrottledOp, in order', async () => {
   const at = await started('request_throttle_max_requests=1', 'throttled_op_wait_time=1');
   const client = await at.session();
   const count = 300;
@@ -111,11 +111,11 @@ test('who waits too long for the request throttler is answered ThrottledOp, in t
     path: '/',
     watch: false,
   });
-  // What was refused was not done.
+  // Throttled requests have no effect.
   assert.equal(names === null ? 0 : readStrings(names.body).length, 1 + count - throttled);
 });
 
-test('a large request beyond largeRequestMaxBytes costs its connection', async () => {
+test('a request that exceeds largeRequestMaxBytes closes its connection', async () => {
   const at = await started('largeRequestThreshold=1000', 'largeRequestMaxBytes=5000');
   const client = await at.session();
   assert.equal((await client.call(1, create('/large', Buffer.alloc(4000))))?.err, ErrorCode.ok);
@@ -136,7 +136,7 @@ test('a connection without a session is closed after nio.sessionlessCnxnTimeout'
   assert.equal((await (await at.session()).call(1, create('/a')))?.err, ErrorCode.ok);
 });
 
-test('a list beyond jute.maxbuffer is sent as by ZooKeeper, and named in the log', async () => {
+test('a list larger than jute.maxbuffer is sent, as in ZooKeeper, and logged', async () => {
   const at = await started('jute.maxbuffer=4096');
   const client = await at.session();
   for (let xid = 1; xid <= 100; xid += 1) client.send(xid, create(`/${'x'.repeat(50)}-${xid}`));
@@ -149,7 +149,7 @@ test('a list beyond jute.maxbuffer is sent as by ZooKeeper, and named in the log
   );
 });
 
-test('a znode of many children: listed beyond a frame, refused beyond the limit of a reply', async () => {
+test('a child list may exceed the frame size, but not the reply limit', async () => {
   const at = await started();
   const client = await at.session();
   assert.equal((await client.call(1, create('/many')))?.err, ErrorCode.ok);
@@ -173,7 +173,7 @@ test('a znode of many children: listed beyond a frame, refused beyond the limit 
   while (children * NAME_BYTES < LIMITS.replyBytesMax) await add(900);
   assert.equal((await client.call(100_001, list))?.err, ErrorCode.marshallingError);
   assert.match(at.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* it got an error/);
-  // Neither it nor others are the worse for it.
+  // This session and others still work.
   const count = { type: OpCode.getAllChildrenNumber, path: '/many' } as const;
   assert.equal((await client.call(100_002, count))?.body.int(), children);
   assert.equal((await (await at.session()).call(1, create('/other')))?.err, ErrorCode.ok);
@@ -197,7 +197,7 @@ test('failed authentication is counted, and logged without the secret', async ()
   const known = await at.session();
   const right = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from(SECRET) } as const;
   assert.equal((await known.call(Xid.auth, right))?.err, ErrorCode.ok);
-  // It claims more than it holds: that costs the connection, and the log says why.
+  // A length that exceeds the frame closes the connection, and the reason is logged.
   const frame = new JuteWriter().int(Xid.auth).int(OpCode.auth).int(0).string('digest');
   known.sendRaw(framed(frame.int(1000).raw(Buffer.from(SECRET)).take()));
   await known.closed();
@@ -221,7 +221,7 @@ for (const dropsStale of [true, false]) {
     const client = await at.session();
     const count = 300;
     for (let xid = 1; xid <= count; xid += 1) client.send(xid, create(`/n${xid}`));
-    // The first has begun; those behind it wait, and their connection ends before their turn.
+    // The first has started; the rest are still queued when the connection closes.
     assert.equal((await client.reply())?.xid, 1);
     client.drop();
     const name = dropsStale ? 'stale_requests_dropped' : 'stale_requests';
@@ -235,7 +235,7 @@ for (const dropsStale of [true, false]) {
       assert.equal(await at.metric('stale_requests'), 0);
       return;
     }
-    // What /zookeeper holds counts too.
+    // The count includes the /zookeeper subtree.
     let xid = 1;
     await until('all of them', WAIT_MS, async () => {
       xid += 1;
@@ -245,13 +245,13 @@ for (const dropsStale of [true, false]) {
   });
 }
 
-test('a multiRead that would take all memory is answered with an error', async () => {
+test('a multiRead that would exhaust memory gets an error', async () => {
   const at = await started();
   const client = await at.session();
   const path = '/big';
   assert.equal((await client.call(1, create(path, Buffer.alloc(900_000))))?.err, ErrorCode.ok);
   const op = { type: OpCode.getData, path, watch: false } as const;
-  // 18 GB, if it were made.
+  // The reply would be 18 GB.
   const ops = Array.from({ length: 20_000 }, () => op);
   const reply = await client.call(2, { type: OpCode.multiRead, ops });
   assert.equal(reply?.err, ErrorCode.marshallingError);
@@ -259,16 +259,16 @@ test('a multiRead that would take all memory is answered with an error', async (
     at.log,
     /"level":"error"[^\n]*multiRead of 20000 operations for [^\n]* it got an err/,
   );
-  // Its session is none the worse for it.
+  // The session still works.
   assert.equal((await client.call(3, { ...op, type: OpCode.exists }))?.err, ErrorCode.ok);
 });
 
-test('reads that wait behind a write are all answered, in turn, however much they hold', async () => {
+test('reads queued behind a write all get replies, in order, whatever their size', async () => {
   const at = await started();
   const client = await at.session();
   const path = '/big';
   assert.equal((await client.call(0, create(path)))?.err, ErrorCode.ok);
-  // Asked for in one breath: 80 MB, of which nothing is there yet.
+  // Pipelined requests for 80 MB of data that is not written yet.
   const requests = [1, 2, 3].flatMap((fill): Request[] => [
     { type: OpCode.setData, path, data: Buffer.alloc(900_000, fill), version: -1 },
     ...Array<Request>(30).fill({ type: OpCode.getData, path, watch: false }),
@@ -279,12 +279,12 @@ test('reads that wait behind a write are all answered, in turn, however much the
     const reply = await client.reply();
     assert.deepEqual([reply?.xid, reply?.err], [xid, ErrorCode.ok]);
     if (type === OpCode.setData) written += 1;
-    // Never what the session has written later.
+    // A read never sees a later write of its session.
     else assert.equal(reply?.body.bufferOrNull()?.[0], written);
   }
 });
 
-test('so are lists of children with long names', async () => {
+test('child lists with long names queued behind a write all get replies', async () => {
   const at = await started();
   const client = await at.session();
   const path = '/long';

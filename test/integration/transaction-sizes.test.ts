@@ -1,7 +1,7 @@
 /**
- * Clients whose requests grow on their way: many ephemerals of one session, lists of `auth` with
- * large ids, and the ids that go with each request. An ensemble goes on serving everybody else, its
- * trees stay equal, and it comes up again.
+ * Requests that grow into large transactions: many ephemerals in one session, `auth` ACLs with
+ * large ids, and the ids attached to each request. The ensemble keeps serving other clients, its
+ * trees stay equal, and it can restart.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -28,7 +28,7 @@ let follower = 0;
 before(async () => {
   peers = await PicketEnsemble.start(3, {
     tickTimeMs: 2000,
-    // On a busy machine, the largest transactions hold the leader up for longer than the default.
+    // On a busy machine, the largest transactions block the leader longer than the default limit.
     config: ['maxSessionTimeout=60000', 'picket.heartbeat.limitMs=10000'],
   });
   leader = await awaitLeader(peers);
@@ -48,7 +48,7 @@ function authOf(userBytes: number) {
   return { type: OpCode.auth, scheme: 'digest', auth } as const;
 }
 
-/** The error of the next reply that is no event. */
+/** The error code of the next reply. */
 async function err(client: WireClient): Promise<number | undefined> {
   return (await client.reply())?.err;
 }
@@ -59,7 +59,7 @@ async function assertWhole(): Promise<void> {
   for (const { sid } of peers.servers) assert.doesNotMatch(peers.log(sid, 100_000), pattern);
 }
 
-test('a session with 12,000 ephemerals of long names ends, some of them on their way', async () => {
+test('a session with 12,000 long-named ephemerals closes while some are in flight', async () => {
   const client = await connected(follower);
   const nameOf = (i: number) => `/many/${'n'.repeat(200)}${String(i).padStart(5, '0')}`;
   client.send(1, create('/many'));
@@ -84,7 +84,7 @@ test('a session with 12,000 ephemerals of long names ends, some of them on their
   await assertEqualTrees(peers);
 });
 
-test('lists of auth that would make a large transaction are refused', async () => {
+test('auth ACLs that would expand to an oversized transaction are rejected', async () => {
   const client = await connected(leader);
   client.send(1, create('/auth'));
   assert.equal(await err(client), ErrorCode.ok);
@@ -99,7 +99,7 @@ test('lists of auth that would make a large transaction are refused', async () =
   }
   client.send(300, create('/auth/0', 0, AUTH));
   assert.equal(await err(client), ErrorCode.ok);
-  // With it goes what only this client may read.
+  // Delete the znode that only this client can read.
   client.send(301, { type: OpCode.delete, path: '/auth/0', version: -1 });
   assert.equal(await err(client), ErrorCode.ok);
   client.drop();
@@ -111,7 +111,7 @@ test('lists of auth that would make a large transaction are refused', async () =
   await assertWhole();
 });
 
-test('more or larger ids than one connection may have cost that connection', async () => {
+test('too many or too large ids close the connection', async () => {
   const { clientPort } = peers.server(follower);
   const bystander = await connected(follower);
   const failures = async (): Promise<number> => {
@@ -154,7 +154,7 @@ test('more or larger ids than one connection may have cost that connection', asy
   await assertWhole();
 });
 
-test('bytes behind a record are skipped, as by ZooKeeper', async () => {
+test('trailing bytes after a record are ignored, as in ZooKeeper', async () => {
   const client = await WireClient.open(peers.server(follower).clientPort, WAIT_MS);
   const connect = Buffer.alloc(4 + 45 + 7);
   connect.writeInt32BE(45 + 7, 0);
@@ -183,7 +183,7 @@ test('bytes behind a record are skipped, as by ZooKeeper', async () => {
   await assertWhole();
 });
 
-test('all peers come up again with what they have', async () => {
+test('all servers restart from their data', async () => {
   for (const { sid } of peers.servers) await peers.kill(sid, 'SIGKILL');
   await Promise.all(peers.servers.map(({ sid }) => peers.restart(sid)));
   leader = await awaitLeader(peers);

@@ -1,6 +1,6 @@
 /**
- * Boards that start before their network, with names of both families. The network comes when each
- * has said that it waits; PICKET_LATE_SECONDS makes it later, and moves a second board.
+ * Boards that start before their network, with IPv4 and IPv6 names. The network comes up once each
+ * has logged that it is waiting; PICKET_LATE_SECONDS delays it and readdresses a second board.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -22,7 +22,7 @@ const noBroker = fs.existsSync(MOSQUITTO) ? undefined : 'needs mosquitto';
 const missing = lateBoardsMissing() ?? apacheMissing() ?? notifyMissing() ?? noBroker;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (missing ?? false);
 
-describe('a network that comes late', { skip, concurrency: true }, () => {
+describe('a network that comes up late', { skip, concurrency: true }, () => {
   const made: LateBoard[] = [];
   after(() => Promise.all(made.map((board) => board.remove())));
 
@@ -32,7 +32,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     return board;
   }
 
-  /** Board 1 has Debian's line for its own name, board 2 lacks its address, board 3 all names. */
+  /** Board 1 has Debian's 127.0.1.1 entry, board 2 lacks its address, board 3 lacks all names. */
   async function threeBoards(): Promise<Three> {
     const one = await newBoard();
     const boards = [one, await newBoard(one), await newBoard(one)] as const;
@@ -41,7 +41,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     return boards;
   }
 
-  it('three boards with a broker serve, hear last words and find a new address', async (t) => {
+  it('three boards with a broker serve, receive a dying gasp and follow an address change', async (t) => {
     const boards = await threeBoards();
     const [one, two, three] = boards;
     const shared = [...SERVERS, keyLine(one), 'picket.mqtt.url=mqtt://board2', 'picket.trial=true'];
@@ -57,7 +57,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     await first.waitFor(/not serving: 1 of 3 servers reachable; a new ensemble waits for all/);
     await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address/);
     await second.waitFor(/picket is up/);
-    // On a busy machine the start does not wait for the lookup, so these come in either order.
+    // On a busy machine, startup does not wait for the lookup, so these appear in either order.
     await third.waitFor(/picket is up/);
     await third.waitFor(/the name board3 is not known/);
     assert.match(
@@ -92,18 +92,18 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     );
     await serving(boards);
 
-    // A leader logs the last words of anybody, a follower only those of its leader.
+    // A leader logs any server's dying gasp, a follower only its leader's.
     const [dying, hearer] = /leader/.test(await three.ask('srvr'))
       ? [third, first]
       : [first, third];
     assert.doesNotMatch(first.output + second.output + third.output, /key differs/);
     await dying.stop('SIGPWR');
-    await until('the last words', WAIT_MS, async () =>
+    await until('the dying gasp', WAIT_MS, async () =>
       /\d stops: SIGPWR/.test(hearer.output + second.output),
     );
   });
 
-  it('an Apache server among them finds ours', async (t) => {
+  it('a ZooKeeper server among them connects to the Picket servers', async (t) => {
     const boards = await threeBoards();
     const [one, two, three] = boards;
     const key = keyLine(one);
@@ -117,14 +117,14 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     ]);
     const peers = [serve(three), serve(one)];
     for (const peer of peers) await peer.waitFor(/picket is up/);
-    await until('Apache to wait', WAIT_MS, async () => /not currently/.test(await two.ask('srvr')));
+    await until('ZooKeeper to wait', WAIT_MS, async () => /not currently/.test(await two.ask('srvr')));
     t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
     await one.picket(['cli', '-server', 'board2', 'create', '/mixed']).succeeded();
     assert.match(peers[0]?.output ?? '', /election port 3888 now listens on 10\.99\.0\.3/);
     for (const peer of peers) assert.doesNotMatch(peer.output, /key differs/);
   });
 
-  it('a waiting peer is ready for systemd, feeds its watchdog and ends on SIGTERM', async (t) => {
+  it('a waiting server reports READY to systemd, feeds its watchdog and exits on SIGTERM', async (t) => {
     const [board, systemd] = [await newBoard(), await NotifySocket.listen()];
     t.after(() => systemd.close());
     board.configure(1, SERVERS);
@@ -135,7 +135,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     assert.doesNotMatch(peer.output, /looking for a leader/);
   });
 
-  it('a client that all addresses of a name refuse says so', async () => {
+  it('a client reports a refused connection for every address of a name', async () => {
     const board = await newBoard();
     board.knows(hostLines('board1', 1));
     await board.plug(1);
@@ -149,7 +149,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     [2181, ['clientPortAddress=board1'], ExitCode.clientPort],
     [7000, metricsAt('board1'), ExitCode.adminPort],
   ] as const) {
-    it(`port ${port}, found taken when the address comes, ends the peer with ${code}`, async () => {
+    it(`port ${port}, found in use when the address appears, causes exit code ${code}`, async () => {
       const board = await newBoard();
       board.knows(hostLines('board1', 1));
       board.configure(1, lines);
@@ -170,7 +170,7 @@ function serve(board: LateBoard): Program {
   return board.picket(['server', board.home.configFile]);
 }
 
-/** A slow lookup is a reason of its own, which may come before the one that the test set up. */
+/** A slow lookup is a separate reason, which may precede the one that the test set up. */
 function assertWarnsOncePerReason({ output }: Program, processes: number): void {
   const reasons = output.match(/is waiting: [^;]*/g) ?? [];
   assert.ok(reasons.length >= processes, output);
@@ -179,14 +179,14 @@ function assertWarnsOncePerReason({ output }: Program, processes: number): void 
   }
 }
 
-/** Tells each board the addresses of all. */
+/** Writes the addresses of all boards to each board's hosts file. */
 function publish([one, ...others]: Three, numbers: readonly number[]): void {
   const lines = numbers.map((number, index) => hostLines(`board${index + 1}`, number));
   one.knows(['127.0.1.1 board1', ...lines.slice(1).flat()]);
   for (const board of others) board.knows(lines.flat());
 }
 
-/** Resolves to the milliseconds from the last plug until all serve. */
+/** Resolves to the milliseconds from connecting the last board until all are serving. */
 async function plugAll(boards: Three): Promise<number> {
   const dueMs = Date.now() + LATE_MS;
   await until('the network', LATE_MS + WAIT_MS, async () => Date.now() >= dueMs);

@@ -1,6 +1,7 @@
 /**
- * Real servers in network namespaces: a router that forgets its connections, a copied card and
- * NAT. The time limits are checked in the simulator; here the old waits would outlast the test.
+ * Real servers in network namespaces: a router that drops established connections, a cloned SD card
+ * and NAT. The simulator checks the exact time limits; here, waiting for TCP timeouts would outlast
+ * the test.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -20,8 +21,8 @@ const noNft = spawnSync('nft', ['--version']).status === 0 ? undefined : 'needs 
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (lateBoardsMissing() ?? noNft ?? false);
 
-describe('a network that misleads', { skip }, () => {
-  it('a leader serves after all open connections have gone silent', async (t) => {
+describe('a misbehaving network', { skip }, () => {
+  it('a leader is elected after all established connections are silently dropped', async (t) => {
     const boards = await newBoards(t, 3);
     const servers = boards.map(serve);
     await allServe(boards);
@@ -32,7 +33,7 @@ describe('a network that misleads', { skip }, () => {
     t.diagnostic(`all serve after ${Math.round(performance.now() - startMs)} ms`);
   });
 
-  it('two servers go on beside a copy of their dead leader, and name it', async (t) => {
+  it('two servers keep serving next to a clone of their dead leader, and report it', async (t) => {
     const [one, two, three, fourth] = await newBoards(t, 4);
     assert.ok(one && two && three && fourth);
     const [first, , third] = [serve(one), serve(two), serve(three)];
@@ -52,13 +53,13 @@ describe('a network that misleads', { skip }, () => {
     );
   });
 
-  it('a server whose connections come from another address leads', async (t) => {
+  it('a server that connects from a different source address can lead', async (t) => {
     const boards = await newBoards(t, 3);
     await boards[2]?.sh(`ip address add 10.99.0.33/24 dev eth0
       ip route replace 10.99.0.0/24 dev eth0 src 10.99.0.33`);
     const servers = boards.map(serve);
     await allServe(boards);
-    // Of servers with equal histories the highest id wins, unless another was elected without it.
+    // With equal histories the highest id wins, unless another was elected without it.
     for (const [index, board] of boards.slice(0, 2).entries()) {
       if (/Mode: leader/.test(await board.ask('srvr'))) await servers[index]?.stop();
     }
@@ -90,7 +91,7 @@ async function allServe(boards: readonly LateBoard[]): Promise<void> {
   });
 }
 
-/** Drops what arrives on the present connections between servers, and lets new ones pass. */
+/** Drops packets on the established connections between servers, and allows new ones. */
 async function forgetConnections(board: LateBoard): Promise<void> {
   const sockets = await board.sh('ss -Htn state established');
   const rules = [...sockets.matchAll(/10\.99\.0\.\d+\]?:(\d+)\s+\S+:(\d+)/g)].map(

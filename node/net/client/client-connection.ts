@@ -1,10 +1,11 @@
 /**
- * One connection to the client port: frames in order, replies in one write a turn, or a four-letter
- * word and its answer. Of sessions it knows only whether the client has one.
+ * One connection to the client port. It delivers frames in order and batches replies into one write
+ * per event-loop iteration, or it serves one four-letter word. Its only session state is whether
+ * the handshake has completed.
  *
- * Reading stops while the owner asks for it, and while the client does not read its replies; frames
- * that have been parsed by then are held. The connection of a client is closed when more bytes wait
- * for it than the limit.
+ * Reading stops while the owner has paused it and while the client is not reading its replies;
+ * frames already received stay buffered. The connection is closed when its outbound backlog exceeds
+ * the limit.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { JuteError, WriterFullError } from '../../jute/errors.ts';
@@ -16,18 +17,18 @@ import type { OutboundLedger } from './outbound-ledger.ts';
 import type { TurnLine } from './read-scheduler.ts';
 
 export interface ClientConnectionHandlers {
-  /** Called for one frame after the other, without its length; the bytes are a view. */
+  /** Called for each frame in order, without the length prefix. `frame` is a view, not a copy. */
   onFrame(connection: ClientConnection, frame: Buffer): void;
   /**
-   * The first four bytes were a known word. Answer with `answer`. `argument` is what followed the
-   * word: only stmk has one.
+   * The first four bytes were a known four-letter word; respond with `answer`. `argument` holds the
+   * bytes after the word, which only stmk uses.
    */
   onFourLetterWord(connection: ClientConnection, word: string, argument: Buffer): void;
-  /** Called once for every connection that was opened, in a later turn, whichever side ended it. */
+  /** Called once per opened connection, asynchronously, whichever side closed it. */
   onClose(connection: ClientConnection, reason: string): void;
-  /** A frame has a length that is out of range, or the client does not read. */
+  /** A frame length is out of range, or the client is not reading its replies. */
   onMisbehaviour(connection: ClientConnection, reason: string): void;
-  /** There is something to flush at the end of this turn. */
+  /** The connection has data to flush at the end of this event-loop iteration. */
   onDirty(connection: ClientConnection): void;
 }
 
@@ -36,21 +37,19 @@ export interface ClientConnectionOptions {
   /** `/ip:port`, as ZooKeeper prints it. */
   readonly remote: string;
   readonly socket: Socket;
-  /**
-   * The connection was made within this process, for somebody else: see `ClientPort.connectFor`.
-   */
+  /** True for an in-process connection: see `ClientPort.connectFor`. */
   readonly isInner?: boolean;
   readonly stats: ConnectionStats;
-  /** Counts the traffic of the whole port, beside that of the connection. */
+  /** Traffic counters for the whole port. */
   readonly portStats: PortStats;
   readonly words: ReadonlySet<string>;
   readonly frameBytesMax: number;
   readonly outboundBytesMax: number;
   readonly replyBytesMax: number;
-  /** Counts what waits for all connections of the port. */
+  /** Tracks the outbound backlog of all connections on the port. */
   readonly ledger: OutboundLedger<ClientConnection>;
   readonly line: TurnLine;
-  /** The client must have a session, and `settle` have been called, within this time. */
+  /** The connection is closed unless `settle` is called within this time. */
   readonly handshakeTimeoutMs: number;
   readonly handlers: ClientConnectionHandlers;
   readonly timers: Timers;
@@ -58,11 +57,11 @@ export interface ClientConnectionOptions {
 
 const WORD_BYTES = 4;
 const LENGTH_BYTES = 4;
-/** How long a client may take to hang up after `end`. */
+/** How long a client has to close its side after `end`. */
 const LINGER_MS = 2000;
-/** A writer that has grown past this is not kept. */
+/** A writer that has grown past this size is not reused. */
 const WRITER_BYTES_KEPT = 16 * 1024;
-/** Reading stops when this part of the outbound limit waits for the client. */
+/** Reading stops when the backlog exceeds this fraction of the outbound limit. */
 const HOLD_PART = 1 / 4;
 
 export class ClientConnection {
@@ -79,11 +78,11 @@ export class ClientConnection {
   private isDirty = false;
   private isPaused = false;
   private isHeld = false;
-  /** The largest frame since the client last had little to read. */
+  /** The largest frame sent since reading last resumed. */
   private largestBytes = 0;
-  /** The connection waits for a turn in which its next frame may begin. */
+  /** The connection is queued to process its next frame in a later event-loop iteration. */
   private isInLine = false;
-  /** The client has shut its side down, and frames that it sent before are still held. */
+  /** The client has half-closed the connection, and some of its frames are still buffered. */
   private isFinishing = false;
   private closeReason = 'the client closed the connection';
   private endedBy: ConnectionEnding = 'client';
@@ -110,11 +109,11 @@ export class ClientConnection {
       options.handlers.onClose(this, this.closeReason);
     });
     socket.on('data', (chunk) => this.read(chunk));
-    // A client that has sent its word and shut its side down still gets the answer.
+    // A client that half-closes after sending a four-letter word still gets the response.
     socket.on('end', () => this.finish());
   }
 
-  /** False once `end` or `close` was called or the client is gone: `send` does nothing then. */
+  /** False after `end`, `close` or a disconnect; `send` is then a no-op. */
   get isUsable(): boolean {
     return this.isOpen;
   }
@@ -128,30 +127,30 @@ export class ClientConnection {
     return this.endedBy;
   }
 
-  /** False while frames are held back. */
+  /** False while frame delivery is suspended. */
   get isReading(): boolean {
     return this.mode !== 'word' && !this.isPaused && !this.isHeld;
   }
 
-  /** Bytes that have been sent and that the kernel has not taken yet. */
+  /** Bytes sent but not yet accepted by the kernel. */
   get outboundBytes(): number {
     return this.socket.writableLength + this.writer.length;
   }
 
-  /** The connection has its session: the deadline for the handshake is off. */
+  /** Cancels the handshake deadline once the session is established. */
   settle(): void {
     this.cancelDeadline();
   }
 
-  /** Sends one frame, its length included. */
+  /** Sends one frame, including its length prefix. */
   send(frame: Uint8Array): void {
     this.write((writer) => writer.raw(frame));
   }
 
   /**
-   * Sends what `append` puts into the writer: one frame, its length included. Returns the bytes of
-   * the frame without its length; 0 when the connection is not usable, and null when the frame
-   * would be larger than any reply may be: then nothing was sent.
+   * Sends the frame that `append` writes, including its length prefix. Returns the frame size
+   * without the prefix, 0 if the connection is unusable, or null if the frame exceeds the maximum
+   * reply size, in which case nothing is sent.
    */
   write(append: (writer: JuteWriter) => void): number | null {
     const { handlers, ledger } = this.options;
@@ -167,29 +166,29 @@ export class ClientConnection {
   }
 
   /**
-   * Sends one frame, its length included, that is too long to be copied. Its parts are never
-   * changed again, and may be those of other frames, too. Returns what `write` does.
+   * Sends a large frame, including its length prefix, without copying it. The parts must not change
+   * afterwards and may be shared with other frames. Returns the same as `write`.
    */
   sendParts(parts: readonly Uint8Array[]): number {
     const { ledger } = this.options;
     while (ledger.isFull) ledger.worst()?.shed();
     if (!this.isOpen) return 0;
-    // What was sent before it goes first.
+    // Earlier replies must be written first.
     this.flush();
     for (const part of parts) this.socket.write(part, this.onWritten);
     const bytes = parts.reduce((sum, { length }) => sum + length, 0) - LENGTH_BYTES;
     return this.noteSent(bytes) ? bytes : 0;
   }
 
-  /** Closes the connection because all clients together need too much memory, and this one most. */
+  /** Closes this connection because the port's total backlog is too large and it holds the most. */
   shed(): void {
     const bytes = this.outboundBytes;
-    const reason = `it does not read: ${bytes} bytes wait, too many for all clients together`;
+    const reason = `slow client: ${bytes} bytes are unread, and the total for all clients is over the limit`;
     this.misbehave(reason, 'slowReader');
     this.close(reason, 'slowReader');
   }
 
-  /** Sends the answer to a four-letter word and ends the connection. */
+  /** Sends the response to a four-letter word and closes the connection. */
   answer(text: string): void {
     if (!this.isOpen) return;
     this.writer.raw(Buffer.from(text, 'utf8'));
@@ -197,7 +196,7 @@ export class ClientConnection {
     this.end();
   }
 
-  /** Hands what was sent to the socket. */
+  /** Writes the buffered frames to the socket. */
   flush(): void {
     this.isDirty = false;
     if (this.writer.length === 0 || this.socket.destroyed) return;
@@ -212,19 +211,19 @@ export class ClientConnection {
     this.socket.pause();
   }
 
-  /** Delivers frames again from the next turn on, the held ones first. */
+  /** Resumes delivery in the next event-loop iteration, starting with the buffered frames. */
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
     this.options.timers.afterTurn(() => this.continueReading());
   }
 
-  /** Sends what waits, then ends; frames that still arrive are dropped. */
+  /** Flushes, then closes gracefully. Frames that arrive later are dropped. */
   end(): void {
     if (!this.isOpen) return;
     this.flush();
     this.isOpen = false;
-    this.closeReason = 'ended by this server';
+    this.closeReason = 'closed by this server';
     this.endedBy = 'server';
     this.cancelDeadline();
     this.cancelDeadline = this.options.timers.after(LINGER_MS, () => this.socket.destroy());
@@ -233,7 +232,7 @@ export class ClientConnection {
     this.socket.resume();
   }
 
-  /** Ends at once; what waits to be sent is lost. */
+  /** Closes immediately and discards unsent data. */
   close(reason: string, ending: ConnectionEnding = 'server'): void {
     if (this.isOpen) {
       this.closeReason = reason;
@@ -244,15 +243,15 @@ export class ClientConnection {
     this.socket.destroy();
   }
 
-  /** False when more waits for the client than may: then the connection is closed. */
+  /** Closes the connection and returns false if the backlog exceeds the limit. */
   private noteSent(bytes: number): boolean {
     const { outboundBytesMax, portStats, ledger } = this.options;
     this.largestBytes = Math.max(this.largestBytes, bytes);
     const waiting = this.outboundBytes;
-    // The largest frame does not count: a single reply may be that large, and events may come while
-    // the client reads it.
+    // Exclude the largest frame: a single reply may reach the limit, and watch events may be queued
+    // while the client reads it.
     if (waiting - this.largestBytes > outboundBytesMax) {
-      this.misbehave(`it does not read: more than ${outboundBytesMax} bytes wait`, 'slowReader');
+      this.misbehave(`slow client: more than ${outboundBytesMax} bytes are unread`, 'slowReader');
       return false;
     }
     this.stats.sent += 1;
@@ -283,7 +282,7 @@ export class ClientConnection {
     this.deliver();
   }
 
-  /** The first four bytes are a word or a length. True when frames may follow. */
+  /** The first four bytes are a four-letter word or a frame length. True if frames follow. */
   private open(chunk: Buffer): boolean {
     this.opening = this.opening.length === 0 ? chunk : Buffer.concat([this.opening, chunk]);
     if (this.opening.length < WORD_BYTES) return false;
@@ -360,8 +359,8 @@ export class ClientConnection {
   }
 
   /**
-   * The client has shut its side down. The last request of many clients ends their session, and
-   * they wait for no answer: so held frames are delivered before the connection ends.
+   * Handles a half-close. Many clients send closeSession and disconnect without waiting for the
+   * reply, so buffered frames are delivered before the connection closes.
    */
   private finish(): void {
     if (!this.isOpen || this.mode === 'word') return;

@@ -1,6 +1,6 @@
 /**
- * The client port (2181): lets connections in, up to a number from each address and in all, and
- * flushes the replies of a turn. A fault of one client ends only its own connection.
+ * The client port (2181). Accepts connections up to a per-address and a total limit, and flushes
+ * replies once per event-loop iteration. A misbehaving client loses only its own connection.
  */
 
 import type { Timers } from '../../core/clock.ts';
@@ -19,10 +19,10 @@ import { OutboundLedger } from './outbound-ledger.ts';
 import { TurnLine } from './read-scheduler.ts';
 
 export interface ClientHandlers {
-  /** A connection was let in; nothing has been read from it. */
+  /** Called when a connection is accepted, before anything is read from it. */
   onOpen?(connection: ClientConnection): void;
   onFrame(connection: ClientConnection, frame: Buffer): void;
-  /** `argument` is what followed the word; only stmk has one. */
+  /** `argument` holds the bytes after the word, which only stmk uses. */
   onFourLetterWord(connection: ClientConnection, word: string, argument: Buffer): void;
   onClose(connection: ClientConnection, reason: string): void;
 }
@@ -33,23 +33,23 @@ export interface ClientPortOptions {
   readonly listenPolicy?: ListenPolicy;
   /** -1 for the platform's default. */
   readonly backlog?: number;
-  /** Connections from one address; 0 for no limit. */
+  /** Maximum connections per address; 0 for no limit. */
   readonly maxClientCnxns: number;
-  /** Connections in all; 0 for no limit. */
+  /** Maximum connections in total; 0 for no limit. */
   readonly maxCnxns: number;
-  /** Connections that the limit of open files leaves room for. */
+  /** Maximum connections that the open file limit allows. */
   readonly openFilesForClients?: number | undefined;
   /** jute.maxbuffer. */
   readonly frameBytesMax: number;
-  /** The most that may wait for a client to read it. */
+  /** Maximum outbound backlog per client. */
   readonly outboundBytesMax: number;
-  /** The most that may wait for all clients together. */
+  /** Maximum outbound backlog of all clients combined. */
   readonly outboundTotalBytesMax: number;
-  /** The largest reply. */
+  /** Maximum reply size. */
   readonly replyBytesMax: number;
   /** How long a connection may go without a session (10 s in ZooKeeper). */
   readonly handshakeTimeoutMs: number;
-  /** The four-letter words that are known, allowed or not. */
+  /** All known four-letter words, whether whitelisted or not. */
   readonly fourLetterWords: ReadonlySet<string>;
   readonly handlers: ClientHandlers;
   readonly log: Log;
@@ -106,7 +106,7 @@ export class ClientPort {
     };
   }
 
-  /** The port listened on. */
+  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
@@ -125,16 +125,16 @@ export class ClientPort {
     return this.listener.start();
   }
 
-  /** Ends every connection at once; resolves when the port is free. `onClose` is still called. */
+  /** Closes all connections immediately; resolves when the port is free. `onClose` still fires. */
   async close(): Promise<void> {
     this.isClosed = true;
-    for (const connection of [...this.open.values()]) connection.close('the server stops');
+    for (const connection of [...this.open.values()]) connection.close('the server is stopping');
     await this.listener.close();
   }
 
   /**
-   * Connects from within this process, on behalf of a client at `address`. It counts as a
-   * connection from there and is shown with port 0, which no connection of the network has.
+   * Opens an in-process connection on behalf of a client at `address`. It counts toward that
+   * address's limit and is listed with port 0, which no TCP connection has.
    */
   connectFor(address: string): Socket {
     const { timers } = this;
@@ -181,17 +181,17 @@ export class ClientPort {
     this.options.handlers.onOpen?.(connection);
   }
 
-  /** Why a connection from this address would be closed at once; null when it would not be. */
+  /** The reason why a connection from this address would be refused, or null. */
   refusalOf(address: string): string | null {
     const { maxClientCnxns, maxCnxns, openFilesForClients } = this.options;
     if (openFilesForClients !== undefined && this.open.size >= openFilesForClients) {
-      return `the limit of open files (ulimit -n) leaves room for ${openFilesForClients} clients`;
+      return `the open file limit (ulimit -n) allows only ${openFilesForClients} clients`;
     }
     if (maxCnxns > 0 && this.open.size >= maxCnxns) {
-      return `there are ${maxCnxns} connections already; maxCnxns allows more`;
+      return `the server already has ${maxCnxns} connections; raise maxCnxns to allow more`;
     }
     if (maxClientCnxns > 0 && (this.perAddress.get(address) ?? 0) >= maxClientCnxns) {
-      return `it has ${maxClientCnxns} connections already; maxClientCnxns allows more`;
+      return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns to allow more`;
     }
     return null;
   }

@@ -1,22 +1,21 @@
 /**
- * The numbers that `stat` and `cons` show for one client connection, with ZooKeeper's meanings, and
- * those of the whole port. The port counts frames; the owner of the session notes its requests and
- * replies.
+ * Per-connection and per-port statistics for `stat` and `cons`, with ZooKeeper's meanings. The port
+ * counts frames; the session records requests and replies.
  */
 import type { Zxid } from '../../core/zxid.ts';
 
 const ENDINGS = ['client', 'server', 'badFrame', 'slowReader', 'noSession', 'throttled'] as const;
-/** Who or what ended a connection: the client, this server, or one of the client's faults. */
+/** Why a connection closed: by the client, by this server, or because of a client error. */
 export type ConnectionEnding = (typeof ENDINGS)[number];
 
 /** Counts all connections since the start, closed ones included. */
 export class PortStats {
-  /** Frames and words in, frames and answers to words out. */
+  /** Frames and four-letter words received; frames and four-letter word responses sent. */
   received = 0;
   sent = 0;
-  /** Frames with their lengths. */
+  /** Includes length prefixes. */
   bytesReceived = 0;
-  /** Connections turned away because there were too many. */
+  /** Connections refused because of a connection limit. */
   refused = 0;
   readonly endings: Record<ConnectionEnding, number> = {
     client: 0,
@@ -68,7 +67,7 @@ export class ConnectionStats {
     return this.replies === 0 ? 0 : Math.round(this.latencySumMs / this.replies);
   }
 
-  /** A reply to the request `xid`, which took `latencyMs`, left at `nowMs` (since 1970). */
+  /** Records a reply to request `xid`, sent at `nowMs` (milliseconds since 1970). */
   noteReply(opCode: number, xid: number, zxid: Zxid, latencyMs: number, nowMs: number): void {
     this.lastOpCode = opCode;
     this.lastXid = xid;
@@ -81,7 +80,7 @@ export class ConnectionStats {
     this.replies += 1;
   }
 
-  /** `crst`: back to the numbers of a fresh connection; what is outstanding stays outstanding. */
+  /** `crst`: resets the statistics, except for the count of outstanding requests. */
   reset(): void {
     this.received = 0;
     this.sent = 0;

@@ -1,7 +1,7 @@
 /**
- * Decides which connections hand their replies to their sockets at the end of a turn. Each costs a
- * system call, and one change may be told to thousands of clients. Then it takes several turns, and
- * a connection with something new to send does not wait behind all of those.
+ * Schedules socket writes at the end of each event-loop iteration. Each write is a system call, and
+ * one change may notify thousands of clients. Such a fan-out is spread over several iterations, and
+ * newer replies do not queue behind all of it.
  */
 import type { Timers } from '../../core/clock.ts';
 
@@ -9,15 +9,12 @@ export interface Flushable {
   flush(): void;
 }
 
-/**
- * Takes some 15 ms on a Raspberry Pi 4. Each turn flushes so many new connections, and so many that
- * wait.
- */
+/** Each iteration flushes up to this many new connections and this many carried-over ones. */
 const FLUSHES_A_TURN = 256;
 
 export class FlushLine {
   private readonly timers: Pick<Timers, 'afterTurn'>;
-  /** Connections added in this turn; `waiting` has those of earlier turns. */
+  /** Connections added in this iteration; `waiting` holds those carried over from earlier ones. */
   private fresh: Flushable[] = [];
   private waiting: Flushable[] = [];
   private isDue = false;
@@ -26,7 +23,7 @@ export class FlushLine {
     this.timers = timers;
   }
 
-  /** Called once for a connection until it is flushed. */
+  /** Call at most once per connection between flushes. */
   add(connection: Flushable): void {
     this.fresh.push(connection);
     this.schedule();

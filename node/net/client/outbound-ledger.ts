@@ -1,7 +1,6 @@
 /**
- * Counts the bytes that wait for the clients of a port, for each connection and in all. Each
- * connection has a limit of its own; but a thousand connections just below it would still fill the
- * memory.
+ * Tracks a port's outbound backlog, per connection and in total. The per-connection limit is not
+ * enough: a thousand connections just below it would still exhaust memory.
  */
 export class OutboundLedger<C> {
   private readonly bytesMax: number;
@@ -20,14 +19,14 @@ export class OutboundLedger<C> {
     return this.bytes > this.bytesMax;
   }
 
-  /** So many bytes wait for `connection` now. */
+  /** Records the current backlog of `connection`. */
   note(connection: C, bytes: number): void {
     this.bytes += bytes - (this.waiting.get(connection) ?? 0);
     if (bytes === 0) this.waiting.delete(connection);
     else this.waiting.set(connection, bytes);
   }
 
-  /** The connection for which most bytes wait; undefined when none do. */
+  /** The connection with the largest backlog, if any. */
   worst(): C | undefined {
     let worst: C | undefined;
     let most = 0;

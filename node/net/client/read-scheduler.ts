@@ -1,8 +1,8 @@
 /**
- * How long the frames of clients may keep one turn of the event loop. A chunk of a few kilobytes
- * may hold a thousand requests that take a millisecond each; meanwhile this peer sends no
- * heartbeat. A request is never interrupted: the line says whether the next one may begin.
- * Connections that have to wait go on in a later turn, in the order in which they asked.
+ * Limits the time spent on client frames in one event-loop iteration. A few kilobytes can hold a
+ * thousand requests of a millisecond each, during which the server would send no heartbeats. A
+ * request is never interrupted: the scheduler only decides whether the next one may start. Deferred
+ * connections continue in a later iteration, in FIFO order.
  */
 import type { Timers } from '../../core/clock.ts';
 
@@ -10,7 +10,7 @@ const TURN_MS = 25;
 
 export class TurnLine {
   private readonly timers: Timers;
-  /** When the first frame of this turn began; null when none has. */
+  /** When the first frame of this iteration started, or null. */
   private sinceMs: number | null = null;
   private waiting: (() => void)[] = [];
   private isServing = false;
@@ -19,9 +19,9 @@ export class TurnLine {
     this.timers = timers;
   }
 
-  /** Asked before each frame: true when the frame has to wait. */
+  /** Checked before each frame: true if the frame must be deferred. */
   get isLong(): boolean {
-    // A new connection does not overtake those that wait.
+    // A new connection must not overtake the queued ones.
     if (this.waiting.length > 0 && !this.isServing) return true;
     const nowMs = this.timers.nowMs();
     if (this.sinceMs !== null) return nowMs - this.sinceMs > TURN_MS;
@@ -32,7 +32,7 @@ export class TurnLine {
     return false;
   }
 
-  /** Runs `action` in a later turn. */
+  /** Runs `action` in a later event-loop iteration. */
   join(action: () => void): void {
     this.waiting.push(action);
     if (this.waiting.length === 1) this.timers.afterTurn(() => this.serve());
@@ -47,7 +47,7 @@ export class TurnLine {
     this.isServing = false;
     const isIdle = this.waiting.length === 0;
     this.waiting = [...waiting, ...this.waiting];
-    // An action that has joined meanwhile has already arranged the next turn.
+    // If an action was queued in the meantime, it has already scheduled the next iteration.
     if (isIdle && waiting.length > 0) this.timers.afterTurn(() => this.serve());
   }
 }

@@ -1,20 +1,20 @@
-/** What a peer and the host of its board say to each other over their local link. */
+/** Messages between a server and its host agent on their local link. */
 import type { Fields } from './local-link.ts';
 
-/** The socket at which a peer listens for its host, in its dataDir. */
+/** The socket in dataDir on which the server listens for the host agent. */
 export const PEER_SOCKET = 'picket-peer.sock';
 
-/** How the peer is. It says so when a host connects, and whenever that changes. */
+/** The server's state, sent when the host agent connects and on every change. */
 export interface PeerWord {
   readonly type: 'peer';
   readonly pid: number;
   readonly sid: number;
-  /** The name of the last run of each peer, this one included: last words have to name it. */
+  /** The latest incarnation of each server, including this one. A dying gasp must carry it. */
   readonly runs: ReadonlyMap<number, string>;
   readonly leaderSid: number | null;
 }
 
-/** The answer to `ping`: the peer's event loop turns. */
+/** The response to `ping`; it proves that the server's event loop is running. */
 export interface PongWord {
   readonly type: 'pong';
   readonly count: number;
@@ -25,13 +25,13 @@ export interface PingWord {
   readonly count: number;
 }
 
-/** Signals of the board that no running peer can read by itself. */
+/** Board signals that the server process cannot read itself. */
 export interface ReadingsWord {
   readonly type: 'readings';
   readonly readings: readonly ToldReading[];
 }
 
-/** As `Reading` in the room `signals`; `text` is the value for people, or why there is none. */
+/** Mirrors `Reading` in the `signals` module. `text` is the display value or an error. */
 export interface ToldReading {
   readonly signal: string;
   readonly state: 'unsupported' | 'unknown' | 'known';
@@ -39,7 +39,7 @@ export interface ToldReading {
   readonly text: string;
 }
 
-/** What the board is, for people: `model`, `memory`, `disk`, `network`. */
+/** Human-readable board facts: `model`, `memory`, `disk`, `network`. */
 export interface FactsWord {
   readonly type: 'facts';
   readonly facts: Readonly<Record<string, string>>;
@@ -52,12 +52,12 @@ const TEXT_MAX = 300;
 const ITEMS_MAX = 300;
 const STATES = ['unsupported', 'unknown', 'known'] as const;
 
-/** As it goes over the link, where a map has texts as keys. */
+/** Converts a message to its wire form, in which maps can only have string keys. */
 export function encodeWord(word: FromPeer | FromHost): object {
   return word.type === 'peer' ? { ...word, runs: [...word.runs] } : word;
 }
 
-/** Null for a word of another version. */
+/** Null for an unknown message type, such as one from another version. */
 export function decodeFromPeer(fields: Fields): FromPeer | null {
   switch (fields.get('type')) {
     case 'pong':
@@ -81,7 +81,7 @@ export function decodeFromPeer(fields: Fields): FromPeer | null {
   }
 }
 
-/** Null for a word of another version. */
+/** Null for an unknown message type, such as one from another version. */
 export function decodeFromHost(fields: Fields): FromHost | null {
   switch (fields.get('type')) {
     case 'ping':
@@ -105,7 +105,7 @@ function readingOf(item: unknown): ToldReading[] {
   const { signal, state, value, text } = objectOf(item);
   const known = STATES.find((each) => each === state);
   if (typeof signal !== 'string' || known === undefined) return [];
-  // A missing number would be read as 0, and mains at 0 are lost.
+  // A missing value would default to 0, which for the mains signal means power loss.
   if (known === 'known' && !Number.isFinite(value)) return [];
   return [{ signal, state: known, value: numberOf(value), text: textOf(text) }];
 }

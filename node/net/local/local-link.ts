@@ -1,28 +1,28 @@
 /**
- * The link between a peer and the host of its board, two processes on one machine: a socket in the
- * peer's data directory, which only the owner of the data can open. Each message is a CBOR map
- * behind its length in four bytes.
+ * The link between a server and the host agent on the same board: a Unix socket in the data
+ * directory, accessible only to the directory's owner. Each message is a CBOR map with a four-byte
+ * length prefix.
  */
 import fs from 'node:fs';
 import type { Socket } from 'node:net';
 import path from 'node:path';
 import { Encoder } from 'cbor-x/encode';
 
-/** The fields of a message, not yet checked. */
+/** The fields of a message, not yet validated. */
 export type Fields = ReadonlyMap<string, unknown>;
 
 const MESSAGE_BYTES_MAX = 65_536;
 const LENGTH_BYTES = 4;
-/** What the kernel has room for in the address of such a socket. */
+/** The kernel's limit on the length of a Unix socket path. */
 const PATH_BYTES_MAX = 107;
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
-/** Where `name` in `directory` can be listened at and connected to, however long its path is. */
+/** A socket address for `name` in `directory` that works even if the path is too long. */
 export function localAddress(directory: string, name: string): string {
   const file = path.join(directory, name);
   if (Buffer.byteLength(file) <= PATH_BYTES_MAX) return file;
-  // Stays open: the short path leads there only as long.
+  // The descriptor stays open, because the short path is valid only while it is.
   return `/proc/self/fd/${fs.openSync(directory, fs.constants.O_RDONLY)}/${name}`;
 }
 
@@ -31,7 +31,7 @@ export class LocalLink {
   private readonly onMessage: (message: Fields) => void;
   private rest: Buffer = Buffer.alloc(0);
 
-  /** A socket that sends something else is closed. Whoever made it hears its `close`. */
+  /** Closes the socket on malformed input. The socket's owner handles the `close` event. */
   constructor(socket: Socket, onMessage: (message: Fields) => void) {
     this.socket = socket;
     this.onMessage = onMessage;
@@ -40,7 +40,7 @@ export class LocalLink {
     socket.on('error', () => undefined);
   }
 
-  /** Drops the message, and the link, when the other side does not read. */
+  /** Drops the message and closes the link if the other side is not reading. */
   send(message: object): void {
     if (this.socket.writableLength > MESSAGE_BYTES_MAX) this.socket.destroy();
     if (this.socket.destroyed) return;
@@ -69,7 +69,7 @@ export class LocalLink {
   }
 }
 
-/** Null for what is no map. */
+/** Null unless the bytes decode to a map. */
 function decode(bytes: Uint8Array): Fields | null {
   try {
     const item: unknown = codec.decode(bytes);

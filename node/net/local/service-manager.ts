@@ -1,8 +1,7 @@
 /**
- * What this process says to systemd: that it works, what it is doing, that it stops, and again and
- * again that it does not hang. Node.js cannot send datagrams to such a socket. So a small shell is
- * started with the process, before that has grown, and ends with it; it runs `systemd-notify` for
- * each line.
+ * Sends systemd notifications: readiness, status, stopping and watchdog heartbeats. Node.js cannot
+ * send datagrams to a Unix socket, so a small shell runs `systemd-notify` for each line. The shell
+ * is spawned at startup, while the process is still small, and exits with it.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import process from 'node:process';
@@ -10,7 +9,7 @@ import type { Writable } from 'node:stream';
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 
-/** systemd signals all processes of a service. The shell survives that, to send the last lines. */
+/** systemd signals every process of a service. The shell ignores that to send the last lines. */
 const SHELL = `trap '' TERM INT HUP QUIT PWR USR1 USR2;
 command -v systemd-notify >/dev/null || exit 127;
 while read -r line; do systemd-notify "$line"; done;
@@ -19,9 +18,9 @@ exit 0`;
 const SHELL_ARGUMENTS = ['-c', 'eval $NOTIFY', 'picket-notify'];
 /** How long an exit waits for the last messages to be sent. */
 const CLOSE_TIMEOUT_MS = 2000;
-/** Messages are dropped while this much waits for a `systemd-notify` that hangs. */
+/** Messages are dropped while this many bytes are queued for a hung `systemd-notify`. */
 const BACKLOG_BYTES_MAX = 64 * 1024;
-/** systemd waits for so many of them before it takes the service for hung. */
+/** Heartbeats per watchdog interval. */
 const BEATS_AN_INTERVAL = 3;
 /** systemd drops a message of more than 4096 bytes. */
 const STATUS_LENGTH_MAX = 900;
@@ -37,7 +36,7 @@ export class ServiceManager {
   private hasEnded = false;
   private closed: Promise<void> | null = null;
 
-  /** Null where nobody wants to hear anything. */
+  /** Null unless systemd expects notifications. */
   static open(log: Log, env: NodeJS.ProcessEnv = process.env): ServiceManager | null {
     const { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID } = env;
     if (NOTIFY_SOCKET === undefined || NOTIFY_SOCKET === '') return null;
@@ -48,13 +47,13 @@ export class ServiceManager {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
     const failed = (): void => {
-      log.error('systemd hears nothing of this process: install systemd-notify, or use Type=exec');
+      log.error('cannot notify systemd: install systemd-notify, or use Type=exec');
     };
     shell.once('error', failed);
     shell.once('exit', (code) => {
       if (code !== 0) failed();
     });
-    // `error` and `exit` say it.
+    // The `error` and `exit` handlers above report the failure.
     shell.stdin.on('error', () => undefined);
     shell.unref();
     return new ServiceManager(shell, watchdogMs);
@@ -74,35 +73,35 @@ export class ServiceManager {
   status(text: string): void {
     if (this.hasEnded || text === this.lastStatus) return;
     this.lastStatus = text;
-    // What follows a line break would be a message of its own.
+    // Text after a line break would be sent as a separate message.
     this.say(`STATUS=${text.replace(/\p{Cc}+/gu, ' ').slice(0, STATUS_LENGTH_MAX)}`);
   }
 
-  /** Sets the last status. The first reason stays, since later ones only follow from it. */
+  /** Sets the final status. The first reason is kept, since later ones are only consequences. */
   ended(exitCode: number, reason: string): void {
-    this.status(`Ended with exit code ${exitCode}: ${reason}`);
+    this.status(`Exited with code ${exitCode}: ${reason}`);
     this.hasEnded = true;
   }
 
-  /** Resolves when systemd has been sent every message, or after two seconds. */
+  /** Resolves when all messages have been sent to systemd, or after two seconds. */
   async close(): Promise<void> {
     this.cancel();
     this.shell.stdin.end();
     this.closed ??= new Promise((resolve) => {
-      // The timer also keeps the process alive. After it, the shell goes on alone.
+      // The timer also keeps the process alive. After it fires, the shell finishes by itself.
       const timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
       void this.shellEnded.then(() => resolve(clearTimeout(timer)));
     });
     await this.closed;
   }
 
-  /** Ends the watch, too. */
+  /** Also stops the watchdog heartbeats. */
   stopping(): void {
     this.cancel();
     this.say('STOPPING=1');
   }
 
-  /** From now on systemd hears that this process works, whenever its event loop and `isWell` do. */
+  /** Sends watchdog heartbeats for as long as the event loop runs and `isWell` returns true. */
   watch(timers: Timers, isWell: () => boolean): void {
     if (!(this.watchdogMs > 0)) return;
     const beat = (): void => {

@@ -1,9 +1,8 @@
 /**
- * A connection within this process: two ends that behave like those of a TCP connection, with
- * nothing of the kernel's in between. What one end writes, the other reads in a later turn of the
- * event loop, never within the call. An end that does not read makes the other wait, an end that
- * has shut down may still get answers, and a write to an end that is gone resets the connection.
- * The contract suite of the real network holds for it, too.
+ * An in-process socket pair that behaves like a TCP connection without involving the kernel. Writes
+ * are delivered in a later event-loop iteration, never synchronously. The pair supports
+ * backpressure and half-close, and a write to a closed end resets the connection. It passes the
+ * same contract tests as the real network.
  */
 
 import { Duplex } from 'node:stream';
@@ -11,23 +10,20 @@ import type { Timers } from '../../core/clock.ts';
 import type { Socket } from '../network.ts';
 
 export interface PairOptions {
-  /** The address and port that the accepting end sees as those of the other. */
+  /** The remote address and port that the accepting end reports. */
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** The accepting end may still answer when the other has ended. */
+  /** Whether the accepting end can still write after the other end has shut down. */
   readonly allowHalfOpen: boolean;
   readonly timers: Pick<Timers, 'afterTurn'>;
 }
 
-/**
- * So many bytes may be on their way to an end that does not read; the rest counts as
- * `writableLength`.
- */
+/** Maximum bytes in flight to an end that is not reading; the rest counts as `writableLength`. */
 const WINDOW_BYTES = 64 * 1024;
 
 type Done = (error?: Error | null) => void;
 
-/** Begins to connect. In a later turn `accept` gets the other end, and this end emits `connect`. */
+/** Starts connecting. Asynchronously, this end emits `connect` and `accept` gets the other. */
 export function connectWithin(options: PairOptions, accept: (socket: Socket) => void): Socket {
   const { timers, remoteAddress, remotePort, allowHalfOpen } = options;
   const near = new PairEnd(timers, false);
@@ -47,14 +43,14 @@ class PairEnd extends Duplex implements Socket {
   readonly remotePort: number | undefined;
   private readonly timers: Pick<Timers, 'afterTurn'>;
   private other: PairEnd | null = null;
-  /** On the way to the other end, oldest first; null is the end of the stream. */
+  /** Chunks in flight to the other end, oldest first; null marks the end of the stream. */
   private readonly sent: (Buffer | null)[] = [];
   private sentBytes = 0;
   private isDeliveryDue = false;
   private hasSentEnd = false;
-  /** The write that waits until the other end has read. */
+  /** The callback of the write that is blocked until the other end reads. */
   private blocked: Done | null = null;
-  /** This end still takes more bytes. */
+  /** Whether this end accepts more bytes. */
   private hasRoom = true;
 
   constructor(
@@ -74,11 +70,11 @@ class PairEnd extends Duplex implements Socket {
   }
 
   setNoDelay(): void {
-    // Nothing here waits for more to send.
+    // Writes are never delayed for coalescing.
   }
 
   setKeepAlive(): void {
-    // The other end cannot vanish without a word.
+    // The other end cannot disappear unnoticed.
   }
 
   override _read(): void {
@@ -100,8 +96,8 @@ class PairEnd extends Duplex implements Socket {
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    // Data that this end has sent still arrive. Data from the other end are lost, and that end
-    // learns of it.
+    // Data sent by this end is still delivered. Data from the other end is lost, and that end gets
+    // a reset.
     this.sendEnd();
     this.other?.deliverSoon();
     done(error);
@@ -142,13 +138,13 @@ class PairEnd extends Duplex implements Socket {
     blocked();
   }
 
-  /** The other end is gone, so the data on the way to it are lost. */
+  /** Discards the data in flight to a destroyed end. */
   private lose(): void {
     const hasData = this.sent.some((chunk) => chunk !== null);
     this.sent.length = 0;
     this.sentBytes = 0;
     if (!hasData) return;
-    const message = 'the other end of the connection is gone';
+    const message = 'the other end closed the connection';
     this.destroy(Object.assign(new Error(message), { code: 'ECONNRESET' }));
   }
 }

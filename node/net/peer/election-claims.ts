@@ -1,7 +1,7 @@
 /**
- * Election connections from an unexpected address, until it is known whose they are. Such a
- * connection replaces nothing and delivers nothing before its first vote has been checked
- * (election-identity.ts), so a copy of a server cannot displace the real one.
+ * Holds election connections from unexpected addresses until their identity is verified. Such a
+ * connection replaces no link and delivers nothing until its first vote has been checked
+ * (election-identity.ts), so a clone of a server cannot displace the real one.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Notification } from '../../core/zab/election/vote.ts';
@@ -13,19 +13,19 @@ import { ElectionLink } from './election-link.ts';
 export interface Claimant extends Omit<Claim, 'boot'> {
   readonly socket: Socket;
   readonly rest: Buffer;
-  /** Where zoo.cfg has the server. */
+  /** The server's address in zoo.cfg. */
   readonly address: HostPort;
-  /** It has the smaller sid, and hangs up after its vote. */
+  /** The sender has the smaller sid: it disconnects after its vote and expects a call back. */
   readonly asksToBeDialled: boolean;
-  /** This peer's last vote for that server, if any. */
+  /** The last vote that this server sent to the claimed sid, if any. */
   lastVote(): Buffer | null;
-  /** The link may have ended by now. */
+  /** The link may already be closed. */
   onChecked(link: ElectionLink, vote: Notification, verdict: Verdict): void;
-  /** The connection has ended without a vote. */
+  /** The connection closed without a vote. */
   onEnded(): void;
 }
 
-/** A peer that dials back on request may have no vote to send until it has heard this peer's. */
+/** A peer that connects back on request may have no vote to send until it receives ours. */
 const PROMPT_MS = 100;
 const CLAIMS_MAX = 64;
 
@@ -33,7 +33,7 @@ export class ElectionClaims {
   private readonly identity: ElectionIdentity;
   private readonly timers: Timers;
   private readonly deadlineMs: number;
-  /** What gives each pending claim up, oldest first. */
+  /** The cancel function of each pending claim, oldest first. */
   private readonly pending = new Set<Cancel>();
 
   constructor(identity: ElectionIdentity, timers: Timers, deadlineMs: number) {
@@ -63,7 +63,7 @@ export class ElectionClaims {
         latest = vote;
         if (!isFirst) return;
         cancelStep();
-        // Lets the claimant ping back, so that it does not give up while the probe is under way.
+        // Lets the claimant ping back, so that it does not time out during the probe.
         if (!claimant.asksToBeDialled) link.ping();
         cancelStep = this.identity.verify({ sid, from, boot: vote.boot }, address, (verdict) => {
           this.pending.delete(giveUp);

@@ -1,7 +1,7 @@
 /**
- * Connections to the election port whose initial message is not complete yet. Each has until the
- * deadline to send it, and only so many may wait. When all places are taken, the connection that
- * has been silent the longest is closed for a new one, so silent connections keep no peer out.
+ * Holds connections to the election port until their initial message is complete. Each has a
+ * deadline, and the number of slots is limited. When all slots are in use, a new connection evicts
+ * the oldest one, so idle connections cannot lock a peer out.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { JuteError } from '../../jute/errors.ts';
@@ -10,13 +10,13 @@ import type { Socket } from '../network.ts';
 import { tune } from '../sockets.ts';
 
 export interface ElectionGateHandlers {
-  /** `rest` came in behind the message. The socket has an error listener and is not flowing. */
+  /** `rest` is the data after the message. The socket is paused and has an error listener. */
   onInitialMessage(message: InitialMessage, socket: Socket, rest: Buffer): void;
   onRefused(socket: Socket, reason: string): void;
 }
 
 const WAITING_MAX = 64;
-/** A peer sends its message at once: after this long a place may go to someone else. */
+/** A peer sends its message immediately, so a connection this old can be evicted. */
 const PLACE_MS = 1000;
 
 interface Waiting {
@@ -81,7 +81,7 @@ export class ElectionGate {
     if (oldest === undefined) return false;
     const [socket, { sinceMs }] = oldest;
     if (this.timers.nowMs() - sinceMs < PLACE_MS) return false;
-    this.refuse(socket, 'it has sent no initial message yet, and others wait');
+    this.refuse(socket, 'it has not sent an initial message, and its slot is needed');
     return true;
   }
 

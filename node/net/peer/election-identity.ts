@@ -1,8 +1,8 @@
 /**
- * Tells a server from a copy of it with the same id. The real one is the process that answers at
- * the address in zoo.cfg. A source address proves nothing against a server (NAT, several
- * interfaces), so a claim from an unexpected address is checked: a probe dials the configured
- * address and asks for the incarnation there, which every vote names too.
+ * Distinguishes a server from a clone with the same id. The real server is the process that
+ * responds at the address in zoo.cfg. An unexpected source address is inconclusive (NAT, multiple
+ * interfaces), so a probe connects to the configured address and requests that process's
+ * incarnation, to compare with the one in the vote.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -12,16 +12,16 @@ import type { Network, Socket } from '../network.ts';
 import { formatAddress, type HostPort } from '../sockets.ts';
 
 /**
- * What is at the configured address: the claimant, another process, a port that accepts and does
- * not answer (a frozen server, or an older one), or nothing.
+ * What the probe found at the configured address: the claimant, another process, a port that
+ * accepts but does not respond (a frozen or older server), or nothing.
  */
 export type Verdict = 'genuine' | 'duplicate' | 'mute' | 'unreachable';
 
 export interface Claim {
   readonly sid: number;
-  /** The source address of the connection, with the port on which the sender says it listens. */
+  /** The connection's source address, with the listening port that the sender advertises. */
   readonly from: string;
-  /** The sender's incarnation; Apache servers and earlier versions name none. */
+  /** The sender's incarnation. ZooKeeper servers and earlier Picket versions send none. */
   readonly boot: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface IdConflict {
   readonly sid: number;
   readonly configured: string;
   readonly from: string;
-  /** Whether a server answers at the configured address too. */
+  /** Whether another server responds at the configured address. */
   readonly isDuplicate: boolean;
 }
 
@@ -40,15 +40,15 @@ export interface ElectionIdentityOptions {
   readonly log: Log;
 }
 
-/** Long enough for a dial to go on to the second address of a name. */
+/** Long enough for a connection attempt to fall back to the second address of a name. */
 const PROBE_MS = 1500;
 const ANSWER_CHARS_MAX = 64;
-/** A conflict that is not seen again for so long has ended. */
+/** A conflict expires if it is not seen again within this time. */
 const CONFLICT_MS = 15_000;
 
 export class ElectionIdentity {
   private readonly options: ElectionIdentityOptions;
-  /** Where the configured name of each server led when it was last dialled. */
+  /** The address that each server's configured name resolved to on the last connection. */
   private readonly reached = new Map<number, string>();
   private readonly seen = new Map<number, { conflict: IdConflict; atMs: number }>();
 
@@ -61,7 +61,7 @@ export class ElectionIdentity {
     return [...this.seen.values()].filter(({ atMs }) => atMs >= sinceMs).map((it) => it.conflict);
   }
 
-  /** Whether the connection comes from the address that zoo.cfg has for `sid`. */
+  /** Whether `remoteAddress` matches the address of `sid` in zoo.cfg. */
   isExpected(sid: number, remoteAddress: string): boolean {
     const host = this.options.peers.get(sid)?.host;
     const source = plainAddress(remoteAddress);
@@ -73,7 +73,7 @@ export class ElectionIdentity {
     if (remoteAddress !== undefined) this.reached.set(sid, plainAddress(remoteAddress));
   }
 
-  /** Probes the configured address. `done` is called once, in a later turn, unless cancelled. */
+  /** Probes the configured address. `done` is called once, asynchronously, unless canceled. */
   verify(claim: Claim, address: HostPort, done: (verdict: Verdict) => void): Cancel {
     const { network, timers } = this.options;
     const socket = network.connect(address);
@@ -91,7 +91,7 @@ export class ElectionIdentity {
       this.note(claim, verdict);
       done(verdict);
     };
-    // An answer that arrived while this process was held up is read first.
+    // First read any response that arrived while this process was paused.
     const cancelDeadline = timers.after(PROBE_MS, () => {
       timers.afterTurn(() => finish(failure));
     });
@@ -112,7 +112,7 @@ export class ElectionIdentity {
     return cancel;
   }
 
-  /** Logs a conflict when it begins or changes, and keeps it for `conflicts`. */
+  /** Records a conflict for `conflicts`, and logs it when it appears or changes. */
   note({ sid, from }: Pick<Claim, 'sid' | 'from'>, verdict: Verdict): void {
     const { peers, timers, log } = this.options;
     const address = peers.get(sid);
@@ -128,7 +128,7 @@ export class ElectionIdentity {
   }
 }
 
-/** What a server sends to a probe. */
+/** The response to a probe. */
 export function probeAnswer(boot: string): Buffer {
   return Buffer.from(`${boot}\n`, 'latin1');
 }
@@ -136,13 +136,10 @@ export function probeAnswer(boot: string): Buffer {
 export function idConflictText({ sid, configured, from, isDuplicate }: IdConflict): string {
   if (isDuplicate) {
     return (
-      `two servers have the id ${sid}: the one at ${configured}, as in zoo.cfg, and one at ` +
-      `${from}, which is refused; stop that one, or give it its own myid and an empty dataDir`
+      `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` + `${from}, which is refused; stop the second one, or give it a unique myid and an empty ` + 'dataDir'
     );
   }
   return (
-    `a server at ${from} has the id ${sid}, but server ${sid} does not answer at ${configured}, ` +
-    `so it cannot lead; if it is a copy, stop it or change its myid; otherwise correct ` +
-    `server.${sid} in zoo.cfg, or the firewall`
+    `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` + `${configured}, so it cannot lead; if it is a clone, stop it or change its myid; otherwise ` + `correct server.${sid} in zoo.cfg, or check the firewall`
   );
 }

@@ -1,10 +1,9 @@
 /**
- * One established connection of the election port: length-prefixed notifications both ways. Only
- * the newest notification waits to be sent, because an older one would tell the peer an outdated
- * vote.
+ * An established election connection, with length-prefixed notifications in both directions. Only
+ * the newest notification is queued, because an older one would carry an outdated vote.
  *
- * Peers whose votes state a heartbeat interval also exchange pings: frames of a single byte. Apache
- * servers and earlier versions would reject those, and never get one.
+ * Peers whose votes advertise a heartbeat interval also exchange single-byte ping frames. ZooKeeper
+ * servers and earlier Picket versions would reject them and are never sent any.
  */
 import type { Notification } from '../../core/zab/election/vote.ts';
 import { JuteError } from '../../jute/errors.ts';
@@ -14,7 +13,7 @@ import type { Socket } from '../network.ts';
 
 export interface ElectionLinkHandlers {
   onNotification(link: ElectionLink, notification: Notification): void;
-  /** Once, unless `close` was called. */
+  /** Called once, unless `close` was called first. */
   onDown(link: ElectionLink, reason: string): void;
 }
 
@@ -23,12 +22,12 @@ const PONG = 1;
 
 export class ElectionLink {
   readonly sid: number;
-  /** Replaced when a connection that had to be checked first is put to use. */
+  /** Replaced when a connection passes the identity check and is adopted. */
   handlers: ElectionLinkHandlers;
-  /** The last notification that has arrived over this connection. */
+  /** The last notification received on this connection. */
   lastVote: Notification | null = null;
   hasPonged = false;
-  /** Calls of `check` since anything arrived. */
+  /** Calls of `check` since data was last received. */
   private silentChecks = 0;
   private hasAnswered = false;
   private takesPings = false;
@@ -48,7 +47,7 @@ export class ElectionLink {
     return this.socket.localAddress;
   }
 
-  /** Begins to read; `rest` are bytes that came in behind the initial message. */
+  /** Starts reading. `rest` is the data received after the initial message. */
   start(rest: Buffer): void {
     const { socket } = this;
     let reason = 'the peer closed the connection';
@@ -61,28 +60,28 @@ export class ElectionLink {
     socket.resume();
   }
 
-  /** `body` is an encoded notification; it replaces one that still waits. */
+  /** `body` is an encoded notification; it replaces any that is still queued. */
   send(body: Buffer): void {
     if (!this.isOpen) return;
     if (this.isWriting) this.waiting = body;
     else this.write(body);
   }
 
-  /** Does nothing unless the peer has shown on this connection that it takes pings. */
+  /** No-op unless the peer has shown on this connection that it supports pings. */
   ping(): void {
     if (this.takesPings) this.signal(PING);
   }
 
-  /** From now on the peer is expected to send something. */
+  /** Starts waiting for a response from the peer. */
   expectAnswer(): void {
     this.silentChecks = 0;
     this.hasAnswered = false;
   }
 
   /**
-   * Pings the peer if it takes pings, and returns how many checks in a row have found it silent.
-   * Checks are counted instead of time, so a pause of this process is not held against the peer.
-   * A peer that takes no pings may stay idle once it has answered.
+   * Pings the peer if it supports pings, and returns the number of consecutive checks without data.
+   * Counting checks instead of time keeps a local pause from being blamed on the peer. A peer
+   * without ping support may stay idle once it has responded.
    */
   check(mayPing: boolean): number {
     if (mayPing && this.takesPings) this.ping();
@@ -91,7 +90,7 @@ export class ElectionLink {
     return this.silentChecks;
   }
 
-  /** Nothing is delivered and nothing is called any more. */
+  /** No handler is called after this. */
   close(): void {
     this.isOpen = false;
     this.waiting = null;

@@ -1,18 +1,18 @@
 /**
- * The election port (3888): one TCP connection for each pair of peers, over which they tell each
- * other their votes (QuorumCnxManager of Apache ZooKeeper, which may be at the other end).
+ * The election port (3888): one TCP connection per pair of peers for exchanging votes. It is
+ * compatible with ZooKeeper's QuorumCnxManager, which may be at the other end.
  *
- * Of two peers the one with the larger sid dials. A peer with the smaller sid dials only to ask for
- * that: it sends its initial message and hangs up. The larger sid then closes the connection that
- * it had to that peer, if any, and dials back. Every `send` leads to at most one dial, and there is
- * a pause between dials, so a peer that is away is not flooded with them. The port keeps the last
- * notification for each peer and sends it again over every new connection; notifications are
- * idempotent.
+ * The peer with the larger sid opens the connection. The smaller sid dials only to request a
+ * callback: it sends its initial message and disconnects. The larger sid then closes any existing
+ * connection to that peer and dials back. Each `send` causes at most one dial, and dials back off,
+ * so an offline peer is not flooded. The port keeps the last notification for each peer and resends
+ * it on every new connection; notifications are idempotent.
  *
- * While this peer does not serve, it watches its connections to the voters: it replaces one that is
- * silent, and dials a missing voter every second. While it serves, the port is idle.
+ * While this server is not serving, it monitors its connections to the voters: it replaces
+ * unresponsive ones and dials missing voters every second. While it is serving, the port is idle.
  *
- * A guest is a server without a line in this zoo.cfg. It is let in, because it may be an observer.
+ * A guest is a server that is not listed in the local zoo.cfg. Guests are accepted because they may
+ * be observers.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
@@ -40,28 +40,28 @@ export interface ElectionHandlers {
 }
 
 export interface ElectionLimits {
-  /** The interval of this peer's heartbeats as a leader; 0: it pings nobody. */
+  /** This server's heartbeat interval as leader; 0 disables pings. */
   readonly heartbeatMs: number;
-  /** How long a peer may leave pings unanswered. */
+  /** Timeout for a response to pings. */
   readonly silenceMs: number;
-  /** How long a peer that takes no pings may leave this peer's votes unanswered. */
+  /** Timeout for a response to votes, for peers without ping support. */
   readonly syncLimitMs: number;
 }
 
 export interface ElectionPortOptions {
   readonly sid: number;
-  /** This peer's incarnation. Without it, ids are not checked. */
+  /** This server's incarnation. If omitted, server ids are not verified. */
   readonly boot?: string;
-  /** Without them, connections are not watched. */
+  /** If omitted, connections are not monitored. */
   readonly limits?: ElectionLimits;
   readonly listenHost: string;
   readonly listenPort: number;
   readonly listenPolicy?: ListenPolicy;
-  /** `host:port` under which other peers reach this one, IPv6 in brackets. */
+  /** The `host:port` advertised to peers, with IPv6 in brackets. */
   readonly electionAddress: string;
   /** The election addresses of the ensemble. Names are resolved at every dial. */
   readonly peers: ReadonlyMap<number, HostPort>;
-  /** How long a dial may take, and the initial message of a peer that dials. */
+  /** Timeout for outgoing dials and for the initial message of an incoming connection. */
   readonly cnxTimeoutMs: number;
   readonly handlers: ElectionHandlers;
   readonly log: Log;
@@ -76,25 +76,25 @@ const ANONYMOUS_MAX = 64;
 const GUESTS_MAX = 64;
 const NOTHING = Buffer.alloc(0);
 
-/** What the port knows of one peer. */
+/** The connection state for one peer. */
 interface Lane {
   readonly sid: number;
-  /** Where a guest is dialled back. */
+  /** The callback address of a guest. */
   guestAddress?: HostPort | undefined;
   link: ElectionLink | null;
-  /** Dials that are not connected yet. The first that connects ends the others. */
+  /** Dials in progress. The first to connect cancels the others. */
   readonly dials: Set<Socket>;
   dialledAtMs: number;
-  /** The peer's last vote stated no heartbeats. */
+  /** The peer's last vote advertised no heartbeat interval. */
   takesNoPings: boolean;
-  /** A connection was silent, and none has proved to work since. */
+  /** A connection timed out, and none has been shown to work since. */
   isSilent: boolean;
-  /** Set while the peer at the other end of `link` does not answer at its configured address. */
+  /** Set while the peer on `link` does not respond at its configured address. */
   cancelRecheck: Cancel | null;
   last: Buffer | null;
   pauseMs: number;
   nextDialAtMs: number;
-  /** Until then the present connection may still be overtaken by the one that it has replaced. */
+  /** Until this time, the current connection may still be overtaken by the one it replaced. */
   mayCrossUntilMs: number;
   cancelRetry: Cancel | null;
   hasFailed: boolean;
@@ -110,7 +110,7 @@ export class ElectionPort {
   private readonly identity: ElectionIdentity;
   private readonly claims: ElectionClaims;
   private readonly lanes = new Map<number, Lane>();
-  /** Connections that have delivered their only message and wait for the peer to hang up. */
+  /** Connections that have sent their only message and are waiting for the peer to close. */
   private readonly farewells = new Set<Socket>();
   private nextAnonymousSid = -1;
   private anonymous = 0;
@@ -148,12 +148,12 @@ export class ElectionPort {
     });
   }
 
-  /** The port listened on. */
+  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
 
-  /** Ids that are claimed from another address than the configured one. */
+  /** Server ids that were claimed from an address other than the configured one. */
   get idConflicts(): readonly IdConflict[] {
     return this.identity.conflicts;
   }
@@ -168,16 +168,14 @@ export class ElectionPort {
     return this.lanes.get(sid)?.link != null;
   }
 
-  /**
-   * Sends now, or as soon as there is a connection. A newer notification replaces one that waits.
-   */
+  /** Sends now or when connected. A newer notification replaces one that is still queued. */
   send(sid: number, notification: Notification): void {
     if (this.isClosed) return;
     const lane = this.laneOf(sid);
     if (lane === null) {
       if (this.bursts.open(`to ${sid}`) === null) return;
       this.options.log.warn(
-        `server ${sid} has no line in zoo.cfg here, so it is not told how this server votes`,
+        `server ${sid} is not listed in this server's zoo.cfg, so no votes are sent to it`,
       );
       return;
     }
@@ -194,8 +192,8 @@ export class ElectionPort {
   }
 
   /**
-   * Dials those of `sids` that have no connection. A connection from an address that this machine
-   * has lost is replaced, too: the kernel would try it for a quarter of an hour.
+   * Dials those `sids` that have no connection. Also replaces connections from a local address that
+   * no longer exists, on which the kernel would retransmit for 15 minutes.
    */
   redial(sids: Iterable<number>): void {
     for (const sid of sids) {
@@ -205,14 +203,14 @@ export class ElectionPort {
     }
   }
 
-  /** This peer does not serve, and needs the voters `sids`. */
+  /** Starts monitoring the connections to the voters `sids` while this server is not serving. */
   watch(sids: ReadonlySet<number>): void {
     this.voters = sids;
     const { limits } = this.options;
     if (limits === undefined || this.cancelWatch !== null || this.isClosed) return;
     for (const lane of this.lanes.values()) {
       lane.link?.expectAnswer();
-      // An observer gets no new vote unasked, and must not be told of the former leader.
+      // Observers only get a new vote on request, and must not be sent the previous leader.
       if (!sids.has(lane.sid)) lane.last = null;
     }
     const intervalMs = Math.min(limits.silenceMs / PINGS_PER_LIMIT, DIAL_PAUSE_MAX_MS);
@@ -221,7 +219,7 @@ export class ElectionPort {
         later();
         for (const sid of sids) {
           const lane = this.lanes.get(sid);
-          // The handler of a lost link may end the election, and with it this watch.
+          // The link-down handler may finish the election, which stops the monitoring.
           if (lane !== undefined && this.cancelWatch !== null) this.check(lane, limits, intervalMs);
         }
       });
@@ -235,8 +233,8 @@ export class ElectionPort {
   }
 
   /**
-   * Whether a learner that calls itself `sid` is a copy of that server: it comes from an unexpected
-   * address, and another incarnation is connected here as the real one.
+   * Whether a learner that claims `sid` is a clone: it connects from an unexpected address, and a
+   * different incarnation is already connected as the real server.
    */
   isDuplicate(sid: number, boot: string | undefined, remoteAddress: string): boolean {
     const lane = this.lanes.get(sid);
@@ -254,7 +252,7 @@ export class ElectionPort {
     if (lane !== undefined) this.dropLink(lane);
   }
 
-  /** Closes every connection at once, calls no handler any more; resolves when the port is free. */
+  /** Closes all connections without calling any handler; resolves when the port is free. */
   async close(): Promise<void> {
     this.isClosed = true;
     this.unwatch();
@@ -274,17 +272,17 @@ export class ElectionPort {
     if (lane.link !== null) {
       const mayPing = limits.heartbeatMs > 0 && !lane.takesNoPings;
       if (lane.link.hasPonged) lane.isSilent = false;
-      // The first answer on a connection takes a round trip, which may be what was too slow.
+      // The first response on a connection needs a round trip, which may be what timed out.
       const silenceMs = lane.isSilent ? 2 * limits.silenceMs : limits.silenceMs;
       const limitMs = mayPing ? silenceMs : limits.syncLimitMs;
       if (lane.link.check(mayPing) <= Math.round(limitMs / intervalMs)) return;
-      const text = `election connection to server ${lane.sid} was silent for ${limitMs} ms`;
-      this.options.log[lane.isSilent ? 'debug' : 'info'](`${text}; dialling again`);
+      const text = `election connection to server ${lane.sid} timed out after ${limitMs} ms`;
+      this.options.log[lane.isSilent ? 'debug' : 'info'](`${text}; reconnecting`);
       lane.isSilent = true;
       this.dropLink(lane);
     }
-    // The kernel repeats a lost SYN ever more rarely. Earlier dials go on, as they may be just
-    // slow.
+    // The kernel retransmits a lost SYN with growing backoff, so dial again. Earlier dials
+    // continue, since they may only be slow.
     if (this.timers.nowMs() - lane.dialledAtMs >= DIAL_PAUSE_MAX_MS) this.dial(lane);
   }
 
@@ -297,7 +295,7 @@ export class ElectionPort {
     this.dialSoon(lane);
   }
 
-  /** A peer has dialled and sent its initial message. */
+  /** Handles the initial message of an incoming connection. */
   private admit(message: InitialMessage, socket: Socket, rest: Buffer): void {
     const { sid, addresses } = message;
     const { sid: self, boot, peers } = this.options;
@@ -315,7 +313,7 @@ export class ElectionPort {
       return;
     }
     if (sid === self) {
-      this.refuse(socket, `it claims this peer's own sid ${sid}; check both myid files`);
+      this.refuse(socket, `it claims this server's own id ${sid}; check both myid files`);
       return;
     }
     const lane = this.options.peers.has(sid)
@@ -356,9 +354,11 @@ export class ElectionPort {
         if (asksToBeDialled) this.dialBack(lane);
       },
       onChecked: (link, vote, verdict) => {
-        // Only a connection from before the probe, to an address that is dead now, gives way.
+        // An existing connection is replaced only if it predates the probe and its address is now
+        // unreachable.
         const isFree = lane.link === null || (verdict === 'unreachable' && lane.link === before);
-        // A larger sid would have to dial it, so could never see or join a quorum that includes it.
+        // A larger sid would have to dial the claimant, and so could never see or join a quorum
+        // that includes it.
         const isHidden = this.voters.has(sid) && sid < Math.max(...this.voters);
         const isAdmitted =
           verdict === 'genuine' || (verdict !== 'duplicate' && isFree && !isHidden);
@@ -375,7 +375,7 @@ export class ElectionPort {
     });
   }
 
-  /** A name may come to lead to a server that has moved, or the real server may come back. */
+  /** The name may later resolve to a server that has moved, or the real server may return. */
   private recheckLater(
     lane: Lane,
     link: ElectionLink,
@@ -386,24 +386,24 @@ export class ElectionPort {
       const claim = { sid: lane.sid, from: claimant.from, boot: link.lastVote?.boot };
       lane.cancelRecheck = this.identity.verify(claim, claimant.address, (verdict) => {
         lane.cancelRecheck = null;
-        // Whoever answers there now connects anew, and its vote then counts in full.
+        // The server that now responds there reconnects, and its vote then counts in full.
         if (verdict === 'genuine' || verdict === 'duplicate') this.dropLink(lane);
         else this.recheckLater(lane, link, claimant, Math.min(2 * pauseMs, LOOK_AGAIN_MS));
       });
     });
   }
 
-  /** The smaller sid asks to be dialled. The present connection may be dead at its end. */
+  /** Handles a callback request from a smaller sid, whose end of the connection may be dead. */
   private dialBack(lane: Lane): void {
-    this.options.log.debug(`server ${lane.sid} asks to be dialled`);
+    this.options.log.debug(`server ${lane.sid} requested a callback`);
     if (lane.link !== null) lane.mayCrossUntilMs = this.timers.nowMs() + DIAL_PAUSE_MIN_MS;
     this.dropLink(lane);
-    // A dial under way may have begun when the peer was off, and would never be answered.
+    // A dial that started while the peer was offline would never complete.
     endDials(lane);
     this.dial(lane);
   }
 
-  /** Null when the guest has been refused. `named` is where it says that it listens. */
+  /** Returns null if the guest is refused. `named` is the address that it advertises. */
   private admitGuest(sid: number, named: HostPort | undefined, socket: Socket): Lane | null {
     let guests = 0;
     for (const lane of this.lanes.values()) {
@@ -412,11 +412,11 @@ export class ElectionPort {
       else if (lane.sid !== sid) guests += 1;
     }
     if (sid < 0 || sid > MEMBER_SID_MAX) {
-      this.refuse(socket, `its sid is not from 0 to ${MEMBER_SID_MAX}; check its myid`);
+      this.refuse(socket, `its server id is not between 0 and ${MEMBER_SID_MAX}; check its myid`);
       return null;
     }
     if (guests >= GUESTS_MAX) {
-      this.refuse(socket, `${GUESTS_MAX} servers without a line in zoo.cfg are connected already`);
+      this.refuse(socket, `${GUESTS_MAX} servers that are not listed in zoo.cfg are already connected`);
       return null;
     }
     const lane = this.lanes.get(sid) ?? newLane(sid);
@@ -425,10 +425,10 @@ export class ElectionPort {
     return lane;
   }
 
-  /** An observer without a sid cannot be dialled back, so its own connection is used. */
+  /** An observer without a sid cannot be dialed back, so its incoming connection is used. */
   private admitAnonymous(socket: Socket, rest: Buffer): void {
     if (this.anonymous >= ANONYMOUS_MAX) {
-      this.refuse(socket, `there are ${ANONYMOUS_MAX} observers without a sid already`);
+      this.refuse(socket, `${ANONYMOUS_MAX} observers without a server id are already connected`);
       return;
     }
     this.anonymous += 1;
@@ -471,7 +471,7 @@ export class ElectionPort {
     const socket = this.network.connect({ host: address.host, port: address.port });
     lane.dials.add(socket);
     const cancelDeadline = this.timers.after(this.options.cnxTimeoutMs, () => {
-      socket.destroy(new Error(`no answer within ${this.options.cnxTimeoutMs} ms`));
+      socket.destroy(new Error(`no response within ${this.options.cnxTimeoutMs} ms`));
     });
     const onError = (error: Error): void => {
       if (lane.dials.has(socket)) this.noteFailedDial(lane, address, error);
@@ -489,7 +489,7 @@ export class ElectionPort {
       tune(socket);
       socket.write(encodeInitialMessage(this.options.sid, this.options.electionAddress));
       if (lane.sid > this.options.sid) {
-        // The vote names this incarnation, for a peer that doubts the source address.
+        // The vote carries our incarnation, in case the peer must verify the source address.
         if (this.options.boot !== undefined && lane.last !== null) socket.write(frameOf(lane.last));
         this.farewell(socket);
         return;
@@ -500,7 +500,7 @@ export class ElectionPort {
     });
   }
 
-  /** Sends nothing more, as a smaller sid after its request. The caller has set a deadline. */
+  /** Half-closes, as a smaller sid does after its request. The caller has set a deadline. */
   private farewell(socket: Socket): void {
     this.farewells.add(socket);
     socket.on('close', () => this.farewells.delete(socket));
@@ -516,11 +516,11 @@ export class ElectionPort {
   }
 
   private use(lane: Lane, link: ElectionLink): void {
-    // The new connection replaces the old one: the peer was not lost.
+    // The new connection replaces the old one, so the peer is not reported as down.
     closeLink(lane);
     lane.cancelRetry?.();
     lane.cancelRetry = null;
-    // This peer's request to be dialled is answered. Arriving later, it would end this connection.
+    // Cancel our callback requests: one that arrived later would close this connection.
     endDials(lane);
     lane.link = link;
     this.options.log[lane.isSilent ? 'debug' : 'info'](
@@ -537,7 +537,7 @@ export class ElectionPort {
         lane.pauseMs = DIAL_PAUSE_MIN_MS;
         lane.takesNoPings = vote.heartbeatMs === undefined;
         if (lane.takesNoPings) lane.isSilent = false;
-        // Followers could not dial such a leader. It may still vote for others, and follow.
+        // Followers could not dial such a leader. It can still vote for others and follow.
         const isBarred = lane.cancelRecheck !== null && vote.leader === lane.sid;
         const counted = isBarred ? { ...vote, leader: NO_VOTE.leader } : vote;
         this.options.handlers.onNotification(lane.sid, counted);
@@ -552,8 +552,9 @@ export class ElectionPort {
   }
 
   /**
-   * A peer that reads two connections in the wrong order keeps the older one, which is closed here.
-   * Without a third, the next election would begin with this link missing, and wait for its timers.
+   * A peer that accepts two connections out of order keeps the older one, which this side has
+   * closed. Without a third dial, the next election would start without this link and wait for a
+   * timeout.
    */
   private dialIfCrossed(lane: Lane): void {
     if (this.isClosed || this.timers.nowMs() >= lane.mayCrossUntilMs) return;
@@ -565,10 +566,10 @@ export class ElectionPort {
     return sid >= 0 && !this.options.peers.has(sid);
   }
 
-  /** A silent guest must not keep its place. */
+  /** A guest that sends no vote must not keep its slot. */
   private awaitVote(sid: number, socket: Socket): Cancel {
     const cancel = this.timers.after(this.options.cnxTimeoutMs, () => {
-      this.refuse(socket, `there is no server.${sid} here, and it sends no vote`);
+      this.refuse(socket, `server.${sid} is not listed in zoo.cfg, and it sent no vote`);
     });
     socket.once('close', cancel);
     return cancel;
@@ -598,7 +599,7 @@ export class ElectionPort {
       lane.hasFailed || (this.isGuest(lane.sid) && this.bursts.open('guest') === null);
     if (isKnown) log.debug(text, { error: error.message });
     else
-      log.warn(`${text}; it is tried again while this peer looks for a leader`, {
+      log.warn(`${text}; retrying until a leader is found`, {
         error: error.message,
       });
     lane.hasFailed = true;
@@ -612,7 +613,7 @@ export class ElectionPort {
   }
 }
 
-/** A remote guest is dialled where it came from, so that it cannot aim this peer at others. */
+/** Dials a remote guest at its source address, so that it cannot redirect us to other hosts. */
 function dialBackAddress(named: HostPort, { remoteAddress = '', localAddress }: Socket): HostPort {
   const host = plainAddress(remoteAddress);
   return isLoopback(host) || remoteAddress === localAddress ? named : { host, port: named.port };

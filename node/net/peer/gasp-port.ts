@@ -1,11 +1,12 @@
 /**
- * The dying gasp: a UDP datagram on the election port's number by which a peer that is about to
- * stop tells all others at once, past every queue that TCP may have. It only makes the others look
- * for a leader sooner: nothing is lost when it does not arrive.
+ * The dying gasp: a failure notice that a stopping server sends to all peers as a UDP datagram on
+ * the election port number, bypassing any TCP queues. It only speeds up failure detection, so
+ * losing it is harmless.
  *
- * Layout: CBOR `[1, sid, boot, count, reason]`, then 32 bytes HMAC-SHA256 of it under the cluster
- * key. A holder of the key may announce any peer's end; without a key nothing is sent or accepted.
- * A recorded datagram cannot be used again: `boot` names one run of one peer, and that run is over.
+ * Layout: CBOR `[1, sid, boot, count, reason]`, followed by its 32-byte HMAC-SHA256 under the
+ * cluster key. Any holder of the key can send a gasp for any server; without a key, none is sent or
+ * accepted. Replay has no effect, because `boot` identifies one incarnation, which has already
+ * stopped.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
@@ -20,7 +21,7 @@ import type { HostPort } from '../sockets.ts';
 
 export interface Gasp {
   readonly sid: number;
-  /** The run of that peer which ends, as FOLLOWERINFO and LEADERINFO name it. */
+  /** The incarnation that is stopping, as carried in FOLLOWERINFO and LEADERINFO. */
   readonly boot: string;
   readonly reason: string;
 }
@@ -43,9 +44,9 @@ const VERSION = 1;
 const MAC_BYTES = 32;
 const REASON_CHARS_MAX = 200;
 const DATAGRAM_BYTES_MAX = 1024;
-/** A datagram may get lost; there is no time to ask for it again. */
+/** Datagrams can be lost, and there is no time for retransmission. */
 const COPIES = 3;
-/** The copies of one announcement arrive within this time of each other. */
+/** The copies of one gasp arrive within this time of each other. */
 const COPIES_SPREAD_MS = 50;
 
 const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
@@ -55,7 +56,7 @@ export class GaspPort {
   private readonly options: GaspPortOptions;
   private readonly bursts: LogBurst;
   private port: DatagramPort | null = null;
-  /** The latest accepted announcement of each sid. */
+  /** The latest accepted gasp of each sid. */
   private readonly accepted = new Map<number, { from: string; atMs: number }>();
   private cancelWarning: Cancel | null = null;
 
@@ -93,7 +94,7 @@ export class GaspPort {
     this.rehearse();
   }
 
-  /** Tells every peer. Addresses were resolved before: a failing board has no time for names. */
+  /** Sends the gasp to all peers at cached addresses: a failing board has no time for DNS. */
   announce(reason: string): void {
     const { sid, boot, key, peers } = this.options;
     for (let count = 0; count < COPIES; count += 1) {
@@ -109,7 +110,7 @@ export class GaspPort {
     void this.listener.close();
   }
 
-  /** The first code of this kind in a process takes milliseconds: now, and not when all wait. */
+  /** Warms up the codec and HMAC, whose first use takes milliseconds. */
   private rehearse(): void {
     const { sid, boot, key } = this.options;
     decodeGasp(encodeGasp({ sid, boot, reason: '' }, 0, key), key);
@@ -131,8 +132,8 @@ export class GaspPort {
   }
 
   /**
-   * A peer whose key file is saved differently also sends copies under a form of the key that this
-   * peer does not have. They may arrive before or after the copy that is accepted.
+   * A peer whose key file is saved differently also signs copies with a form of the key that this
+   * server lacks. They may arrive before or after the accepted copy.
    */
   private warnUnlessCopy(from: string, atMs: number): void {
     for (const accepted of this.accepted.values()) {
@@ -140,7 +141,7 @@ export class GaspPort {
     }
     const hidden = this.bursts.open('refused');
     if (hidden === null) return;
-    this.options.log.warn(`a datagram from ${from} is no announcement under this cluster's key`, {
+    this.options.log.warn(`ignored a datagram from ${from}: not a dying gasp signed with this cluster's key`, {
       hidden,
     });
   }
@@ -152,12 +153,12 @@ export function encodeGasp(gasp: Gasp, count: number, key: Uint8Array): Uint8Arr
   return Buffer.concat([body, macOf(body, key)]);
 }
 
-/** Null for everything that is not exactly an announcement made with this key. */
+/** Null unless the bytes are a well-formed gasp signed with this key. */
 export function decodeGasp(bytes: Uint8Array, key: ClusterKey): Gasp | null {
   if (bytes.length <= MAC_BYTES || bytes.length > DATAGRAM_BYTES_MAX) return null;
   const body = bytes.subarray(0, bytes.length - MAC_BYTES);
   const mac = bytes.subarray(bytes.length - MAC_BYTES);
-  // Nothing is decoded before it is known to come from a holder of the key.
+  // Authenticate before decoding anything.
   if (!formsOf(key).some((form) => timingSafeEqual(macOf(body, form), mac))) return null;
   let item: unknown;
   try {

@@ -1,4 +1,4 @@
-/** What has gone over one link of the quorum port, for the AdminServer's list of observers. */
+/** Traffic statistics of one quorum link, for the AdminServer's list of observers. */
 import type { ZabMessage } from '../../core/zab/messages.ts';
 import type { Zxid } from '../../core/zxid.ts';
 
@@ -13,9 +13,9 @@ export interface LinkStats {
 export class LinkCounts {
   sent = 0;
   received = 0;
-  /** Writes that the other side has forwarded for its clients. */
+  /** Client writes forwarded by the other side. */
   requests = 0;
-  /** Of the last transaction sent to an observer; -1 before the first. */
+  /** The zxid of the last transaction sent to an observer; -1 before the first. */
   lastZxid: Zxid = -1;
 
   noteSent(message: ZabMessage): void {

@@ -1,8 +1,7 @@
 /**
- * One connection of the quorum port, either way round. What is sent in one turn of the event loop
- * leaves in one write; a snapshot is streamed in slices, and what is sent meanwhile waits behind
- * it. What waits has a limit: a peer that does not read loses its link and does not fill the
- * memory.
+ * One quorum connection, on the leader or learner side. Messages sent in one event-loop iteration
+ * are written together. A snapshot is streamed in chunks, and later messages queue behind it. The
+ * queue is bounded: a peer that stops reading is disconnected.
  */
 import { InvariantError, invariant } from '../../core/invariant.ts';
 import { type TxnRecord, txnOf } from '../../core/zab/journal-record.ts';
@@ -18,35 +17,32 @@ import { LinkCounts, type LinkStats } from './link-stats.ts';
 
 export interface QuorumLinkHandlers {
   onMessage(link: QuorumLink, message: ZabMessage): void;
-  /** This side ends the link, for this reason; `onDown` follows. */
+  /** This side is closing the link; `onDown` follows. */
   onFail(link: QuorumLink, reason: string): void;
-  /** Once, unless `close` was called. */
+  /** Called once, unless `close` was called first. */
   onDown(link: QuorumLink, reason: string): void;
   /**
-   * A part of a snapshot was sent or received, or a part of a large packet was received: the other
-   * side is alive, even if it sends no message.
+   * Part of a snapshot was sent or received, or part of a large packet was received. This shows
+   * that the peer is alive even though no complete message arrives.
    */
   onActive(link: QuorumLink): void;
-  /** The link has something to flush at the end of this turn. */
+  /** The link has data to flush at the end of this event-loop iteration. */
   onDirty(link: QuorumLink): void;
-  /** A link that this side has ended has closed its socket, after `closingMs`. */
+  /** The socket of a locally closed link finished closing after `closingMs`. */
   onClosed(closingMs: number): void;
-  /** Runs the action in a later turn. */
+  /** Runs the action in a later event-loop iteration. */
   afterTurn(action: () => void): void;
   nowMs(): number;
 }
 
 export interface QuorumLinkLimits {
-  /** The most bytes that may wait for the other side to read them. */
+  /** Maximum outbound backlog. */
   readonly outboundBytesMax: number;
-  /**
-   * A larger packet comes from an old journal and cannot be refused, so it does not count as
-   * waiting.
-   */
+  /** A larger packet comes from an old journal and must be sent; it is not counted as backlog. */
   readonly packetBytesMax: number;
 }
 
-/** A writer that has grown past this is not kept. */
+/** A writer that has grown past this size is not reused. */
 const WRITER_BYTES_KEPT = 256 * 1024;
 
 export class QuorumLink {
@@ -60,7 +56,7 @@ export class QuorumLink {
   private writer = new JuteWriter();
   private snapshot: Generator<Buffer, void> | null = null;
   private isDirty = false;
-  /** A first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
+  /** The first packet has arrived. Until then, a trickle of bytes must not keep the link open. */
   private isIntroduced = false;
   private oversizeBytes = 0;
   private isOpen = true;
@@ -90,12 +86,12 @@ export class QuorumLink {
     socket.on('data', (chunk) => this.read(chunk));
   }
 
-  /** False as soon as the end of the link is certain, which is before `onDown`. */
+  /** False as soon as the link starts closing, which is before `onDown`. */
   private get isUsable(): boolean {
     return this.isOpen && !this.socket.destroyed;
   }
 
-  /** Bytes that have been sent and that the kernel has not taken yet. */
+  /** Bytes sent but not yet accepted by the kernel. */
   get outboundBytes(): number {
     return this.socket.writableLength + this.writer.length;
   }
@@ -115,7 +111,7 @@ export class QuorumLink {
 
   send(message: ZabMessage): void {
     if (!this.isUsable) return;
-    invariant(message.type !== 'snap', 'a snapshot is sent with its tree');
+    invariant(message.type !== 'snap', 'a snapshot must be sent with sendSnapshot');
     this.counts.noteSent(message);
     const before = this.writer.length;
     encodeMessage(this.writer, message);
@@ -123,7 +119,7 @@ export class QuorumLink {
     const bytes = this.writer.length - before;
     if (bytes > packetBytesMax) this.oversizeBytes += bytes;
     if (this.outboundBytes - this.oversizeBytes > outboundBytesMax) {
-      this.fail(`more than ${outboundBytesMax} bytes wait for the peer to read`);
+      this.fail(`slow peer: more than ${outboundBytesMax} bytes are unread`);
       return;
     }
     if (this.isDirty) return;
@@ -136,14 +132,14 @@ export class QuorumLink {
       source.close();
       return;
     }
-    invariant(this.snapshot === null, 'one snapshot at a time goes over a link', { link: this.id });
+    invariant(this.snapshot === null, 'a link carries one snapshot at a time', { link: this.id });
     encodeMessage(this.writer, { type: 'snap', zxid, image: null });
     this.flush();
     this.snapshot = snapshotChunks(source);
     this.pump();
   }
 
-  /** Hands what was sent to the socket. */
+  /** Writes the buffered messages to the socket. */
   flush(): void {
     this.isDirty = false;
     if (!this.isUsable || this.snapshot !== null || this.writer.length === 0) return;
@@ -152,7 +148,7 @@ export class QuorumLink {
     this.socket.write(bytes);
   }
 
-  /** Nothing is sent or delivered and no handler is called any more. */
+  /** After this, nothing is sent or delivered and no handler is called. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -162,7 +158,7 @@ export class QuorumLink {
     this.destroy();
   }
 
-  /** Destroys the connection; `onDown` follows in a later turn, as with any other end. */
+  /** Destroys the connection; `onDown` follows asynchronously, as for any other disconnect. */
   fail(reason: string): void {
     if (!this.isUsable) return;
     this.downReason = reason;
@@ -175,7 +171,7 @@ export class QuorumLink {
     this.socket.destroy();
   }
 
-  /** Writes one chunk a turn for as long as the peer takes them. */
+  /** Writes one chunk per event-loop iteration, subject to backpressure. */
   private readonly pump = (): void => {
     const { snapshot } = this;
     if (!this.isUsable || snapshot === null) return;
@@ -213,9 +209,7 @@ export class QuorumLink {
     }
   }
 
-  /**
-   * Proposals that arrived together are delivered together: they are most of a follower's traffic.
-   */
+  /** Delivers proposals that arrived together as one batch: they dominate follower traffic. */
   private deliver(run: readonly TxnRecord[]): void {
     const [first] = run;
     if (first === undefined || !this.isOpen) return;
@@ -224,10 +218,7 @@ export class QuorumLink {
     this.handlers.onMessage(this, run.length === 1 ? message : { ...message, run });
   }
 
-  /**
-   * An error in the stream, or in the tree within it, ends this link; only a bug of Picket ends the
-   * process.
-   */
+  /** A malformed stream or snapshot closes this link; only a Picket bug stops the process. */
   private parse(): ZabMessage | null {
     try {
       return this.stream.next();

@@ -1,10 +1,10 @@
 /**
- * The quorum port (2888): the leader listens, its learners dial. The port listens for as long as
- * the peer runs and lets connections in only while `accepting`, so a peer that is no leader turns
- * learners away at once instead of keeping them waiting.
+ * The quorum port (2888), on which the leader accepts its learners. The port always listens, but
+ * keeps connections only while `accepting`, so a non-leader rejects learners immediately instead of
+ * letting them time out.
  *
- * A link is a number that is never used again. No message of a closed link is delivered: Zab rests
- * on "no message after close".
+ * Links are identified by numbers that are never reused. No message is delivered from a closed
+ * link: Zab depends on that.
  */
 
 import type { Timers } from '../../core/clock.ts';
@@ -22,16 +22,16 @@ import type { LinkStats } from './link-stats.ts';
 import { QuorumLink } from './quorum-link.ts';
 
 export interface QuorumHandlers {
-  /** A learner has connected; it is up. */
+  /** A learner has connected; its link is up. */
   onAccept(link: number): void;
-  /** A dialled link is up. */
+  /** An outgoing link is up. */
   onUp(link: number): void;
   onMessage(link: number, message: ZabMessage): void;
-  /** A part of a snapshot was sent or received over the link. */
+  /** Part of a snapshot was sent or received on the link. */
   onActive?(link: number): void;
-  /** A link has ended or could not be made, and `close` was not called for it. */
+  /** A link went down or could not be established. Not called after `close`. */
   onDown(link: number, reason: string): void;
-  /** A connection that this side has ended is closed, after `closingMs`. */
+  /** A locally closed connection finished closing after `closingMs`. */
   onClosed?(closingMs: number): void;
 }
 
@@ -42,20 +42,20 @@ export interface QuorumPortOptions {
   readonly listenPolicy?: ListenPolicy;
   /** The quorum addresses of the ensemble. Names are resolved at every dial. */
   readonly peers: ReadonlyMap<number, HostPort>;
-  /** How long a dial may take. */
+  /** Timeout for a dial. */
   readonly cnxTimeoutMs: number;
-  /** The most a packet may take: jute.maxbuffer and room for what goes around a request. */
+  /** Maximum packet size: jute.maxbuffer plus the overhead around a request. */
   readonly packetBytesMax: number;
   /**
-   * The most a packet of a leader may take: its journal may hold transactions from a time with a
+   * Maximum size of a packet from a leader, whose journal may hold transactions written under a
    * higher limit.
    */
   readonly journaledBytesMax?: number;
-  /** The most that may wait for a peer to read it. */
+  /** Maximum outbound backlog per peer. */
   readonly outboundBytesMax: number;
-  /** The most learners that may be connected. */
+  /** Maximum number of connected learners. */
   readonly learnersMax: number;
-  /** A place for the tree that comes with a SNAP. */
+  /** Creates the sink for the tree that follows a SNAP. */
   readonly newImage: () => SnapshotSink;
   readonly handlers: QuorumHandlers;
   readonly log: Log;
@@ -63,11 +63,11 @@ export interface QuorumPortOptions {
   readonly network?: Network;
 }
 
-/** A learner introduces itself at once: after this long another learner may get its place. */
+/** A learner identifies itself immediately, so an idle connection this old can be evicted. */
 const PLACE_MS = 1000;
 
 export class QuorumPort {
-  /** Whether learners are let in. Those that are connected stay when it turns false. */
+  /** Whether new learners are accepted. Existing connections are not affected. */
   accepting = false;
   readonly listener: Listener;
   private readonly options: QuorumPortOptions;
@@ -76,7 +76,7 @@ export class QuorumPort {
   private readonly bursts: LogBurst;
   private readonly links = new Map<number, QuorumLink>();
   private readonly learners = new Set<number>();
-  /** Learners that have sent nothing yet, oldest first, and since when. */
+  /** The connection times of learners that have sent nothing yet, oldest first. */
   private readonly silent = new Map<number, number>();
   private readonly remotes = new Map<number, string>();
   private isFlushDue = false;
@@ -104,7 +104,7 @@ export class QuorumPort {
     });
   }
 
-  /** The port listened on. */
+  /** The listening port number. */
   get port(): number {
     return this.listener.port;
   }
@@ -114,9 +114,7 @@ export class QuorumPort {
     return this.listener.start();
   }
 
-  /**
-   * Begins to connect to the peer; `onUp` or `onDown` follows. Messages sent before `onUp` wait.
-   */
+  /** Starts connecting; `onUp` or `onDown` follows. Messages sent before `onUp` are queued. */
   dial(sid: number): number {
     const address = this.options.peers.get(sid);
     if (address === undefined) {
@@ -132,7 +130,7 @@ export class QuorumPort {
     const { cnxTimeoutMs } = this.options;
     const cancelDeadline = this.timers.after(cnxTimeoutMs, () => {
       link.fail(
-        `no answer from ${formatAddress(address.host, address.port)} within ${cnxTimeoutMs} ms`,
+        `no response from ${formatAddress(address.host, address.port)} within ${cnxTimeoutMs} ms`,
       );
     });
     socket.once('close', cancelDeadline);
@@ -146,7 +144,7 @@ export class QuorumPort {
     return link.id;
   }
 
-  /** Encodes now, writes at the end of this turn. Does nothing on a link that has ended. */
+  /** Encodes now and writes at the end of this event-loop iteration. No-op on a closed link. */
   send(link: number, message: ZabMessage): void {
     this.links.get(link)?.send(message);
   }
@@ -156,8 +154,8 @@ export class QuorumPort {
   }
 
   /**
-   * Streams SNAP and the tree; what is sent on the link meanwhile follows, in order. The source is
-   * closed when it is through, or when the link ends.
+   * Streams SNAP and the tree; messages sent in the meantime follow in order. The source is closed
+   * when it is exhausted or the link goes down.
    */
   sendSnapshot(link: number, zxid: Zxid, source: SnapshotSource): void {
     const target = this.links.get(link);
@@ -165,7 +163,7 @@ export class QuorumPort {
     else target.sendSnapshot(zxid, source);
   }
 
-  /** Hands what was sent to the sockets now, not at the end of the turn. */
+  /** Writes buffered messages now instead of at the end of the event-loop iteration. */
   flush(): void {
     const { dirty } = this;
     this.dirty = [];
@@ -173,9 +171,8 @@ export class QuorumPort {
   }
 
   /**
-   * Ends a link: nothing more is delivered from it, and `onDown` is not called. The log gets
-   * `reason` only for a link that has not sent who it is, because only this port can name its
-   * address.
+   * Closes a link: nothing more is delivered, and `onDown` is not called. `reason` is logged only
+   * if the learner has not identified itself, because then only this port knows its address.
    */
   close(link: number, reason?: string): void {
     if (reason !== undefined && this.silent.has(link)) this.warnUnknown(link, reason);
@@ -183,12 +180,12 @@ export class QuorumPort {
     this.forget(link);
   }
 
-  /** Ends a link whose other end asks too much of this peer: `onDown` follows. */
+  /** Closes a link whose peer is overloading this server; `onDown` follows. */
   fail(link: number, reason: string): void {
     this.links.get(link)?.fail(reason);
   }
 
-  /** `host:port` of the other end, for people. */
+  /** `host:port` of the other end, for messages. */
   remoteOf(link: number): string {
     return this.remotes.get(link) ?? 'a closed connection';
   }
@@ -198,7 +195,7 @@ export class QuorumPort {
     return this.links.get(link)?.remoteAddress ?? '';
   }
 
-  /** Ends every link at once, calls no handler any more; resolves when the port is free. */
+  /** Closes all links without calling any handler; resolves when the port is free. */
   async closeAll(): Promise<void> {
     this.isClosed = true;
     this.accepting = false;
@@ -225,16 +222,16 @@ export class QuorumPort {
     this.options.handlers.onAccept(link.id);
   }
 
-  /** A connection that sends nothing must not keep a learner out. */
+  /** An idle connection must not lock a learner out. */
   private makeRoom(): boolean {
     const [oldest] = this.silent;
     if (oldest === undefined) return false;
     const [id, sinceMs] = oldest;
     if (this.timers.nowMs() - sinceMs < PLACE_MS) return false;
-    // `onDown` follows in a later turn, as for every link; the place is free now.
+    // `onDown` follows asynchronously, as for every link, but the slot is freed now.
     this.learners.delete(id);
     this.silent.delete(id);
-    this.links.get(id)?.fail('it said nothing, and its place was needed');
+    this.links.get(id)?.fail('it sent nothing, and its slot was needed');
     return true;
   }
 
@@ -285,15 +282,15 @@ export class QuorumPort {
   private warnUnknown(link: number, reason: string): void {
     const hidden = this.bursts.open(`unknown ${reason.replace(/\d+/g, '#')}`);
     if (hidden === null) return;
-    const text = `closed the link from ${this.remoteOf(link)}, which has not said who it is`;
+    const text = `closed the link from ${this.remoteOf(link)}, which has not identified itself`;
     this.options.log.warn(`${text}: ${reason}`, { hidden });
   }
 
-  /** The core learns that a link has ended, and the log why. */
+  /** Logs why a link failed; the core only learns that it is down. */
   private failed(link: number, reason: string): void {
     const remote = this.remotes.get(link);
     if (remote === undefined) return;
-    // There are few learners, so each gets a line; unknown connections can come again and again.
+    // Learners are few, so each gets a line. Unidentified connections are grouped by reason.
     const hidden = this.bursts.open(this.silent.has(link) ? reason : remote);
     if (hidden === null) return;
     this.options.log.warn(`closed the link to ${remote}: ${reason}`, { hidden });
@@ -302,7 +299,7 @@ export class QuorumPort {
   private warnFull(socket: Socket): void {
     const hidden = this.bursts.open('full');
     if (hidden === null) return;
-    const text = `refused a learner from ${remoteOf(socket)}: ${this.learners.size} are connected`;
+    const text = `refused a learner from ${remoteOf(socket)}: ${this.learners.size} are already connected`;
     this.options.log.warn(text, { hidden });
   }
 }

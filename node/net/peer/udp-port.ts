@@ -1,7 +1,7 @@
 /**
- * A bound UDP port of the operating system. Names are looked up at the start and again from time to
- * time, so that an urgent datagram does not wait for a name server. A datagram goes to each address
- * of a name, because the sender cannot know on which of them the receiver listens.
+ * A bound UDP socket. Names are resolved at startup and then periodically, so that an urgent
+ * datagram never waits for DNS. A datagram is sent to every address of a name, because the sender
+ * cannot know which one the receiver listens on.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';
@@ -13,7 +13,7 @@ import type { HostPort } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
 
 const ADDRESSES_MAX = 8;
-/** The pause before a name that has never been known is asked for again. */
+/** The retry interval for a name that has never resolved. */
 const UNKNOWN_AGAIN_MS = 1000;
 
 /** `at.host` is an address, or empty for all. Rejects when the port cannot be bound. */
@@ -24,7 +24,7 @@ export async function bindUdp(
   names: Names = systemNames,
   timers: Timers = systemTimers,
 ): Promise<DatagramPort> {
-  // A kernel without IPv6 has no socket for both families.
+  // A kernel without IPv6 has no dual-stack sockets.
   const address = at.host || ((await names.isOwn('::')) ? '::' : '0.0.0.0');
   const socket = await bind(address, at.port);
   socket.on('message', (bytes, from) => onDatagram(bytes, `${from.address}:${from.port}`));
@@ -45,15 +45,16 @@ function bind(address: string, port: number): Promise<dgram.Socket> {
     };
     socket.once('error', refuse);
     socket.bind({ port, address }, () => {
-      // The sender expects no answer, so a missing receiver is not an error.
+      // No response is expected, so a missing receiver is not an error.
       resolve(socket.off('error', refuse).on('error', () => undefined));
     });
   });
 }
 
 /**
- * Answers at once. Node's own lookup answers after the present turn, in which a peer that stops has
- * much to do: its datagrams would come later than the end of its links.
+ * Resolves synchronously. Node's lookup would defer the send past the current event-loop iteration,
+ * in which a stopping server does a lot of work, so its datagrams would arrive after its links
+ * close.
  */
 const lookup: NonNullable<dgram.SocketOptions['lookup']> = (address, _options, answer) => {
   answer(null, address, net.isIP(address));
@@ -71,7 +72,7 @@ class UdpPort implements DatagramPort {
   private readonly timers: Timers;
   private readonly routes = new Map<string, readonly Route[]>();
   private readonly lookUps = new Map<string, Cancel>();
-  /** Only sends, to the family that `socket` cannot reach. Null if the kernel lacks it. */
+  /** A send-only socket for the other address family; null if the kernel lacks that family. */
   private otherFamily: Promise<dgram.Socket | null> | undefined;
   private inFlight = 0;
   private isClosing = false;
@@ -101,7 +102,7 @@ class UdpPort implements DatagramPort {
     this.closeIfIdle();
   }
 
-  /** Keeps the addresses of a name up to date. While a look-up fails, the last ones stay. */
+  /** Keeps the addresses of a name up to date. A failed lookup keeps the previous ones. */
   async follow(name: string): Promise<void> {
     const addresses = await this.names.lookUp(name).catch(() => null);
     if (addresses !== null && !this.isClosing) await this.learn(name, addresses);
@@ -119,7 +120,7 @@ class UdpPort implements DatagramPort {
 
   private async routeTo(address: string): Promise<Route | null> {
     if (net.isIP(address) === net.isIP(this.address)) return { socket: this.socket, address };
-    // A socket for both families takes IPv4 addresses in their mapped form.
+    // A dual-stack socket needs IPv4 addresses in their mapped form.
     if (this.address === '::') return { socket: this.socket, address: `::ffff:${address}` };
     this.otherFamily ??= bind(net.isIPv6(address) ? '::' : '0.0.0.0', 0).catch(() => null);
     const socket = await this.otherFamily;

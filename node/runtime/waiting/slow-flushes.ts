@@ -1,10 +1,10 @@
-/** Logs slow flushes of the journal, and one that does not end: all writes wait for them. */
+/** Logs slow and hung journal flushes, which block all writes. */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 
 const WARNING_EVERY_MS = 60_000;
 const HANGS_MS = 10_000;
-const REMEDY = 'check the medium, and what else writes to it';
+const REMEDY = 'check the disk and other processes that write to it';
 
 export class SlowFlushes {
   /** Flushes that took longer than the threshold, for the AdminServer's `server_stats`. */
@@ -33,21 +33,21 @@ export class SlowFlushes {
       this.hidden += 1;
       return;
     }
-    const took = `a flush of the journal took ${Math.round(flushMs)} ms`;
+    const took = `a journal flush took ${Math.round(flushMs)} ms`;
     const limit = `fsync.warningthresholdms is ${this.thresholdMs}`;
     this.log.warn(`${took} (${limit}): ${REMEDY}`, { hidden: this.hidden });
     this.warned = { atMs, flushMs };
     this.hidden = 0;
   }
 
-  /** `waitedMs` says how long the flush under way has taken so far. */
+  /** `waitedMs` returns the duration of the flush in progress. */
   watch(waitedMs: () => number): void {
     this.cancel = this.timers.after(HANGS_MS / 2, () => this.watch(waitedMs));
     const soFarMs = waitedMs();
     if (this.isHanging || soFarMs < Math.max(HANGS_MS, this.thresholdMs)) return;
     this.isHanging = true;
     const seconds = Math.round(soFarMs / 1000);
-    this.log.warn(`a flush of the journal has not ended after ${seconds} s: ${REMEDY}`);
+    this.log.warn(`a journal flush has not completed after ${seconds} s: ${REMEDY}`);
   }
 
   stop(): void {

@@ -1,4 +1,4 @@
-/** Says in one line why a peer that takes part in elections does not serve, and who is missing. */
+/** Explains in one line why a server in leader election is not serving, and which are missing. */
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { serversText } from '../../core/boards/domains.ts';
 import { AWAITS_ALL, FORGETFUL_ZXID } from '../../core/zab/amnesia.ts';
@@ -19,7 +19,7 @@ export type WaitingPeer = Pick<
   | 'foreignServers'
   | 'isOutvoted'
 >;
-/** The last notification of each other server that can be reached. */
+/** The last notification from each reachable peer. */
 type Heard = ReadonlyMap<number, Pick<Notification, 'zxid'>>;
 
 export function waitReason(
@@ -49,12 +49,12 @@ function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[
   const isVoter = verifier.isParticipant(sid);
   for (const [other, list] of members.differing) {
     if (!isVoter || !heard.has(other) || verifierOf(list)?.isParticipant(sid) !== false) continue;
-    return `the zoo.cfg of server ${other} has the voters ${listed(list)}, without server ${sid}`;
+    return `the zoo.cfg of server ${other} lists the voters ${listed(list)}, without server ${sid}`;
   }
   if (isVoter && peer.believesNew && present.length < verifier.participants.size) {
     return AWAITS_ALL;
   }
-  if (!verifier.containsQuorum(new Set(present))) return 'that is no quorum';
+  if (!verifier.containsQuorum(new Set(present))) return 'not enough for a quorum';
   const lacksVote = (voter: number): boolean =>
     voter === sid ? !peer.mayVote : heard.get(voter)?.zxid === FORGETFUL_ZXID;
   if (!verifier.containsQuorum(new Set(present.filter((voter) => !lacksVote(voter))))) {
@@ -64,10 +64,10 @@ function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[
   const reachable = new Set([sid, ...heard.keys()]);
   const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));
   if (former !== undefined) {
-    return `it also needs a majority of its former voters ${listed(former)} (see picket members)`;
+    return `a majority of the previous voters ${listed(former)} is also required (see picket members)`;
   }
-  if (leaderSid === -1) return 'they have not agreed on a leader yet';
+  if (leaderSid === -1) return 'leader election is in progress';
   return leaderSid === sid
-    ? 'it was elected, and waits for followers on its quorum port'
-    : `it is connecting to the quorum port of leader ${leaderSid}, or loading its data`;
+    ? 'elected leader, waiting for followers to connect to the quorum port'
+    : `connecting to the quorum port of leader ${leaderSid}, or synchronizing with it`;
 }

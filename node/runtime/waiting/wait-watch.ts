@@ -1,7 +1,7 @@
 /**
- * Watches a peer for as long as it does not serve. It knows what the peer waits for, logs that once
- * and then rarely, and has missing servers dialled again: votes are repeated up to a minute apart,
- * which would leave the peer waiting long after the network has come.
+ * Monitors a server while it is not serving. It tracks the reason, logs it with backoff, and
+ * redials missing peers: votes are resent up to a minute apart, which would keep the server waiting
+ * long after the network has recovered.
  */
 import type { PeerConfig } from '../../config/peer-config.ts';
 import type { Cancel } from '../../core/clock.ts';
@@ -15,7 +15,7 @@ export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'lo
     'sid' | 'servers' | 'file' | 'maxNotificationIntervalMs' | 'initLimitTicks' | 'tickTimeMs'
   >;
   readonly peer: WaitingPeer;
-  /** What keeps the peer out of elections: its address, its board. */
+  /** What keeps the server out of elections, if anything: its address or its board's health. */
   readonly heldBackBy: () => string | null;
   readonly redial: () => void;
   /** `reason` may have changed. */
@@ -23,18 +23,20 @@ export interface WaitWatchOptions extends Pick<PeerRuntimeOptions, 'clock' | 'lo
 }
 
 const LOOK_MS = 1000;
-/** An election usually ends before that, and then nothing has to be said. */
+/** Most elections finish within this time, so nothing is logged before it. */
 const QUIET_MS = 3000;
 const REMINDER_MS = 600_000;
 
 export class WaitWatch {
   private readonly options: WaitWatchOptions;
   private readonly heard = new Map<number, { readonly zxid: number; readonly atMs: number }>();
-  /** Null while the peer serves. */
+  /** Null while the server is serving. */
   private sinceMs: number | null = null;
   private logged = '';
   private loggedAtMs = 0;
-  /** Before a changed reason is logged. It doubles, so that a flapping link cannot fill the log. */
+  /**
+   * The delay before a changed reason is logged. It doubles, to limit the log for flapping links.
+   */
   private pauseMs = QUIET_MS;
   private newsAtMs = 0;
   private cancel: Cancel = () => undefined;
@@ -43,11 +45,11 @@ export class WaitWatch {
     this.options = options;
   }
 
-  /** Null while the peer serves. */
+  /** Null while the server is serving. */
   get reason(): string | null {
     const { config, clock, peer, heldBackBy } = this.options;
     if (this.sinceMs === null) return null;
-    // A connection outlives a pulled cable by minutes, so only a recent vote shows a living server.
+    // A TCP connection survives an unplugged cable for minutes; only a recent vote proves liveness.
     const silenceMs = config.maxNotificationIntervalMs + config.initLimitTicks * config.tickTimeMs;
     const recentMs = Math.max(this.sinceMs - LOOK_MS, clock.nowMs() - silenceMs);
     const recent = [...this.heard].filter(([, { atMs }]) => atMs >= recentMs);
@@ -61,7 +63,7 @@ export class WaitWatch {
     } else if (input.type === 'electionLink' && !input.isUp) this.heard.delete(input.sid);
   }
 
-  /** The peer does not serve. Does nothing when that is known already. */
+  /** Call when the server stops serving. Idempotent. */
   begin(): void {
     const { clock } = this.options;
     if (this.sinceMs !== null) return;
@@ -73,11 +75,11 @@ export class WaitWatch {
     this.lookLater(this.sinceMs);
   }
 
-  /** The peer serves. */
+  /** Call when the server starts serving. */
   end(): void {
     const { clock, log } = this.options;
     if (this.sinceMs !== null && this.logged !== '') {
-      log.info(`serving after a wait of ${Math.round((clock.nowMs() - this.sinceMs) / 1000)} s`);
+      log.info(`serving after waiting ${Math.round((clock.nowMs() - this.sinceMs) / 1000)} s`);
     }
     this.stop();
   }

@@ -1,10 +1,10 @@
 /**
- * Entry of `sessions/limits`, how much this peer does for its clients at one time. Frames of
- * sessions come in; each begins now, waits, or costs its connection. Nothing more is read from a
- * client that has too many or too large requests under way, until there is room.
+ * Entry point of `sessions/limits`: admission control for client requests. Each frame starts
+ * immediately, is queued, or closes its connection. Reading from a client pauses while it has too
+ * many or too large requests in flight.
  *
- * Must never let a request overtake an earlier one of its client. A full peer makes clients wait;
- * it drops or refuses requests only where ZooKeeper's keys ask for that.
+ * A request must never overtake an earlier one from the same client. An overloaded server applies
+ * backpressure; it drops or rejects requests only as ZooKeeper's configuration keys specify.
  */
 
 import type { LargeRequestRules, ThrottleRules } from '../../config/keys/throttle-rules.ts';
@@ -20,7 +20,7 @@ import { InFlight } from '../in-flight.ts';
 import { type Decision, RequestGate } from './request-gate.ts';
 
 export interface AdmissionOptions {
-  /** Writes that may be on their way before reading from clients pauses. */
+  /** Maximum writes in flight before reading from clients pauses. */
   readonly outstandingMax: number;
   readonly limits: Limits;
   readonly throttle: ThrottleRules;
@@ -28,7 +28,7 @@ export interface AdmissionOptions {
   readonly metrics: MetricsRegistry;
   readonly clock: Clock;
   readonly log: Log;
-  /** Syncs that wait for their answer. */
+  /** The number of pending syncs. */
   readonly syncs: () => number;
 }
 
@@ -37,7 +37,7 @@ export class Admission {
   private readonly bursts: LogBurst;
   private readonly inFlight: InFlight;
   private readonly gate: RequestGate<ClientSession>;
-  /** The sessions that are not read from until there is room. */
+  /** The sessions that are paused for backpressure. */
   private readonly paused = new Set<ClientSession>();
   private isPumpDue = false;
   private isPaused = false;
@@ -50,12 +50,12 @@ export class Admission {
     this.gate = new RequestGate(options.throttle, options.limits.clientRequestBytesMax);
   }
 
-  /** Writes on their way. */
+  /** Writes in flight. */
   get outstanding(): number {
     return this.inFlight.count;
   }
 
-  /** A frame of a session: it begins now or later, or the connection is closed. */
+  /** Starts or queues a session's request, or closes its connection. */
   submit(session: ClientSession, frame: Buffer): void {
     if (!this.hasRoomForLarge(session, frame)) return;
     const sinceMs = this.options.clock.monotonicMs();
@@ -69,7 +69,7 @@ export class Admission {
     this.armStall();
   }
 
-  /** A write of so many bytes has gone upstream; it is done when it has been applied. */
+  /** Records a write that was sent upstream. Call `writeDone` when it is applied. */
   writeBegun(bytes: number): void {
     this.inFlight.begun(bytes);
   }
@@ -79,24 +79,24 @@ export class Admission {
     this.released();
   }
 
-  /** A write whose client has gone before it began: nobody waits for the answer. */
+  /** Records a write whose client disconnected before it started. */
   orphanBegun(session: SessionId, cxid: number, bytes: number): void {
     this.inFlight.addOrphan(session, cxid, bytes);
   }
 
-  /** A transaction has been applied: true when it was the write of a client that has gone. */
+  /** Records an applied transaction; true if it was a write of a disconnected client. */
   applied(session: SessionId, cxid: number): boolean {
     const isOrphan = this.inFlight.applied(session, cxid);
     if (isOrphan) this.released();
     return isOrphan;
   }
 
-  /** Requests wait, however few they are, until `goOn`. */
+  /** Queues all requests until `goOn`. */
   pause(): void {
     this.isPaused = true;
   }
 
-  /** Requests begin again. Writes of clients that have gone are lost unless they were applied. */
+  /** Resumes requests. Writes of disconnected clients are lost unless already applied. */
   goOn(): void {
     this.isPaused = false;
     this.inFlight.forgetOrphans();
@@ -104,8 +104,8 @@ export class Admission {
   }
 
   /**
-   * A client that has come back may count its xids from 1 again. If a write of its last connection
-   * with the same xid is under way, a new leader's history does not tell which of them it holds.
+   * A reconnected client may restart its xids at 1. If a write with the same xid from its previous
+   * connection is in flight, a new leader's history does not show which of the two it contains.
    */
   isAmbiguous(session: Pick<ClientSession, 'id' | 'pendingWrites'>): boolean {
     for (const { cxid } of session.pendingWrites()) {
@@ -114,7 +114,9 @@ export class Admission {
     return false;
   }
 
-  /** A request of this session waits: with too many of them, its own or all, reading pauses. */
+  /**
+   * Called when a request is queued. Pauses reading if a per-session or global limit is exceeded.
+   */
   enqueued(session: ClientSession): void {
     const { outstandingMax, limits } = this.options;
     const isTooMuch =
@@ -126,7 +128,7 @@ export class Admission {
     session.throttle(true);
   }
 
-  /** Requests have been answered. */
+  /** Called when requests have completed. */
   released(): void {
     this.schedulePump();
     this.readAgain();
@@ -149,7 +151,7 @@ export class Admission {
     this.cancelStall = null;
   }
 
-  /** Writes on their way, and requests that have not begun. */
+  /** Writes in flight plus queued requests. */
   private get requests(): number {
     return this.inFlight.count + this.gate.length;
   }
@@ -175,7 +177,7 @@ export class Admission {
     }
   }
 
-  /** Not within the step that has answered: the next request may need what that step decides. */
+  /** Deferred, because the next request may depend on the outcome of the current core step. */
   private schedulePump(): void {
     if (this.isPumpDue || this.gate.length === 0) return;
     this.isPumpDue = true;
@@ -200,18 +202,18 @@ export class Admission {
     if (verdict === 'drop') {
       counters.stale_requests_dropped += 1;
       this.gate.drop(client);
-      client.connection.close('a request of this client was stale before it could begin');
+      client.connection.close('a request from this client became stale before it could start');
       return;
     }
     if (isStale) counters.stale_requests += 1;
     detailed.request_throttle_queue_time_ms.note(Math.floor(waitedMs));
     if (verdict === 'throttle') counters.throttled_ops += 1;
-    // The client has gone and cannot read an answer: only writes still matter.
+    // A disconnected client cannot read a reply, so only its writes still matter.
     if (client.isGone && (verdict === 'throttle' || !isWrite(opCode))) return;
     client.frame(frame, verdict === 'throttle');
   }
 
-  /** Looks again after a while: a waiting request may turn stale though nothing else happens. */
+  /** Schedules a recheck: a queued request can become stale without any other event. */
   private armStall(): void {
     if (this.cancelStall !== null || this.gate.length === 0) return;
     this.cancelStall = this.options.clock.after(this.options.throttle.stallTimeMs, () => {
@@ -231,11 +233,11 @@ export class Admission {
     const waiting = this.gate.bytesWhere((bytes) => this.isLarge(bytes));
     if (this.inFlight.largeBytes + waiting + frame.length <= bytesMax) return true;
     this.options.metrics.counters.large_requests_rejected += 1;
-    const reason = `large requests of more than ${bytesMax} bytes together`;
+    const reason = `pending large requests exceed ${bytesMax} bytes`;
     const hidden = this.bursts.open('large');
     if (hidden !== null) {
       const text = `closed the connection from ${connection.remote}: ${reason}`;
-      this.options.log.warn(`${text}; largeRequestMaxBytes allows more`, { hidden });
+      this.options.log.warn(`${text}; raise largeRequestMaxBytes to allow more`, { hidden });
     }
     connection.close(reason);
     return false;

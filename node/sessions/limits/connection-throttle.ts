@@ -1,7 +1,7 @@
 /**
- * ZooKeeper's connection throttle (BlueThrottle.java): a bucket of tokens from which each handshake
- * takes, and on top of it BLUE, which turns away a growing share of handshakes at random while the
- * bucket stays empty, so that a stampede does not become a queue. It reads no clock of its own.
+ * ZooKeeper's connection throttle (BlueThrottle.java): a token bucket for handshakes, plus the BLUE
+ * algorithm, which randomly rejects a growing share of handshakes while the bucket stays empty, so
+ * that a connection storm does not build a queue. The caller supplies the time.
  */
 import type {
   ConnectionThrottleRules,
@@ -16,7 +16,7 @@ export class ConnectionThrottle {
   private frozenAtMs: number;
   private drop = 0;
 
-  /** `random`: from 0 up to 1. */
+  /** `random` returns a number in [0, 1). */
   constructor(rules: ConnectionThrottleRules, nowMs: number, random: () => number) {
     this.rules = rules;
     this.random = random;
@@ -30,12 +30,12 @@ export class ConnectionThrottle {
     return this.rules.tokens - this.tokens;
   }
 
-  /** The share of handshakes that is turned away at random. */
+  /** The probability that a handshake is randomly rejected. */
   get dropChance(): number {
     return this.drop;
   }
 
-  /** Whether a handshake of this kind may go on; it has taken its tokens then. */
+  /** Whether a handshake of this kind may proceed. If so, its tokens are consumed. */
   admit(kind: keyof HandshakeWeights, nowMs: number): boolean {
     const { tokens, freezeTimeMs, weights } = this.rules;
     if (tokens === 0) return true;

@@ -1,8 +1,8 @@
 /**
- * Logs reads that ask for too much: a reply beyond jute.maxbuffer, which many clients do not take;
- * a reply beyond Picket's own limit, which is an error instead; a watch for which there is no room.
- * ZooKeeper logs none of them: its users see a client that loses its connection again and again, or
- * a server that is out of memory.
+ * Logs reads that exceed a limit: a reply larger than jute.maxbuffer, which many clients reject; a
+ * reply over Picket's own limit, which becomes an error; and a watch over the memory limit.
+ * ZooKeeper logs none of these: its users only see a client that keeps disconnecting, or a server
+ * that runs out of memory.
  */
 import type { Timers } from '../../core/clock.ts';
 import type { Limits } from '../../core/limits.ts';
@@ -31,47 +31,47 @@ export class ReadLimits {
     this.options = options;
   }
 
-  /** `bytes`: null for a reply that was answered with an error instead. */
+  /** `bytes` is null if an error was sent instead of the reply. */
   largeReply({ remote }: ClientConnection, request: ReadRequest, bytes: number | null): void {
     const what = nameOf(request);
-    // A refusal is logged also where the same read has just been logged for its size.
+    // A rejection is logged even if the same read was just logged for its size.
     const hidden = this.bursts.open(`${what} ${bytes === null}`);
     if (hidden === null) return;
     const { frameBytesMax, limits } = this.options;
     const facts = 'path' in request ? { path: request.path, hidden } : { hidden };
     if (bytes === null) {
-      const text = `${what} for ${remote} takes more than ${limits.replyBytesMax} bytes`;
-      this.log.error(`${text}: it got an error; ${REMEDY}`, facts);
+      const text = `the reply to ${what} for ${remote} exceeds ${limits.replyBytesMax} bytes`;
+      this.log.error(`${text}, so an error was sent instead; ${REMEDY}`, facts);
       return;
     }
-    const text = `${what} for ${remote} takes ${bytes} bytes, more than jute.maxbuffer`;
-    this.log.warn(`${text} (${frameBytesMax}): many clients hang up on it; ${REMEDY}`, facts);
+    const text = `the reply to ${what} for ${remote} is ${bytes} bytes, more than jute.maxbuffer`;
+    this.log.warn(`${text} (${frameBytesMax}), which makes many clients disconnect; ${REMEDY}`, facts);
   }
 
   /**
-   * There was no room for a watch, and its client got an error. A client that sets its watches
-   * again after a reconnect ignores errors and would wait for events in vain: its connection ends,
-   * so that it tries another server.
+   * Called after a watch was rejected with an error. A client that restores its watches after a
+   * reconnect ignores errors and would never get the events, so it is disconnected to make it try
+   * another server.
    */
   watchesFull(connection: ClientConnection, request: ReadRequest): void {
     const isSetAgain = request.type === OpCode.setWatches || request.type === OpCode.setWatches2;
     const hidden = this.bursts.open(`watches ${isSetAgain}`);
     if (hidden !== null) {
       const { connectionWatchBytesMax, watchBytesMax } = this.options.limits;
-      const what = isSetAgain ? 'closed the connection from' : 'refused a watch to';
-      const most = `${connectionWatchBytesMax} bytes for one client, ${watchBytesMax} for all`;
-      const why = `watches take too much memory (${most}; picket.watches.bytesMax allows more)`;
-      const or = `or a path is too long (${PATH_LENGTH_MAX} characters)`;
+      const what = isSetAgain ? 'closed the connection from' : 'refused a watch from';
+      const most = `${connectionWatchBytesMax} bytes per client, ${watchBytesMax} in total`;
+      const why = `watches use too much memory (${most}; raise picket.watches.bytesMax to allow more)`;
+      const or = `or a path is longer than ${PATH_LENGTH_MAX} characters`;
       this.log.warn(`${what} ${connection.remote}: ${why} ${or}`, {
         request: nameOf(request).slice(0, TEXT_MAX),
         hidden,
       });
     }
-    if (isSetAgain) connection.close('there is no room for its watches');
+    if (isSetAgain) connection.close('its watches exceed the memory limit');
   }
 }
 
-/** A path in the log; it may be as long as a frame. */
+/** Maximum length of a logged path, which could otherwise be as long as a frame. */
 const TEXT_MAX = 200;
 
 function nameOf(request: ReadRequest): string {

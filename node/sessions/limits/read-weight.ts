@@ -1,7 +1,8 @@
 /**
- * What a read counts for while it waits behind a write. Such reads cannot be put off once the write
- * is done: the next write of the session may be applied at any moment, and they must not see it. So
- * the replies of all that wait leave in one turn, and no more may wait than one turn can bear.
+ * The weight of a read that is queued behind a write. Such reads cannot be deferred once the write
+ * completes, because the session's next write may be applied at any moment and they must not see
+ * it. All their replies are therefore built in one event-loop iteration, so the queue must be
+ * bounded by cost.
  */
 import { LIMITS } from '../../core/limits.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -9,16 +10,16 @@ import type { ReadRequest } from '../../core/request/requests.ts';
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import { pathToRead } from '../../core/tree/path.ts';
 
-/** A read counts as one request, and as one more for each of these in its reply. */
+/** A read weighs one request, plus one for every `BYTES_EACH` bytes of its reply. */
 const BYTES_EACH = 512;
-/** So heavy that nothing more is read from the client until the list is answered. */
+/** Heavy enough to pause reading from the client until the list is sent. */
 const LONG_LIST_BYTES = BYTES_EACH * (LIMITS.connectionPendingMax + 1);
-/** Before each name of a child. */
+/** The length prefix of each child name. */
 const LENGTH_BYTES = 4;
 
 /**
- * In requests. `writeBytes` is the largest write that the session waits for: the read may return
- * the data of that write, which are not in the tree yet.
+ * The weight in requests. `writeBytes` is the size of the session's largest pending write, whose
+ * data is not in the tree yet but may be returned by the read.
  */
 export function readWeight(tree: DataTree, request: ReadRequest, writeBytes: number): number {
   return 1 + Math.floor(replyBytes(tree, request, writeBytes) / BYTES_EACH);
@@ -43,7 +44,7 @@ function replyBytes(tree: DataTree, request: ReadRequest, writeBytes: number): n
 function nodeBytes(tree: DataTree, opCode: number, path: string, writeBytes: number): number {
   const node = tree.get(pathToRead(path));
   if (node === undefined) return writeBytes;
-  // To add up the names of so many would take too long.
+  // Summing the lengths of this many names would take too long.
   if (opCode !== OpCode.getData && node.numChildren > LIMITS.turnUnitsMax) return LONG_LIST_BYTES;
   const namesBytes = () => node.childNamesLength + node.numChildren * LENGTH_BYTES;
   return Math.max(opCode === OpCode.getData ? node.dataLength : namesBytes(), writeBytes);

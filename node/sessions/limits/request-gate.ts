@@ -1,16 +1,16 @@
 /**
- * Decides when a request of a client begins: ZooKeeper's request throttler (RequestThrottler.java)
- * and a limit on the bytes of writes that are on their way, which ZooKeeper does not have. Requests
- * that must wait do so in the order in which they came, and no request overtakes an earlier one of
- * its client. Reads, which a peer answers alone, do not wait for bytes.
+ * Decides when a client request starts. It implements ZooKeeper's request throttler
+ * (RequestThrottler.java) and adds a limit on the bytes of writes in flight. Requests queue in
+ * arrival order, and none overtakes an earlier one from the same client. Reads are served locally
+ * and are exempt from the byte limit.
  *
- * It is handed the time and reads no clock.
+ * The caller supplies the time.
  */
 import type { ThrottleRules } from '../../config/keys/throttle-rules.ts';
 import { PendingQueue } from '../../core/pending-queue.ts';
 import { isWrite, OpCode } from '../../core/request/op-code.ts';
 
-/** ZooKeeper's defaults: no limit of requests. */
+/** ZooKeeper's defaults: no request limit. */
 export const NO_THROTTLE: ThrottleRules = {
   maxRequests: 0,
   stallTimeMs: 100,
@@ -33,15 +33,15 @@ export interface WaitingRequest<C> {
   readonly sinceMs: number;
 }
 
-/** What the peer has under way. */
+/** The server's work in flight. */
 export interface Load {
   readonly requests: number;
   readonly bytes: number;
-  /** Nothing may begin. */
+  /** No request may start. */
   readonly isPaused?: boolean;
 }
 
-/** begin; refuse with ThrottledOp; drop, and the connection with it. */
+/** Start the request, reject it with ThrottledOp, or drop it and close the connection. */
 export type Verdict = 'begin' | 'throttle' | 'drop';
 
 export interface Decision<C> extends WaitingRequest<C> {
@@ -62,7 +62,7 @@ export class RequestGate<C extends Requester> {
     this.bytesMax = bytesMax;
   }
 
-  /** Requests that wait, and their bytes. */
+  /** The number of queued requests. */
   get length(): number {
     return this.waiting.length;
   }
@@ -71,14 +71,14 @@ export class RequestGate<C extends Requester> {
     return this.bytes;
   }
 
-  /** Bytes of the waiting requests whose length `isCounted` accepts. */
+  /** The total size of the queued requests whose length satisfies `isCounted`. */
   bytesWhere(isCounted: (bytes: number) => boolean): number {
     let sum = 0;
     for (const { frame } of this.waiting.items()) if (isCounted(frame.length)) sum += frame.length;
     return sum;
   }
 
-  /** True when the request may begin now; else it waits, and comes out of `next`. */
+  /** True if the request can start now; otherwise it is queued and `next` returns it later. */
   admit(request: WaitingRequest<C>, load: Load): boolean {
     const { client, frame } = request;
     if (!this.waitingOf.has(client) && this.mayBegin(request, load)) return true;
@@ -88,7 +88,7 @@ export class RequestGate<C extends Requester> {
     return false;
   }
 
-  /** What to do with the oldest that waits; null when it must go on waiting, or none does. */
+  /** The decision for the oldest queued request; null if it must keep waiting or there is none. */
   next(load: Load, nowMs: number): Decision<C> | null {
     const { head } = this.waiting;
     if (head === undefined) return null;
@@ -105,8 +105,8 @@ export class RequestGate<C extends Requester> {
   }
 
   /**
-   * Forgets the waiting requests of this client: without the earlier ones, none of them may be done
-   * but the end of the session.
+   * Drops this client's queued requests except closeSession: once an earlier request is dropped,
+   * later ones must not run.
    */
   drop(client: C): void {
     if (!this.waitingOf.has(client)) return;
@@ -137,7 +137,7 @@ export class RequestGate<C extends Requester> {
   }
 
   private isStale({ client, opCode, sinceMs }: WaitingRequest<C>, nowMs: number): boolean {
-    // The end of a session outlives its connection.
+    // closeSession must run even after its connection has closed.
     if (opCode === OpCode.closeSession) return false;
     if (this.rules.checksConnection && client.isGone) return true;
     return this.rules.checksLatency && nowMs - sinceMs > client.timeoutMs;

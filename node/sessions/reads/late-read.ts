@@ -1,4 +1,4 @@
-/** A read of one session that is answered in slices: from the wait for its turn to its reply. */
+/** Runs one session's time-sliced read as a job, from scheduling to the reply. */
 import type { ReadRequest } from '../../core/request/requests.ts';
 import type { Zxid } from '../../core/zxid.ts';
 import { WriterFullError } from '../../jute/errors.ts';
@@ -12,13 +12,13 @@ export interface LateReadOptions {
   readonly reader: Reader;
   readonly xid: number;
   readonly request: ReadRequest;
-  /** In units of work. */
+  /** In work units. */
   readonly size: number;
   readonly names: SharedNames;
-  /** The largest reply. */
+  /** Maximum reply size. */
   readonly bytesMax: number;
   readonly isGone: () => boolean;
-  /** `answer` makes the reply, which shows the tree as it was at `zxid`; null: it is too large. */
+  /** `answer` builds the reply for the tree as of `zxid`, or returns null if it is too large. */
   readonly onDone: (zxid: Zxid, answer: (reader: Reader) => readonly Uint8Array[] | null) => void;
 }
 
@@ -30,7 +30,7 @@ export class LateRead implements SlicedJob {
     this.options = options;
   }
 
-  /** Never below an eighth of the size: copying and sending the reply takes time, too. */
+  /** At least an eighth of the size, because copying and sending the reply also takes time. */
   get remaining(): number {
     const { size } = this.options;
     return Math.max(this.read?.remaining ?? size, size / 8);
@@ -40,7 +40,7 @@ export class LateRead implements SlicedJob {
     return this.read?.isBoundToState ?? false;
   }
 
-  /** Whether a transaction comes after the state that the reply shows. */
+  /** Whether the reply shows the state before the transaction `zxid`. */
   isBefore(zxid: Zxid): boolean {
     return this.read !== null && this.read.zxid < zxid;
   }
@@ -55,7 +55,7 @@ export class LateRead implements SlicedJob {
     this.read ??= beginSlicedRead(reader, request, names, bytesMax);
     const { read } = this;
     if (read === null) {
-      // It is refused.
+      // The read fails; `answerRead` builds the error reply.
       options.onDone(reader.replica.tree.lastZxid, (own) => {
         const writer = new JuteWriter();
         answerRead(own, xid, request, writer);
@@ -71,7 +71,7 @@ export class LateRead implements SlicedJob {
   }
 }
 
-/** False when the reply is larger than any may be. */
+/** False if the reply exceeds the size limit. */
 function runs(read: SlicedRead, units: number): boolean {
   try {
     read.run(units);

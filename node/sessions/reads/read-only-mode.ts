@@ -1,18 +1,18 @@
 /**
- * When a peer serves reads without a leader: from a grace period after it began to look for one
- * until an election has an outcome. Its tree may be old, but holds only committed transactions.
+ * Read-only mode starts after a grace period in leader election and lasts until the election
+ * completes. The tree may be stale, but holds only committed transactions.
  */
 import type { Cancel, Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log-sink.ts';
 
-/** An election takes less; a peer that is looking for longer is cut off. */
+/** A normal election is faster; a server that is looking for longer is partitioned. */
 const GRACE_MS_MIN = 2000;
 
 export interface ReadOnlyModeOptions {
   readonly tickTimeMs: number;
   readonly clock: Clock;
   readonly log: Log;
-  /** Whether the tree holds nothing but what was committed. */
+  /** Whether the tree holds only committed transactions. */
   readonly isTreeCommitted: () => boolean;
   readonly begin: () => void;
   readonly end: () => void;
@@ -27,7 +27,7 @@ export class ReadOnlyMode {
     this.options = options;
   }
 
-  /** To be told after every step of the core. */
+  /** Call after every core step. */
   stepped(isLooking: boolean): void {
     if (!isLooking) return this.leave();
     if (this.state !== 'off') return;
@@ -36,14 +36,14 @@ export class ReadOnlyMode {
     this.cancel = clock.after(Math.max(GRACE_MS_MIN, tickTimeMs), () => this.enter());
   }
 
-  /** Read-only mode ends, whatever follows. */
+  /** Leaves read-only mode, or cancels the grace period. */
   leave(): void {
     const wasOn = this.state === 'on';
     this.state = 'off';
     this.cancel?.();
     this.cancel = null;
     if (!wasOn) return;
-    this.options.log.info('read-only mode ends');
+    this.options.log.info('leaving read-only mode');
     this.options.end();
   }
 
@@ -54,12 +54,12 @@ export class ReadOnlyMode {
       // The last leader failed before it confirmed that its snapshot was committed.
       this.state = 'unfit';
       log.warn(
-        'no read-only mode: the last snapshot from a leader may hold what was not committed',
+        'cannot enter read-only mode: the last snapshot from a leader may hold uncommitted data',
       );
       return;
     }
     this.state = 'on';
-    log.info('read-only mode begins: no leader is found; only read-only clients are served');
+    log.info('entering read-only mode: there is no leader, so only read-only clients are served');
     begin();
   }
 }

@@ -1,6 +1,5 @@
 /**
- * Stands in for the leader while clients are served without one. Sessions are local to this peer;
- * nothing is proposed, so nothing reaches the journal.
+ * The `Upstream` in read-only mode. All sessions are local, and nothing is proposed or journaled.
  */
 import { invariant } from '../../core/invariant.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -10,18 +9,18 @@ import type { LocalSessions } from '../local-sessions.ts';
 import type { Downstream, Upstream } from '../upstream.ts';
 import { READS } from './read-request.ts';
 
-/** What a client may ask without a leader. */
+/** The requests that are served without a leader. */
 const SERVED: ReadonlySet<number> = new Set<number>([
   ...READS,
   ...[OpCode.ping, OpCode.auth, OpCode.closeSession],
 ]);
 
-/** Answered with NotReadOnly like writes, although a leader refuses them from clients, too. */
+/** Rejected with NotReadOnly like writes, although a leader would also reject them. */
 const WRITES_OF_NONE: ReadonlySet<number> = new Set<OpCode>([
   ...[OpCode.check, OpCode.deleteContainer],
 ]);
 
-/** Whether the answer is NotReadOnly, whatever the request's record says. */
+/** Whether this op code is rejected with NotReadOnly, regardless of the request body. */
 export function isRefusedReadOnly(opCode: number): boolean {
   if (WRITES_OF_NONE.has(opCode)) return true;
   return isClientOpCode(opCode) && !SERVED.has(opCode);
@@ -37,14 +36,14 @@ export class ReadOnlyService implements Upstream {
   }
 
   request(_session: SessionId, _cxid: number, opCode: number): void {
-    invariant(false, 'a read-only peer proposes nothing', { opCode });
+    invariant(false, 'a read-only server never proposes', { opCode });
   }
 
   sync(): void {
-    invariant(false, 'a read-only peer syncs with nobody', {});
+    invariant(false, 'a read-only server never syncs', {});
   }
 
-  /** Refuses: without a leader only local sessions are valid, and nobody asks about those. */
+  /** Always fails: only local sessions are valid without a leader, and they are not revalidated. */
   revalidate(session: SessionId): void {
     this.clients.revalidated(session, false);
   }

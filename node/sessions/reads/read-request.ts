@@ -1,9 +1,10 @@
 /**
- * Entry of `sessions/reads`: a decoded read comes in, its reply goes out. Reads are answered from
- * this peer's own tree, as it is when the session's earlier requests are done; `sliced-read.ts`
- * does the same for long reads.
+ * Entry point of `sessions/reads`: builds the reply to a decoded read. Reads are served from the
+ * local tree after the session's earlier requests have completed. `sliced-read.ts` handles large
+ * reads.
  *
- * Must never miss a change between the data and its watch: both are taken in the same turn.
+ * No change may be missed between reading the data and setting its watch, so both happen in the
+ * same event-loop iteration.
  */
 import { assertNever } from '../../core/invariant.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
@@ -48,7 +49,7 @@ export interface Reader {
   readonly ids: Ids;
   readonly session: SessionId;
   readonly watcher: Watcher;
-  /** There is no room for a watch that the client asks for: the watch is not set. */
+  /** Called if a requested watch was not set because of the memory limit. */
   readonly onWatchesFull: () => void;
 }
 
@@ -89,7 +90,7 @@ export function answerRead(
       if (node === undefined || err !== ErrorCode.ok) {
         return writeHeaderReply(writer, xid, tree.lastZxid, err);
       }
-      // As in ZooKeeper, the root counts itself where it is called by its other name, ''.
+      // As in ZooKeeper, the count includes the root itself when it is addressed as ''.
       const own = request.path === '' ? 1 : 0;
       return writeIntReply(writer, xid, tree.lastZxid, own + node.descendants);
     }
@@ -106,7 +107,7 @@ export function answerRead(
   }
 }
 
-/** A watch is set whether the znode is there or not. */
+/** The watch is set whether or not the znode exists. */
 function answerExists(
   reader: Reader,
   xid: number,
@@ -159,13 +160,13 @@ function answerNode(
   writeGetChildren2Reply(writer, xid, zxid, node, statOf(node));
 }
 
-/** SystemError, which every client library knows: it does not register the watch then. */
+/** Replies with SystemError, which every client library handles by not registering the watch. */
 export function refuseWatch(reader: Reader, xid: number, writer: JuteWriter): void {
   reader.onWatchesFull();
   writeHeaderReply(writer, xid, reader.replica.tree.lastZxid, ErrorCode.systemError);
 }
 
-/** One at a time: the data of a few thousand znodes are not to be in memory together. */
+/** A generator, so that the data of thousands of znodes is never in memory at the same time. */
 function* readAll(
   reader: Reader,
   ops: readonly MultiReadOp[],
@@ -174,8 +175,8 @@ function* readAll(
 }
 
 /**
- * One operation of a multiRead: it fails by itself. It sets no watch, whatever its flag says:
- * ZooKeeper drops the flag when it decodes (MultiOperationRecord.java), so no client awaits events.
+ * One operation of a multiRead, which fails independently. Its watch flag is ignored: ZooKeeper
+ * drops the flag when decoding (MultiOperationRecord.java), so no client expects events.
  */
 export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames> {
   const { tree, metrics } = reader.replica;
@@ -190,7 +191,7 @@ export function readOne(reader: Reader, op: MultiReadOp): ReadResult<ChildNames>
   return { type: op.type, children: node };
 }
 
-/** 0 when the znode is there and may be read. */
+/** `ok` if the znode exists and is readable. */
 export function errorOf(reader: Reader, node: Znode | undefined): ErrorCode {
   if (node === undefined) return ErrorCode.noNode;
   return may(reader, node.acl, Perms.read) ? ErrorCode.ok : ErrorCode.noAuth;
@@ -238,23 +239,23 @@ function isWatcherType(value: number): boolean {
   return value >= WatcherType.children && value <= WatcherType.persistentRecursive;
 }
 
-/** ZooKeeper compares texts, not path segments. */
+/** ZooKeeper compares string prefixes, not path segments. */
 function ephemeralsBelow(reader: Reader, prefix: string): readonly string[] {
   const all = reader.replica.tree.ephemeralsOf(reader.session);
   return isAllEphemerals(prefix) ? all : all.filter((path) => path.startsWith(prefix));
 }
 
-/** True for `/` and the empty prefix, which every path has; blanks do not count. */
+/** True for `/` and the empty prefix, which match every path. Whitespace is ignored. */
 export function isAllEphemerals(prefix: string): boolean {
   return prefix.trim() === '' || prefix.trim() === '/';
 }
 
-/** The id without its proof: of a digest id, only the user. */
+/** The id without its secret: a digest id is reduced to the user name. */
 function userOf({ scheme, id }: Id): Id {
   return { scheme, id: scheme === 'digest' ? (id.split(':', 1)[0] ?? '') : id };
 }
 
-/** A client without admin permission on the znode does not see the hashes of passwords. */
+/** Password hashes are masked unless the client has admin permission on the znode. */
 function answerAcl(reader: Reader, xid: number, request: GetAclRequest, writer: JuteWriter): void {
   const { tree } = reader.replica;
   const node = tree.get(pathToRead(request.path));

@@ -1,7 +1,7 @@
 /**
- * Answers the reads of one session: at once, or in slices where a read would hold everybody else
- * up. Such a reply shows an earlier state of the tree, so events of later changes wait until it has
- * left.
+ * Serves one session's reads: immediately, or time-sliced if a read would block the event loop. A
+ * time-sliced reply shows an earlier state of the tree, so watch events for later changes are held
+ * until it is sent.
  */
 import type { Zxid } from '../../core/zxid.ts';
 import type { ClientSession } from '../client-session.ts';
@@ -18,27 +18,27 @@ export interface SessionReadsOptions {
   readonly host: SessionHost;
   readonly pending: SessionQueue;
   readonly replies: SessionReplies;
-  /** A read in slices has been answered: the requests behind it come next. */
+  /** Called when a time-sliced read completes and the requests behind it can proceed. */
   readonly onLateDone: () => void;
 }
 
 export class SessionReads {
   private readonly options: SessionReadsOptions;
-  /** The read at the head of the queue, while it is answered in slices. */
+  /** The time-sliced read at the head of the queue, if any. */
   private late: LateRead | null = null;
-  /** Events that wait for its reply. */
+  /** Watch events held until its reply is sent. */
   private events: (() => void)[] = [];
 
   constructor(options: SessionReadsOptions) {
     this.options = options;
   }
 
-  /** True while a read is answered in slices. */
+  /** True while a time-sliced read is in progress. */
   get isBusy(): boolean {
     return this.late !== null;
   }
 
-  /** Answers a read from the tree as it is now. With `hasWaited` it stood behind a write. */
+  /** Serves a read from the current tree. `hasWaited` means that it was queued behind a write. */
   answer(item: PendingRead, hasWaited: boolean): void {
     const { xid, request } = item;
     const zxid = this.options.host.replica.tree.lastZxid;
@@ -51,9 +51,9 @@ export class SessionReads {
   }
 
   /**
-   * True when the read at the head of the queue is answered in slices from now on. If the session
-   * has sent a write after this read, the read is answered at once: it must not see that write,
-   * which may be applied at any time.
+   * Starts time-slicing the read at the head of the queue if it is large, and returns true if so. A
+   * read followed by a write of the same session is never sliced: it must not see that write, which
+   * may be applied at any time.
    */
   putOff(item: PendingRead, hasWaited: boolean): boolean {
     const { session, host, pending } = this.options;
@@ -84,18 +84,18 @@ export class SessionReads {
     return true;
   }
 
-  /** Before a write or a sync goes upstream: ends the read in slices with the state so far. */
+  /** Completes the time-sliced read now. Call before a write or sync is sent upstream. */
   finish(): void {
     const { session, host } = this.options;
     while (this.late !== null && !session.isGone) host.slices.finish(this.late);
   }
 
-  /** Whether an event of this transaction has to wait, with `afterReply`. */
+  /** Whether a watch event of this transaction must be deferred with `afterReply`. */
   holdsBack(zxid: Zxid): boolean {
     return this.late?.isBefore(zxid) === true;
   }
 
-  /** The reply tells the client that its watch is set, so the event follows the reply. */
+  /** The client registers its watch when it gets the reply, so the event must follow the reply. */
   afterReply(sendEvent: () => void): void {
     this.events.push(sendEvent);
   }

@@ -1,6 +1,6 @@
 /**
- * The names of many children, encoded once for all who ask while nothing is added or deleted: many
- * clients that watch one znode list it together, whenever it changes.
+ * Caches the encoded child list of a large znode until a child is added or deleted. Clients that
+ * watch the same znode all list it after each change, and share one encoding.
  */
 import type { DataTree } from '../../core/tree/data-tree.ts';
 import type { NameWalk } from '../../core/tree/name-walk.ts';
@@ -12,13 +12,13 @@ const BYTES_AT_FIRST = 64 * 1024;
 
 export class EncodedNames {
   readonly count: number;
-  /** Reads that wait for it. */
+  /** The number of reads that use this list. */
   users = 0;
   private readonly walk: NameWalk;
   private readonly writer = new JuteWriter(BYTES_AT_FIRST);
   private failure: WriterFullError | null = null;
 
-  /** The children of `node` as they are now, in a list of at most `bytesMax`. */
+  /** Lists the current children of `node`, in at most `bytesMax` bytes. */
   constructor(tree: DataTree, node: Znode, bytesMax: number) {
     this.count = node.numChildren;
     this.walk = tree.listChildren(node);
@@ -31,18 +31,19 @@ export class EncodedNames {
     return this.walk.remaining;
   }
 
-  /** A list of names as replies have it, as far as it has come. */
+  /** The names encoded so far, in reply format. */
   get bytes(): Uint8Array {
     return this.writer.view();
   }
 
-  /** Throws WriterFullError when they take more than a reply may. */
+  /** Throws WriterFullError if the list exceeds the maximum reply size. */
   encode(limit: number): void {
     if (this.failure !== null) throw this.failure;
     try {
       this.walk.write(limit, this.writer);
     } catch (error) {
-      // Must not go on: a shorter name might still fit, and the list would lack this one.
+      // Fail permanently: a shorter name might still fit, and the list would silently omit this
+      // one.
       if (error instanceof WriterFullError) this.failure = error;
       throw error;
     }
@@ -57,14 +58,14 @@ export class SharedNames {
   private readonly bytesMax: number;
   private last: { readonly of: string; readonly names: EncodedNames } | null = null;
 
-  /** `bytesMax`: of one reply. */
+  /** `bytesMax` is the maximum reply size. */
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
-  /** The list that was begun last, if it is of this znode and its children are the same. */
+  /** Reuses the latest list if it is for this znode and the children are unchanged. */
   of(tree: DataTree, node: Znode): EncodedNames {
-    // A znode that takes the place of another has another czxid.
+    // A recreated znode has a different czxid.
     const of = [node.row, node.czxid, node.pzxid, node.numChildren].join();
     if (this.last?.of !== of) {
       this.last = { of, names: new EncodedNames(tree, node, this.bytesMax) };
@@ -73,7 +74,7 @@ export class SharedNames {
     return this.last.names;
   }
 
-  /** A read has got it, or does not need it any more. */
+  /** Called when a read no longer needs the list. */
   release(names: EncodedNames): void {
     names.users -= 1;
     if (names.users > 0 || names.remaining === 0) return;
@@ -81,7 +82,7 @@ export class SharedNames {
     if (this.last?.names === names) this.last = null;
   }
 
-  /** Forgets the last list: no read is under way. */
+  /** Drops the cached list when no read is in progress. */
   clear(): void {
     this.last = null;
   }

@@ -1,7 +1,7 @@
 /**
- * Reads of so much that they are answered in slices: long lists, a multiRead of thousands, watches
- * that are set again. Each shows the tree as it was at one zxid, whatever is applied meanwhile; for
- * watches there is no need of that, as each is compared with the tree when it is set.
+ * Time-sliced implementations of large reads: long lists, large multiReads and setWatches. Each
+ * shows the tree as of one zxid, regardless of transactions applied in the meantime. setWatches
+ * does not need that, because each watch is compared with the tree when it is set.
  */
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -27,25 +27,25 @@ import { WorkUnits } from '../sliced-work.ts';
 import { errorOf, isAllEphemerals, type Reader, readOne, refuseWatch } from './read-request.ts';
 import type { EncodedNames, SharedNames } from './shared-names.ts';
 
-/** Before each text, and before a list. */
+/** The length prefix of a string or a list. */
 const LENGTH_BYTES = 4;
 
 export interface SlicedRead {
-  /** The state that it shows. */
+  /** The zxid of the state that the reply shows. */
   readonly zxid: Zxid;
-  /** In units of work. */
+  /** In work units. */
   readonly remaining: number;
   /** True while no transaction may be applied, because the read would see its changes. */
   readonly isBoundToState: boolean;
-  /** Does about so many units. Throws WriterFullError when the reply is larger than any may be. */
+  /** Does about `units` of work. Throws WriterFullError if the reply exceeds the size limit. */
   run(units: number): void;
-  /** The frame of the reply, once nothing remains, in parts that do not change any more. */
+  /** The reply frame as immutable parts. Valid once `remaining` is 0. */
   reply(reader: Reader, xid: number): readonly Uint8Array[];
-  /** The read is answered, or its client has gone. */
+  /** Called after the reply is sent or the client has disconnected. */
   close(): void;
 }
 
-/** The work that a read is, in units; beyond `enough` it is not counted to the end. */
+/** The cost of a read in work units. Counting stops once it exceeds `enough`. */
 export function sizeOfRead(
   tree: DataTree,
   session: SessionId,
@@ -74,7 +74,7 @@ export function sizeOfRead(
   }
 }
 
-/** Null for a read that is refused: that is answered at once. */
+/** Null if the read fails, in which case the error is sent immediately. */
 export function beginSlicedRead(
   reader: Reader,
   request: ReadRequest,
@@ -228,7 +228,7 @@ class MultiRead implements SlicedRead {
   close(): void {}
 }
 
-/** setWatches: events of the changes that it finds leave before the reply. */
+/** setWatches. Events for missed changes are sent before the reply. */
 class WatchSetting implements SlicedRead {
   readonly isBoundToState = false;
   private readonly reader: Reader;
@@ -281,7 +281,7 @@ function watchCount(request: SetWatchesRequest): number {
   return WATCH_LISTS.reduce((sum, list) => sum + request[list].length, 0);
 }
 
-/** The request with its paths from `from` up to `to` only, counted through all lists in a row. */
+/** The request restricted to the paths from `from` to `to`, indexed across all its lists. */
 function partOf(request: SetWatchesRequest, from: number, to: number): SetWatchesRequest {
   let before = 0;
   const parts = WATCH_LISTS.map((list) => {

@@ -7,7 +7,7 @@ import { Crystal, SimClock } from '../../sim/world/sim-clock.ts';
 
 clockContract('real clock', () => ({ clock: systemClock, until: eventually }));
 
-/** Runs one event after the other until the condition holds. */
+/** Runs events until the condition holds. */
 function until(time: VirtualTime): ClockUnderTest['until'] {
   return async (what, condition) => {
     while (!condition()) {
@@ -31,7 +31,7 @@ for (const rate of [1, 0.5, 1.1]) {
   });
 }
 
-clockContract('simulated clock that changes its pace', () => {
+clockContract('simulated clock that changes its rate', () => {
   const time = new VirtualTime();
   const host = new SimHost(time, '10.0.0.1');
   host.startProcess();

@@ -1,4 +1,4 @@
-/** The dying gasp: what is believed, and by whom. */
+/** The dying gasp: encoding, authentication and delivery. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../node/core/prng.ts';
@@ -13,18 +13,18 @@ const KEY = Buffer.from('a key that all peers of this test share');
 const GASP: Gasp = { sid: 3, boot: '00ff', reason: 'the power is going' };
 
 describe('a gasp', () => {
-  test('is read as it was written, whichever copy arrives', () => {
+  test('round-trips, whichever copy arrives', () => {
     for (const count of [0, 1, 2]) {
       assert.deepEqual(decodeGasp(encodeGasp(GASP, count, KEY), KEY), GASP);
     }
   });
 
-  test('is nothing under another key', () => {
+  test('is rejected under another key', () => {
     const other = Buffer.from('a key that none of them has');
     assert.equal(decodeGasp(encodeGasp(GASP, 0, other), KEY), null);
   });
 
-  test('is nothing when any of its bits is another', () => {
+  test('is rejected if any bit is flipped', () => {
     const bytes = encodeGasp(GASP, 0, KEY);
     for (let bit = 0; bit < 8 * bytes.length; bit += 1) {
       const damaged = Buffer.from(bytes);
@@ -33,7 +33,7 @@ describe('a gasp', () => {
     }
   });
 
-  test('is nothing when it is cut, prolonged or empty', () => {
+  test('is rejected if it is truncated, extended or empty', () => {
     const bytes = encodeGasp(GASP, 0, KEY);
     for (let length = 0; length < bytes.length; length += 1) {
       assert.equal(decodeGasp(bytes.subarray(0, length), KEY), null, `${length} bytes`);
@@ -81,7 +81,7 @@ class Lan {
 }
 
 describe('the gasp port', () => {
-  test('tells every other peer who stops, in which run, and why', async () => {
+  test('sends the sid, incarnation and reason to every peer', async () => {
     const lan = new Lan();
     await lan.port(1);
     await lan.port(2);
@@ -94,7 +94,7 @@ describe('the gasp port', () => {
     }
   });
 
-  test('warns of a datagram under another key, once', async () => {
+  test('warns once about datagrams signed with another key', async () => {
     const lan = new Lan();
     await lan.port(1);
     const stranger = await lan.port(3, Buffer.from('another key, of another cluster'));
@@ -106,7 +106,7 @@ describe('the gasp port', () => {
     ]);
   });
 
-  test('does not warn of the copies for older peers, in whichever order they arrive', async () => {
+  test('does not warn about the copies for older peers, in whichever order they arrive', async () => {
     const lan = new Lan();
     await lan.port(1);
     await lan.port(2);
@@ -118,7 +118,7 @@ describe('the gasp port', () => {
     assert.deepEqual(lan.log.lines, []);
   });
 
-  test('hears nothing once it is closed', async () => {
+  test('receives nothing once it is closed', async () => {
     const lan = new Lan();
     const closed = await lan.port(1);
     closed.close();

@@ -1,4 +1,4 @@
-/** What a peer takes from a host that says too much, too little, or something else. */
+/** Decoding of oversized, incomplete and malformed messages from the host agent. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardFactsOf } from '../../../node/core/boards/board-facts.ts';
@@ -12,8 +12,8 @@ function readings(...items: readonly unknown[]): readonly ToldReading[] {
   return word.readings;
 }
 
-describe('readings from a host', () => {
-  it('are taken one by one, each as far as it is whole', () => {
+describe('readings from the host agent', () => {
+  it('are validated individually', () => {
     const lost = { signal: 'mains', state: 'known', value: 0, text: 'lost' };
     const silent = { signal: 'battery', state: 'unknown', text: 'x'.repeat(400) };
     assert.deepEqual(readings(lost, 5, null, { ...lost, state: 'guessed' }, silent), [
@@ -22,15 +22,15 @@ describe('readings from a host', () => {
     ]);
   });
 
-  it('never say that the mains are lost by saying nothing', () => {
+  it('never report mains loss because of a missing value', () => {
     const there = { signal: 'mains', state: 'known', text: 'there' };
     const values = [undefined, null, '1', Number.NaN, Number.POSITIVE_INFINITY];
     assert.deepEqual(readings(...values.map((value) => ({ ...there, value }))), []);
   });
 });
 
-describe('what a board is', () => {
-  it('is a few short texts, whoever says it', () => {
+describe('board facts', () => {
+  it('are limited to a few short strings, whatever the input', () => {
     const said = { model: 'm'.repeat(200), memory: 8, disk: '', network: 'eth0', colour: 'green' };
     assert.deepEqual(boardFactsOf(said), { model: 'm'.repeat(120), network: 'eth0' });
     for (const nothing of [undefined, null, 'model', 5, []]) {

@@ -1,4 +1,4 @@
-/** Real ports on loopback, under names whose addresses the test decides. */
+/** Real ports on loopback, with name resolution controlled by the test. */
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ import { claimPorts } from '../../helpers/system/processes.ts';
 const HOST = 'pi.localhost';
 const noIpv6 = (await systemNames.isOwn('::1')) ? false : 'needs ::1';
 
-/** Addresses that end in 9 are another machine's. */
+/** Addresses that end in 9 belong to another machine. */
 function namesOf(table: Record<string, string[]>): Names {
   return {
     lookUp: async (host) =>
@@ -41,13 +41,13 @@ function bench(t: TestContext, more: Partial<ListenerOptions> = {}) {
   t.after(() => void listener.close());
   const nextAttempt = async (): Promise<void> => {
     timers.advance(LOOK_AGAIN_MS);
-    await eventually('the attempt to end', () => timers.pendingCount + failures.length > 0);
+    await eventually('the attempt to finish', () => timers.pendingCount + failures.length > 0);
   };
   const address = (): unknown => Object(server.address()).address;
   return { table, timers, log, failures, server, listener, nextAttempt, address };
 }
 
-test('a name, then its address, is waited for with one warning', async (t) => {
+test('waits for a name and then for its address, with one warning', async (t) => {
   const { table, log, listener, nextAttempt, address } = bench(t);
   await listener.start();
   assert.match(listener.waitsFor ?? '', /is not known/);
@@ -59,7 +59,7 @@ test('a name, then its address, is waited for with one warning', async (t) => {
   assert.deepEqual([address(), listener.waitsFor, log.count(/^warn/)], ['127.0.0.1', null, 1]);
 });
 
-test('a port follows its name, keeps its connections, and outlasts a failed look-up', async (t) => {
+test('a port follows its name, keeps its connections, and survives a failed lookup', async (t) => {
   const { table, listener, nextAttempt, address } = bench(t);
   table[HOST] = ['127.0.0.1'];
   await listener.start();
@@ -77,7 +77,7 @@ test('a port follows its name, keeps its connections, and outlasts a failed look
   await eventually('the second echo', () => client.received.length === 2);
 });
 
-test('a silent name server holds up no start, and a closed port stays closed', async (t) => {
+test('an unresponsive name server does not block startup, and a closed port stays closed', async (t) => {
   let answer = (_: string[]): void => undefined;
   const slow = new Promise<string[]>((resolve) => {
     answer = resolve;
@@ -93,7 +93,7 @@ test('a silent name server holds up no start, and a closed port stays closed', a
   assert.deepEqual([server.listening, timers.pendingCount], [false, 0]);
 });
 
-test('a taken port is tried as often as asked, and otherwise not again', async (t) => {
+test('a port in use is retried only as often as configured', async (t) => {
   const squatter = await RawServer.listen();
   t.after(() => squatter.close());
   const at = { host: '127.0.0.1', port: squatter.port };
@@ -111,7 +111,7 @@ test('a taken port is tried as often as asked, and otherwise not again', async (
   await eventually('the port to open', () => endless.listener.isOpen);
 });
 
-test('which address a name is listened on', async () => {
+test('the listen address chosen for a name', async () => {
   const names = namesOf({
     debian: ['127.0.1.1'],
     localhost: ['127.0.0.1'],
@@ -135,7 +135,7 @@ test('which address a name is listened on', async () => {
   }
 });
 
-test('datagrams follow a name, also into the other family', { skip: noIpv6 }, async (t) => {
+test('datagrams follow a name, even to the other address family', { skip: noIpv6 }, async (t) => {
   const [port = 0] = await claimPorts(1);
   const [table, timers, to] = [
     { pi: ['::1', '127.0.0.1'] },
@@ -163,7 +163,7 @@ test('datagrams follow a name, also into the other family', { skip: noIpv6 }, as
   }
 });
 
-test('a dial tries IPv4 first, and the last addresses while the name server fails', async (t) => {
+test('a dial tries IPv4 first, and cached addresses while the name server fails', async (t) => {
   const both = [
     { address: '::1', family: 6 },
     { address: '127.0.0.1', family: 4 },

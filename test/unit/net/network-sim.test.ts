@@ -6,7 +6,7 @@ import { SimHost } from '../../sim/world/host.ts';
 import { SimNetwork } from '../../sim/world/sim-network.ts';
 
 const CALM_MS = 10_000;
-/** A condition that asks for something to be done again and again meets an event each time. */
+/** Bounds the wait: a condition with side effects can generate new events forever. */
 const EVENTS_MAX = 100_000;
 
 function make(seed: number): NetworkUnderTest {
@@ -36,7 +36,7 @@ function make(seed: number): NetworkUnderTest {
   };
 }
 
-// Each seed has other delays, splits and cut tails.
+// Each seed produces different delays, splits and truncations.
 for (let seed = 1; seed <= 8; seed += 1) {
   networkContract(`simulated network ${seed}`, () => make(seed));
   datagramContract(`simulated network ${seed}`, async () => ({

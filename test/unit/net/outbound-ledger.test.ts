@@ -1,9 +1,9 @@
-/** What waits for all clients together. */
+/** The total outbound backlog of a port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OutboundLedger } from '../../../node/net/client/outbound-ledger.ts';
 
-test('it sums up what was noted last, and names the worst', () => {
+test('it sums the latest backlog of each connection and finds the largest', () => {
   const ledger = new OutboundLedger<string>(100);
   assert.equal(ledger.worst(), undefined);
   ledger.note('a', 40);

@@ -1,4 +1,4 @@
-/** What a link delivers of a chunk: messages in order, proposals that came together as one. */
+/** A link delivers the messages of a chunk in order, and batches consecutive proposals. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
@@ -13,14 +13,14 @@ function proposal(zxid: number): ZabMessage {
   return { type: 'proposal', zxid, txn: TXN };
 }
 
-/** As a real one, it says later that it is closed. */
+/** Like a real socket, it does not emit `close` synchronously. */
 class LateSocket extends FakeSocket {
   override destroy(): void {
     this.destroyed = true;
   }
 }
 
-/** What the link delivers when all this arrives at once; `onMessage` may close it. */
+/** Feeds the bytes to a link and returns what it delivers; `onMessage` may close it. */
 function delivered(
   bytes: Uint8Array | readonly Uint8Array[],
   onMessage: (link: QuorumLink) => void = () => undefined,
@@ -55,7 +55,7 @@ function packets(...messages: readonly ZabMessage[]): Buffer {
   return writer.take();
 }
 
-it('proposals that arrive together are delivered together, in their place', () => {
+it('proposals that arrive together are delivered as a batch, in order', () => {
   const commit = { type: 'commit', zxid: 2 } as const;
   const all = packets(proposal(1), proposal(2), commit, proposal(3), commit, proposal(4));
   const parts = ['proposal 1 2', 'commit 2', 'proposal 3', 'commit 2', 'proposal 4'];
@@ -74,7 +74,7 @@ it('the parts of a packet that arrives slowly show that the peer is alive', () =
   ]);
 });
 
-it('what came before a packet that is none is delivered', () => {
+it('messages before a malformed packet are delivered', () => {
   const bytes = Buffer.concat([packets(proposal(1), proposal(2)), Buffer.alloc(40, 0x99)]);
   assert.deepEqual(delivered(bytes), ['malformed stream', 'proposal 1 2']);
 });

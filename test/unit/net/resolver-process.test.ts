@@ -1,4 +1,4 @@
-/** `127.1` is no IP address to Node.js, so it goes to the child, but it needs no name server. */
+/** Node.js does not treat `127.1` as an IP address, so the child resolves it, without DNS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { run } from '../../helpers/system/processes.ts';
@@ -28,7 +28,7 @@ const PROGRAM = `
   assert.notEqual(child(), first);
   console.log('same');`;
 
-test('lookups in the child give the same results, also after it was killed', {
+test('lookups in the child give the same results, even after it was killed', {
   skip: process.platform !== 'linux' && 'needs Linux',
 }, async () => {
   assert.match(await run(process.execPath, ['--input-type=module', '-e', PROGRAM]), /same/);

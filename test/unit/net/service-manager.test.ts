@@ -1,4 +1,4 @@
-/** What systemd hears of a process. */
+/** Notifications sent to systemd. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ServiceManager } from '../../../node/net/local/service-manager.ts';
@@ -7,7 +7,7 @@ import { NotifySocket, notifyMissing } from '../../helpers/system/notify-socket.
 
 const skip = notifyMissing() ?? false;
 
-test('a process that does not work falls silent', { skip }, async () => {
+test('an unhealthy process stops sending watchdog heartbeats', { skip }, async () => {
   const socket = await NotifySocket.listen();
   const timers = new ManualTimers();
   const env = { ...process.env, ...socket.environment(3000) };
@@ -26,17 +26,17 @@ test('a process that does not work falls silent', { skip }, async () => {
   await socket.close();
 });
 
-test('systemd is asked for nothing where it did not start the process', () => {
+test('nothing is sent if systemd did not start the process', () => {
   assert.equal(ServiceManager.open(new RecordingLog(), {}), null);
 });
 
-test('a missing systemd-notify is named', { skip }, async () => {
+test('a missing systemd-notify is reported', { skip }, async () => {
   const log = new RecordingLog();
   ServiceManager.open(log, { PATH: '/bin/none', NOTIFY_SOCKET: '/none' });
   await eventually('the message', () => log.count(/install systemd-notify/) === 1);
 });
 
-test('a status is one short line, sent once, and the first reason to end stays', {
+test('a status is one short line, sent once, and the first exit reason is kept', {
   skip,
 }, async (t) => {
   const socket = await NotifySocket.listen();

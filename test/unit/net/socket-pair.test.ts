@@ -1,4 +1,4 @@
-/** A connection within the process keeps the contract of those on the network. */
+/** An in-process connection passes the same contract tests as a network connection. */
 import { connectionContract } from '../../contract/network-contract.ts';
 import { PairNetwork } from '../../helpers/net/pair-network.ts';
 import { eventually, turns } from '../../helpers/net/ports.ts';

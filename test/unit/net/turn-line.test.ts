@@ -6,18 +6,18 @@ import { ClientBench } from '../../helpers/clients/client-bench.ts';
 
 const FRAME_MS = 20;
 
-/** Connections whose frames take 20 ms each, and what was done in which order. */
+/** Simulates connections whose frames take 20 ms each, and records the processing order. */
 class Bench {
   private nowMs = 0;
   private afterTurn: (() => void)[] = [];
   private readonly line = new TurnLine({
     nowMs: () => this.nowMs,
-    after: () => assert.fail('the line waits for turns, not for times'),
+    after: () => assert.fail('the scheduler uses no timers'),
     afterTurn: (action) => this.afterTurn.push(action),
   });
   private done = '';
 
-  /** A chunk with so many frames has come. */
+  /** Receives a chunk with this number of frames. */
   chunk(name: string, frames: number): void {
     let left = frames;
     const deliver = () => {
@@ -30,7 +30,7 @@ class Bench {
     deliver();
   }
 
-  /** Ends the turn; whose frames have been done in it. */
+  /** Completes the iteration, and returns the connections whose frames it processed. */
   end(): string {
     const { done, afterTurn } = this;
     this.done = '';
@@ -40,7 +40,7 @@ class Bench {
   }
 }
 
-test('what takes long is spread over turns, and nobody waits for all of another', () => {
+test('slow frames are spread over iterations, and connections alternate', () => {
   const bench = new Bench();
   bench.chunk('a', 5);
   bench.chunk('b', 3);
@@ -49,7 +49,7 @@ test('what takes long is spread over turns, and nobody waits for all of another'
   assert.deepEqual(turns, ['aa', 'aa', 'bb', 'ca', 'b', '', '']);
 });
 
-test('a new turn has its whole time', () => {
+test('each iteration gets the full time budget', () => {
   const bench = new Bench();
   for (const name of ['a', 'b', 'c']) {
     bench.chunk(name, 2);
@@ -57,7 +57,7 @@ test('a new turn has its whole time', () => {
   }
 });
 
-/** Whoever looks at the clock finds that a request has taken its time. */
+/** Each clock reading advances the time by one frame. */
 function slowBench(): ClientBench {
   const bench = new ClientBench();
   let nowMs = 0;
@@ -68,7 +68,7 @@ function slowBench(): ClientBench {
   return bench;
 }
 
-test('the requests of a client go on in a later turn when they take long', () => {
+test("a client's slow requests continue in a later iteration", () => {
   const bench = slowBench();
   const caller = bench.caller();
   for (const xid of [1, 2, 3, 4, 5]) {
@@ -80,14 +80,14 @@ test('the requests of a client go on in a later turn when they take long', () =>
   assert.ok(caller.isOpen);
 });
 
-test('what a client has said before it hangs up is done, though it has to wait', () => {
+test('deferred requests are still processed after the client disconnects', () => {
   const bench = slowBench();
   const caller = bench.caller();
   for (const xid of [1, 2]) caller.ask(xid, { type: OpCode.exists, path: '/a', watch: false });
-  // The C client's zookeeper_close awaits no answer.
+  // The C client's zookeeper_close does not wait for the reply.
   caller.ask(3, { type: OpCode.closeSession });
   caller.socket.emit('end');
-  assert.deepEqual(bench.asked, [], 'it is not its turn yet');
+  assert.deepEqual(bench.asked, [], 'the request is still deferred');
   bench.clock.time.runFor(0);
   assert.deepEqual(bench.asked, [`3:${OpCode.closeSession}`]);
   assert.ok(!caller.isOpen);

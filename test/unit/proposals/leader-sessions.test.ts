@@ -1,6 +1,6 @@
 /**
- * What a leader lets sessions do: those it finds in the tree when it begins, those that move, and
- * those it never heard of because they are local to a learner.
+ * The leader's handling of sessions: those in the tree when it starts, those that move, and unknown
+ * ones that are local to a learner.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,11 +15,11 @@ const STRANGER = new SessionId(0x03000000, 1);
 const WRITE = createOf('/a', CreateMode.persistentSequential);
 const EPHEMERAL = createOf('/e', CreateMode.ephemeralSequential);
 
-test('a new leader gives every session of the tree its full timeout, and only that', () => {
+test('a new leader gives every session in the tree exactly its full timeout', () => {
   const bench = new LeaderBench();
   bench.history(SHORT, 2000);
   bench.history(LONG, 5000);
-  // The election took longer than either session has.
+  // The election takes longer than either session's timeout.
   bench.clock.time.runFor(60_000);
   bench.lead();
   bench.clock.time.runFor(2900);
@@ -28,7 +28,7 @@ test('a new leader gives every session of the tree its full timeout, and only th
   assert.deepEqual(bench.closed(), [`${SHORT} at 63000`, `${LONG} at 66000`]);
 });
 
-test('the first server to speak for a session owns it, until the client takes it elsewhere', () => {
+test("the first server to forward a session's write owns it, until the client moves", () => {
   const bench = new LeaderBench();
   bench.history(SHORT, 5000);
   bench.lead();
@@ -39,7 +39,7 @@ test('the first server to speak for a session owns it, until the client takes it
   assert.equal(bench.forwarded(2, SHORT, WRITE), 'error -118');
 });
 
-test('a session that the leader does not know writes only where local sessions are on', () => {
+test('an unknown session can write only if local sessions are enabled', () => {
   const without = new LeaderBench();
   without.lead();
   assert.equal(without.forwarded(3, STRANGER, WRITE), 'error -112');
@@ -47,7 +47,7 @@ test('a session that the leader does not know writes only where local sessions a
   bench.lead();
   assert.equal(bench.forwarded(3, STRANGER, WRITE), 'type 1');
   assert.equal(bench.forwarded(3, STRANGER, EPHEMERAL), 'error -112');
-  assert.equal(bench.revalidates(2, STRANGER, 5000), false, 'it cannot go elsewhere');
+  assert.equal(bench.revalidates(2, STRANGER, 5000), false, 'it cannot move to another server');
   const timeoutMs = 3000;
   assert.equal(bench.forwarded(3, STRANGER, { type: OpCode.createSession, timeoutMs }), 'type -10');
   assert.equal(bench.forwarded(3, STRANGER, EPHEMERAL), 'type 1');
@@ -57,7 +57,7 @@ test('a session that the leader does not know writes only where local sessions a
   assert.equal(bench.forwarded(3, STRANGER, WRITE), 'error -112', 'a late write');
 });
 
-test('a session is over for those who ask when its end is committed, not before', () => {
+test('revalidating a closing session fails only once the close is committed', () => {
   const bench = new LeaderBench();
   bench.history(SHORT, 2000);
   bench.lead(true);
@@ -65,7 +65,7 @@ test('a session is over for those who ask when its end is committed, not before'
   assert.deepEqual(bench.closed(), [`${SHORT} at 3000`]);
   bench.revalidates(2, SHORT, 2000);
   bench.revalidates(3, SHORT, 2000);
-  // A next leader might not have that proposal; then the session goes on.
+  // The next leader might lack that proposal, and then the session would survive.
   assert.deepEqual(bench.sent, []);
   bench.commit();
   const answer = { type: 'revalidated', session: SHORT, isValid: false, lastZxid: 0 };
@@ -73,7 +73,7 @@ test('a session is over for those who ask when its end is committed, not before'
   assert.equal(bench.revalidates(2, SHORT, 2000), false);
 });
 
-test('a session whose upgrade is on its way can be taken elsewhere', () => {
+test('a session can move while its upgrade is in flight', () => {
   const bench = new LeaderBench(true);
   bench.lead(true);
   bench.forwarded(3, STRANGER, { type: OpCode.createSession, timeoutMs: 3000 });

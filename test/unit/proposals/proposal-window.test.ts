@@ -1,4 +1,4 @@
-/** What a leader proposes at one time, in bytes. */
+/** The byte limit on a leader's uncommitted proposals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ProposalWindow } from '../../../node/proposals/proposal-window.ts';
@@ -9,7 +9,7 @@ function windowOf(proposalBytesMax = 100, unproposedBytesMax = 1000): ProposalWi
 
 const nothing = (): void => undefined;
 
-test('it is open until its bytes are in flight, and again when they are committed', () => {
+test('it closes when the limit is in flight, and reopens on commit', () => {
   const window = windowOf();
   assert.equal(window.admit(1, 60, nothing), true);
   window.proposed(1, 60);
@@ -23,7 +23,7 @@ test('it is open until its bytes are in flight, and again when they are committe
   assert.equal(window.isOpen, true);
 });
 
-test('what waits comes in order, one for each time that there is room', () => {
+test('queued requests are released in order as space becomes available', () => {
   const window = windowOf();
   window.proposed(1, 100);
   const order: string[] = [];
@@ -36,7 +36,7 @@ test('what waits comes in order, one for each time that there is room', () => {
   }
   assert.equal(window.next(), null);
   window.applied(1);
-  // Nobody who comes now gets in before them.
+  // A new request does not overtake them.
   assert.equal(
     window.admit(null, 1, () => order.push('d')),
     false,
@@ -49,7 +49,7 @@ test('what waits comes in order, one for each time that there is room', () => {
   assert.deepEqual(order, ['a', 'b', 'c', 'd']);
 });
 
-test('overfull, it names the learner of which most waits, and lets go of what it asked for', () => {
+test('when overfull, it finds the learner with the most queued bytes and drops its requests', () => {
   const window = windowOf();
   window.proposed(1, 100);
   const kept: number[] = [];

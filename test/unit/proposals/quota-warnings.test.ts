@@ -5,7 +5,7 @@ import { systemTimers } from '../../../node/net/system-clock.ts';
 import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';
 import { RecordingLog } from '../../helpers/net/ports.ts';
 
-test('the page, which everybody may read, does not name the znode of an exceeded quota', () => {
+test('the public event list in the web UI omits the path of an exceeded quota', () => {
   const events = new EventMemory();
   const warn = quotaWarner(systemTimers, events.hearing(new RecordingLog()));
   warn({ path: '/closed/secret', unit: 'count', value: 2, limit: 1, isHard: false });

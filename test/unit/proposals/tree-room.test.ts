@@ -1,4 +1,4 @@
-/** What a leader does when the tree has grown as far as it may. */
+/** The leader's behavior when the tree reaches its memory limit. */
 import assert from 'node:assert/strict';
 import { totalmem } from 'node:os';
 import { test } from 'node:test';
@@ -38,7 +38,7 @@ class Leader {
     return errOf(txn);
   }
 
-  /** Creates until one is refused; how many there are. */
+  /** Creates znodes until one is rejected, and returns the count. */
   fill(): number {
     for (let i = 0; ; i += 1) {
       const err = this.write({ ...create(`/n${i}`), data: Buffer.alloc(100) });
@@ -49,7 +49,7 @@ class Leader {
   }
 }
 
-test('a full tree refuses what adds to it, and takes the rest', () => {
+test('a full tree rejects writes that grow it, and accepts the rest', () => {
   const leader = new Leader();
   const znodes = leader.fill();
   assert.ok(znodes > 3500 && znodes < 5000, `${znodes} znodes of 100 bytes in a megabyte`);
@@ -62,7 +62,7 @@ test('a full tree refuses what adds to it, and takes the rest', () => {
   assert.equal(leader.write(create('/room')), 0);
 });
 
-test('it is said once a minute, with the key and the remedy', () => {
+test('the warning is logged once a minute, with the key and the remedy', () => {
   const leader = new Leader();
   leader.fill();
   assert.equal(leader.write(create('/y')), ErrorCode.systemError);
@@ -73,7 +73,7 @@ test('it is said once a minute, with the key and the remedy', () => {
   assert.equal(leader.warnings.length, 2);
 });
 
-test('the limit is below half of the memory, or what the configuration says', () => {
+test('the limit is configurable, and defaults to at most half of the memory', () => {
   const bytesMax = (lines: string): number =>
     loadConfig(`dataDir=/data\nclientPort=1\n${lines}`, { file: 'zoo.cfg' }).config.treeBytesMax;
   assert.equal(bytesMax('picket.tree.bytesMax=2000000'), 2_000_000);

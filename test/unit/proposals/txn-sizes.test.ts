@@ -1,6 +1,6 @@
 /**
- * Transactions that would take more than every follower accepts: refused without a trace, and a
- * closeSession that leaves its list out is worth the same as one that has it.
+ * Transactions over the size that every follower accepts are rejected without side effects. A
+ * closeSession that omits its list of ephemerals has the same effect as one that includes it.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -23,7 +23,7 @@ import { CLOSE, create, dump, multi } from '../../helpers/tree/tree-driver.ts';
 const SESSION = new SessionId(0x01000000, 5);
 const AUTH: AclList = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
 
-/** A leader's preparer, and replicas that apply what comes out of it, byte for byte. */
+/** A leader's preparer, and replicas that apply its encoded transactions. */
 class Bench {
   readonly tree = new DataTree();
   readonly replica = new DataTree();
@@ -54,7 +54,7 @@ class Bench {
     for (const bytes of this.waiting.splice(0)) this.apply(bytes);
   }
 
-  /** The trees of all, which are equal. */
+  /** Asserts that the trees are equal, and returns their contents. */
   get state(): unknown {
     assert.deepEqual(dump(this.replica), dump(this.tree));
     return dump(this.tree);
@@ -78,7 +78,7 @@ function userOf(id: string): Ids {
   return [{ scheme: 'digest', id }];
 }
 
-/** Twelve ephemerals, in the tree, on their way, and in a multi; one is deleted on its way. */
+/** Closes a session with twelve ephemerals: applied, in flight, in a multi, and one deleted. */
 function closing(bench: Bench): Txn {
   for (const name of ['/a', '/a/b']) bench.propose(create(name), [], NO_SESSION);
   const ephemeral = (path: string) => create(path, CreateMode.ephemeral);
@@ -88,12 +88,12 @@ function closing(bench: Bench): Txn {
   bench.propose({ type: OpCode.delete, path: '/a/e1', version: -1 });
   bench.propose(multi(...Array.from({ length: 4 }, (_, i) => ephemeral(`/a/m${i}`))));
   const txn = bench.propose(CLOSE);
-  // What others do behind it sees it, on its way as it is.
+  // Later requests see the deletions while the closeSession is still in flight.
   assert.equal(bench.propose(create('/a/e0'), [], NO_SESSION).type, OpCode.create2);
   return txn;
 }
 
-test('a closeSession without its list deletes what one with it does', () => {
+test('a closeSession deletes the same znodes with or without its list', () => {
   const [listed, unlisted] = [new Bench(), new Bench(0)];
   const [long, short] = [closing(listed), closing(unlisted)];
   assert.ok(long.type === OpCode.closeSession && short.type === OpCode.closeSession);
@@ -105,7 +105,7 @@ test('a closeSession without its list deletes what one with it does', () => {
   assert.equal(unlisted.preparer.pendingChanges, 0);
 });
 
-test('a list is left out exactly when it may take more than its limit', () => {
+test('the list is omitted exactly when it could exceed its limit', () => {
   for (const [closeSessionBytesMax, isListed] of [
     [10, true],
     [9, false],
@@ -118,7 +118,7 @@ test('a list is left out exactly when it may take more than its limit', () => {
   }
 });
 
-test('lists of auth cannot grow beyond the limit, one by one or together', () => {
+test('auth ACLs cannot expand beyond the limit, individually or in a multi', () => {
   const ids = userOf('u'.repeat(300_000));
   const bench = new Bench();
   const op = (i: number) => create(`/m${i}`, 0, AUTH);
@@ -137,8 +137,8 @@ test('lists of auth cannot grow beyond the limit, one by one or together', () =>
   assert.deepEqual(bench.tree.get('/')?.numChildren, new DataTree().get('/')?.numChildren);
 });
 
-test('what is too large once it is encoded is withdrawn, and leaves no trace', () => {
-  // Three bytes for each unit of text, which the first look does not count.
+test('a transaction that is too large after encoding is withdrawn without side effects', () => {
+  // Three bytes per UTF-16 code unit, which the size estimate does not account for.
   const ids = userOf('\u20ac'.repeat(70_000));
   const bench = new Bench();
   const ops = Array.from({ length: 20 }, (_, i) =>

@@ -10,13 +10,13 @@ function checkWith(key: string): KeyCheck {
   return new KeyCheck({ ...parts, clusterKey: Buffer.from(key) });
 }
 
-test('a learner that says nothing of its key is not accused', () => {
+test('a learner that sends no key proof is not reported', () => {
   const leader = checkWith('a');
   leader.incoming(7, learnerInfo(2, 1));
   assert.deepEqual(leader.differing, []);
 });
 
-test("a proof differs from run to run, and a leader's answer does not depend on its key", () => {
+test("a proof differs per incarnation, and the leader's response reveals nothing of its key", () => {
   const proofOf = (boot: string): unknown =>
     Object(checkWith('a').outgoing(7, { ...learnerInfo(2, 1), boot })).keyProof;
   assert.notEqual(proofOf('one'), proofOf('two'));

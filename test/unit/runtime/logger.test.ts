@@ -1,6 +1,4 @@
-/**
- * The log as a reader of its lines sees it.
- */
+/** The logger's output format. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -31,7 +29,7 @@ describe('a log line', () => {
     });
   });
 
-  it("shows a stranger's text without obeying it", () => {
+  it('escapes control characters in untrusted text', () => {
     const hostile = '\u001b]0;x\u0007\u009b2J\u202e\nforged';
     for (const isPretty of [false, true]) {
       const { log, lines } = collect('info', isPretty);
@@ -44,7 +42,7 @@ describe('a log line', () => {
     }
   });
 
-  it('is written from the chosen level on', () => {
+  it('is written only at or above the chosen level', () => {
     const { log, lines } = collect('warn');
     log.debug('a');
     log.info('b');
@@ -59,7 +57,7 @@ describe('a log line', () => {
     assert.deepEqual(silent.lines, []);
   });
 
-  it('shows no secret, at the top or below', () => {
+  it('redacts top-level and nested secrets', () => {
     const { log, lines } = collect('info');
     log.info('x', {
       password: 'hunter2',
@@ -72,7 +70,7 @@ describe('a log line', () => {
     assert.match(lines.join(), /mqtt:\/\/h/);
   });
 
-  it('keeps what an error says, and a 64-bit id exactly', () => {
+  it('preserves error details and exact 64-bit ids', () => {
     const { log, lines } = collect('info');
     log.error('x', { cause: new TypeError('no route'), session: 0x7fffffffffffffffn });
     const [line = ''] = lines;
@@ -83,7 +81,7 @@ describe('a log line', () => {
     assert.match(line, /9223372036854775807/);
   });
 
-  it('is readable for people', () => {
+  it('can be human-readable', () => {
     const { log, lines } = collect('info', true);
     log.info('leading', { epoch: 3, password: 'hunter2' });
     assert.match(lines.join(''), /INFO.*: .*leading.*"epoch":3/);
@@ -102,7 +100,7 @@ describe('the default log', () => {
   const logger = fileURLToPath(new URL('../../../node/runtime/logger.js', import.meta.url));
   const program = `import { createLogger } from ${JSON.stringify(logger)};
     const log = createLogger();
-    log.debug('last words');
+    log.debug('last line');
     process.exit(3);`;
 
   function run(env: Record<string, string>): { stderr: string; status: number | null } {
@@ -110,13 +108,13 @@ describe('the default log', () => {
     return spawnSync(process.execPath, ['--input-type=module', '-e', program], options);
   }
 
-  it('goes to stderr at once, by PICKET_LOG_LEVEL and PICKET_LOG', () => {
+  it('writes to stderr synchronously, and honors PICKET_LOG_LEVEL and PICKET_LOG', () => {
     const json = run({ PICKET_LOG_LEVEL: 'debug', PICKET_LOG: 'json' });
     assert.equal(json.status, 3);
-    assert.equal(JSON.parse(json.stderr).msg, 'last words');
+    assert.equal(JSON.parse(json.stderr).msg, 'last line');
     assert.match(
       run({ PICKET_LOG_LEVEL: 'debug', PICKET_LOG: 'pretty' }).stderr,
-      /DEBUG.*last words/,
+      /DEBUG.*last line/,
     );
     assert.equal(run({ PICKET_LOG_LEVEL: 'info', PICKET_LOG: 'json' }).stderr, '');
   });

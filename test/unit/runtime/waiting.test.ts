@@ -1,4 +1,4 @@
-/** What a peer says while it, or a write, has to wait; and how rarely. */
+/** The content and rate of the warnings about a server that is not serving or a slow write. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerSpec } from '../../../node/config/peer-config.ts';
@@ -20,7 +20,7 @@ const servers = [1, 2, 3].map((sid): ServerSpec => {
 
 const NO_CONFLICT = { ensembleId: null, foreignServers: [], isOutvoted: false, refusal: null };
 
-/** Server 1 of three, which has just begun to wait. */
+/** Server 1 of three, which has just started waiting. */
 function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle?: string) {
   const [clock, log, counts] = [new VirtualClock(), new RecordingLog(), { redials: 0 }];
   const members = new MembershipMemory(1, verifier, [remembered], () => 0);
@@ -57,7 +57,7 @@ function waiting(more: Partial<WaitingPeer> = {}, remembered = '1:2:3', obstacle
   return { watch, time: clock.time, log, counts, hear };
 }
 
-test('a lone server says so after three seconds, then every ten minutes, and dials on', () => {
+test('an isolated server warns after three seconds, then every ten minutes, and redials', () => {
   const { watch, time, log, counts } = waiting();
   time.runFor(2999);
   assert.deepEqual([log.lines.length, counts.redials], [0, 0]);
@@ -71,13 +71,13 @@ test('a lone server says so after three seconds, then every ten minutes, and dia
   assert.deepEqual([watch.reason, counts.redials], [null, 601]);
 });
 
-test('a server without its address says that it does not serve, whichever port has warned', () => {
+test('a server without its address logs that it is not serving, even if a port has warned', () => {
   const { time, log } = waiting({}, '1:2:3', 'it waits for its address');
   time.runFor(60_000);
   assert.deepEqual(log.lines, ['warn: not serving: it waits for its address']);
 });
 
-test('a link that flaps for an hour costs a dozen lines', () => {
+test('a link that flaps for an hour produces twelve log lines', () => {
   const { watch, time, log, hear } = waiting();
   for (let count = 0; count < 1800; count += 1) {
     hear(2);
@@ -88,7 +88,7 @@ test('a link that flaps for an hour costs a dozen lines', () => {
   assert.equal(log.lines.length, 12);
 });
 
-test('a server whose cable was pulled is missing, although its connection is open', () => {
+test('an unplugged server is reported missing, although its connection is open', () => {
   const { watch, time, hear } = waiting();
   hear(2);
   watch.end();
@@ -99,7 +99,7 @@ test('a server whose cable was pulled is missing, although its connection is ope
   assert.match(watch.reason ?? '', /^1 of 3/);
 });
 
-test('a majority that is not enough says why', () => {
+test('the reason explains why a reachable majority is not enough', () => {
   assert.match(waiting({ believesNew: true }).hear(2), /new ensemble waits for all.*server 3/);
   assert.match(waiting().hear(2, FORGETFUL_ZXID), /server 2 cannot vote/);
   assert.match(waiting({ mayVote: false }).hear(2), /server 1 cannot vote/);
@@ -107,7 +107,7 @@ test('a majority that is not enough says why', () => {
   assert.match(waiting({ leaderSid: 2 }).hear(2), /quorum port of leader 2/);
 });
 
-test('slow flushes are logged once a minute, much slower ones at once, a hanging one once', () => {
+test('slow flushes are logged once a minute, much slower ones immediately, a hung one once', () => {
   const [clock, log] = [new VirtualClock(), new RecordingLog()];
   const flushes = new SlowFlushes(1000, clock, log);
   for (const flushMs of [1000, 1200, 1300, 5000, 5100]) flushes.flushed(flushMs);
@@ -118,7 +118,7 @@ test('slow flushes are logged once a minute, much slower ones at once, a hanging
   assert.deepEqual(times, ['took 1200 ms', 'took 5000 ms', 'after 10 s', 'took 1100 ms']);
 });
 
-test('a thousand exceeded quotas cost twenty lines a minute', () => {
+test('a thousand exceeded quotas produce twenty log lines a minute', () => {
   const [clock, log] = [new VirtualClock(), new RecordingLog()];
   const warn = quotaWarner(clock, log);
   for (let index = 0; index < 1000; index += 1) {

@@ -14,7 +14,7 @@ function status(leaderSid: number | null, states: Partial<BoardView>[], waits = 
   });
 }
 
-test('a peer that serves names its role, who is missing and what is wrong with its board', () => {
+test('a serving server shows its role, missing servers and board problems', () => {
   assert.equal(status(1, [{ role: 'leading' }]), 'Serves alone');
   assert.equal(
     status(1, [{ role: 'leading' }, {}, { role: 'offline' }]),
@@ -26,11 +26,11 @@ test('a peer that serves names its role, who is missing and what is wrong with i
   );
 });
 
-test('nobody counts as missing under a leader that does not report on boards', () => {
+test('no server counts as missing under a leader that does not report on boards', () => {
   assert.equal(status(2, [{}, { role: null }, { role: null }]), 'Follows server 2 (pi)');
 });
 
-test('a peer that waits says for what, and names a missing address first', () => {
+test('a waiting server shows the reason, and a pending port takes precedence', () => {
   const states = [{ role: 'looking' }, { role: 'looking' }] as const;
   assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looks for a leader; why');
   const waits = { waitsFor: 'why', portWaitsFor: 'no name' };

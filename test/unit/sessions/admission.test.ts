@@ -1,4 +1,4 @@
-/** Which clients a peer cannot keep through a change of leader. */
+/** Clients that a server cannot keep through a leader change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limitsFor } from '../../../node/core/limits.ts';
@@ -11,7 +11,7 @@ import { quietLog } from '../../helpers/mqtt/mqtt.ts';
 
 const SESSION = new SessionId(1, 1);
 
-test('a client that waits for a write with the cxid of an earlier connection is ambiguous', () => {
+test('a pending write with the same cxid as one of an earlier connection is ambiguous', () => {
   const admission = new Admission({
     outstandingMax: 1000,
     limits: limitsFor(0xfffff),

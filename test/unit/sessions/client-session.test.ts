@@ -1,4 +1,4 @@
-/** A client's session against a server whose every answer the test decides. */
+/** The client library's session handling, against a scripted fake server. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test as nodeTest } from 'node:test';
 import { ZooKeeperError } from '../../../node/client/client-error.ts';
@@ -14,7 +14,7 @@ import { freePorts } from '../../helpers/apache/apache.ts';
 import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-zookeeper.ts';
 import { childNames } from '../../helpers/net/jute.ts';
 
-/** A promise that never settles fails its test, and does not hang the run. */
+/** Adds a timeout, so that a promise that never settles fails its test instead of hanging. */
 function test(name: string, body: () => Promise<void>): void {
   nodeTest(name, { timeout: 30_000 }, body);
 }
@@ -78,7 +78,7 @@ function rejectsWith(promise: Promise<unknown>, name: string): Promise<void> {
   return assert.rejects(promise, (error) => error instanceof ZooKeeperError && error.name === name);
 }
 
-test('a new client asks for a session and knows what it was granted', async () => {
+test('a new client requests a session and exposes the negotiated values', async () => {
   const client = open({ sessionTimeoutMs: 7_000, canBeReadOnly: true });
   const connecting = client.connect();
   const connection = await server.connection();
@@ -121,7 +121,7 @@ test('requests are sent without waiting for replies, which are matched in order'
   assert.deepEqual(await Promise.all(results), [undefined, '/b', ['x']]);
 });
 
-test('a lost connection rejects what was in flight, and the session moves on', async () => {
+test('a lost connection rejects in-flight requests, and the session reconnects', async () => {
   const { client, connection } = await connected();
   const lost = client.delete('/a');
   const { xid } = await connection.next();
@@ -146,7 +146,7 @@ test('a lost connection rejects what was in flight, and the session moves on', a
   assert.deepEqual(states, ['SyncConnected', 'Disconnected', 'SyncConnected']);
 });
 
-test('after a reconnect come the identities, then the watches, then the requests', async () => {
+test('a reconnect sends the credentials, then the watches, then the requests', async () => {
   const { client, connection } = await connected({
     connectString: `${server.address}/app`,
   });
@@ -188,7 +188,7 @@ test('after a reconnect come the identities, then the watches, then the requests
   await later;
 });
 
-test('a watch fires once, before the reply behind it, with the path under the chroot', async () => {
+test('a watch fires once, before the next reply, with the path relative to the chroot', async () => {
   const { client, connection } = await connected({ connectString: `${server.address}/app` });
   const order: unknown[] = [];
   const watching = client.getChildren('/', (event) => order.push(event));
@@ -206,7 +206,7 @@ test('a watch fires once, before the reply behind it, with the path under the ch
   assert.deepEqual(order, [expected, '/']);
 });
 
-test('an expired session rejects everything and is over', async () => {
+test('an expired session rejects all requests and closes the client', async () => {
   const { client, connection } = await connected();
   await cut(connection);
   const waiting = client.delete('/a');
@@ -221,7 +221,7 @@ test('an expired session rejects everything and is over', async () => {
   assert.deepEqual(states, ['SyncConnected', 'Disconnected', 'Expired']);
 });
 
-test('a refused identity ends the session', async () => {
+test('failed authentication closes the session', async () => {
   const { client, connection } = await connected();
   const auth = client.addAuth('digest', 'u:p');
   const inFlight = client.delete('/a');
@@ -236,7 +236,7 @@ test('a refused identity ends the session', async () => {
 
 for (const [what, answer] of [
   ['with another xid', (c: FakeConnection, xid: number) => c.reply(xid + 1)],
-  ['that was never asked for', (c: FakeConnection) => c.reply(77)],
+  ['without a request', (c: FakeConnection) => c.reply(77)],
   [
     'that is cut short',
     (c: FakeConnection, xid: number) =>
@@ -244,9 +244,9 @@ for (const [what, answer] of [
   ],
   ['of a negative length', (c: FakeConnection) => c.send((writer) => writer.int(-5))],
 ] as const) {
-  test(`a reply ${what} costs the connection and rejects what was in flight`, async () => {
+  test(`a reply ${what} closes the connection and rejects in-flight requests`, async () => {
     const { client, connection } = await connected();
-    // The reply of a delete is a header alone, so that only its xid can be wrong.
+    // The reply to a delete is only a header, so only its xid can be wrong.
     const result = what === 'that is cut short' ? client.sync('/') : client.delete('/a');
     answer(connection, (await connection.next()).xid);
     await rejectsWith(result, 'ConnectionLoss');
@@ -255,7 +255,7 @@ for (const [what, answer] of [
   });
 }
 
-test('an idle client pings; a server that stays silent is left', async () => {
+test('an idle client pings, and leaves a server that does not respond', async () => {
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
@@ -265,12 +265,12 @@ test('an idle client pings; a server that stays silent is left', async () => {
   const ping = await connection.next();
   assert.deepEqual(ping, { xid: Xid.ping, request: { type: OpCode.ping } });
   connection.reply(Xid.ping);
-  // Nothing more is answered: the client goes elsewhere, with its session.
+  // With no further responses, the client reconnects with the same session.
   const second = await server.connection();
   assert.ok((await second.greeting()).session.equals(SESSION));
 });
 
-test('close ends the session at the server, after what was asked before', async () => {
+test('close closes the session on the server, after earlier requests', async () => {
   const { client, connection } = await connected();
   const before = client.delete('/a');
   const closing = client.close();
@@ -286,7 +286,7 @@ test('close ends the session at the server, after what was asked before', async 
   assert.deepEqual(states, ['SyncConnected', 'Closed']);
 });
 
-test('close settles when the server does not answer, and rejects what was in flight', async () => {
+test('close settles if the server does not respond, and rejects in-flight requests', async () => {
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
@@ -323,7 +323,7 @@ test('without any server, requests and connect give up after a session timeout',
   assert.match(failures[0] ?? '', new RegExp(`^127.0.0.1:${port} .*ECONNREFUSED`));
 });
 
-test('the next server of the list is tried at once', async () => {
+test('the next server in the list is tried immediately', async () => {
   const [port] = await freePorts(1);
   const client = open({ connectString: `127.0.0.1:${port},${server.address}` });
   const connecting = client.connect();
@@ -333,7 +333,7 @@ test('the next server of the list is tried at once', async () => {
   await connecting;
 });
 
-test('the only server is asked again when it takes a connection and does not answer', async () => {
+test('the only server is retried if it accepts a connection but does not respond', async () => {
   const client = open();
   const connecting = client.connect();
   const connection = await server.connection();
@@ -351,7 +351,7 @@ test('the only server is asked again when it takes a connection and does not ans
   assert.equal(await request, null);
 });
 
-test('paths are checked before they are sent, also behind a chroot and in a multi', async () => {
+test('paths are validated before they are sent, also with a chroot and in a multi', async () => {
   const { client, connection } = await connected({ connectString: `${server.address}/app` });
   await rejectsWith(client.getData('bad'), 'BadArguments');
   await rejectsWith(client.create('/a/', null), 'BadArguments');
@@ -364,7 +364,7 @@ test('paths are checked before they are sent, also behind a chroot and in a mult
   assert.equal(await created, '/q/0000000000');
 });
 
-test('more requests than the limit are refused at once', async () => {
+test('requests beyond the limit are rejected immediately', async () => {
   const { client } = await connected();
   const flood = Array.from({ length: 10_000 }, () => client.delete('/a').catch(() => undefined));
   await rejectsWith(client.delete('/b'), 'ThrottledOp');

@@ -1,4 +1,4 @@
-/** The connection throttle with ZooKeeper's rules (BlueThrottle.java), time and dice in hand. */
+/** The connection throttle (ZooKeeper's BlueThrottle.java), with fixed time and randomness. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ const RULES: ConnectionThrottleRules = {
 };
 
 const never = (): number => {
-  throw new Error('no dice without BLUE');
+  throw new Error('randomness is used only by BLUE');
 };
 
 function admitted(throttle: ConnectionThrottle, count: number, nowMs: number): number {
@@ -32,18 +32,18 @@ test('without tokens there is no throttle', () => {
   assert.equal(throttle.deficit, 0);
 });
 
-test('a bucket empties, fills with time and not beyond its size', () => {
+test('the bucket empties, and refills over time up to its size', () => {
   const throttle = new ConnectionThrottle(RULES, 0, never);
   assert.equal(admitted(throttle, 5, 0), 3);
   assert.equal(throttle.deficit, 3);
-  // As in ZooKeeper, nothing comes back before more than the time has passed.
+  // As in ZooKeeper, a refill needs strictly more than the fill time.
   assert.equal(admitted(throttle, 5, 100), 0);
   assert.equal(admitted(throttle, 5, 101), 1);
   assert.equal(admitted(throttle, 5, 350), 2);
   assert.equal(admitted(throttle, 9, 100_000), 3);
 });
 
-test('several tokens come back at a time', () => {
+test('a refill adds several tokens', () => {
   const throttle = new ConnectionThrottle({ ...RULES, tokens: 10, fillCount: 4 }, 0, never);
   assert.equal(admitted(throttle, 20, 0), 10);
   assert.equal(admitted(throttle, 20, 150), 6);
@@ -59,7 +59,7 @@ test('kinds of handshakes have weights', () => {
   assert.equal(throttle.deficit, 6);
 });
 
-test('BLUE: the share that is turned away grows while the bucket stays empty', () => {
+test('BLUE: the drop chance grows while the bucket stays empty', () => {
   let dice = 0.5;
   const rules = { ...RULES, tokens: 2, fillTimeMs: 1000, freezeTimeMs: 50, dropIncrease: 0.4 };
   const throttle = new ConnectionThrottle(rules, 0, () => dice);
@@ -67,7 +67,7 @@ test('BLUE: the share that is turned away grows while the bucket stays empty', (
   assert.equal(throttle.dropChance, 0);
   throttle.admit('global', 51);
   assert.equal(throttle.dropChance, 0.4);
-  // Frozen: a refusal for want of a token starts the time anew.
+  // Frozen: a refusal for lack of tokens restarts the freeze time.
   throttle.admit('global', 101);
   assert.equal(throttle.dropChance, 0.4);
   throttle.admit('global', 152);
@@ -79,7 +79,7 @@ test('BLUE: the share that is turned away grows while the bucket stays empty', (
   assert.equal(throttle.admit('global', 2300), false, 'though there are tokens');
 });
 
-test('BLUE: the share shrinks while little of the bucket is gone', () => {
+test('BLUE: the drop chance shrinks while the bucket is mostly full', () => {
   let dice = 0.99;
   const rules = {
     ...RULES,

@@ -1,6 +1,6 @@
 /**
- * The clients of a peer between two leaders: what is found in the new history, what is sent again,
- * and where nobody can say what became of a request, so that the connection has to end.
+ * A server's clients during a leader change: requests found in the new history, requests that are
+ * resent, and requests with an unknown outcome, which close the connection.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ const SYNC: Request = { type: OpCode.sync, path: '/a' };
 const READ: Request = { type: OpCode.exists, path: '/a', watch: false };
 const CLOSE: Request = { type: OpCode.closeSession };
 
-test('what the new history holds is answered, the rest is sent again in order', () => {
+test('writes in the new history get replies, and the rest are resent in order', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   for (const xid of [1, 2]) caller.ask(xid, SET);
@@ -34,7 +34,7 @@ test('what the new history holds is answered, the rest is sent again in order', 
   assert.ok(caller.isOpen);
 });
 
-test('a write that two leaders were lost with is not shown to a third', () => {
+test('a write in flight during two leader failures is not sent to a third leader', () => {
   const bench = new ClientBench();
   const [caller, other, late] = [bench.caller(), bench.caller(), bench.caller()];
   for (const one of [caller, other]) one.ask(1, SET);
@@ -42,7 +42,7 @@ test('a write that two leaders were lost with is not shown to a third', () => {
   bench.gain();
   assert.deepEqual(bench.asked, ['1:5', '1:5']);
   bench.found(other, 1, 1);
-  // The second leader is the first that these two are for.
+  // These two writes are first sent to the second leader.
   other.ask(2, SET);
   late.ask(1, SET);
   bench.lose();
@@ -52,12 +52,12 @@ test('a write that two leaders were lost with is not shown to a third', () => {
   assert.equal(bench.clients.outstanding, 2);
 });
 
-test('a write of an earlier connection through another server answers nothing', () => {
+test('a write from an earlier connection through another server completes no request', () => {
   for (const isObserver of [false, true]) {
     const bench = new ClientBench();
     const before = bench.caller();
-    // The write with cxid 1 was proposed and is not applied here, when the client comes. A voter
-    // has heard of it; an observer has not, but its leader says so.
+    // The write with cxid 1 is proposed but not yet applied here when the client connects. A voter
+    // has logged it; an observer has not, but its leader reports the zxid.
     const known = bench.replica.tree.lastZxid + 1;
     if (!isObserver) bench.lastLogged = known;
     const caller = bench.resume(before, isObserver ? known : undefined);
@@ -69,7 +69,7 @@ test('a write of an earlier connection through another server answers nothing', 
   }
 });
 
-test('a write of the last connection that is proposed late answers nothing', () => {
+test('a late proposal from the previous connection completes no request', () => {
   const bench = new ClientBench();
   const before = bench.caller();
   before.ask(1, SET);
@@ -83,7 +83,7 @@ test('a write of the last connection that is proposed late answers nothing', () 
   assert.equal(caller.replies().length, 1);
 });
 
-test('nothing is answered without a leader, and everything in its turn after', () => {
+test('no replies are sent without a leader, and all are sent in order afterwards', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   bench.lose();
@@ -98,7 +98,7 @@ test('nothing is answered without a leader, and everything in its turn after', (
   assert.deepEqual(caller.replies(), ['2@3', '3@3']);
 });
 
-test('a sync before a write that is found is done, on the state before the write', () => {
+test('a sync before a committed write completes, with the state before the write', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   caller.ask(1, SYNC);
@@ -111,7 +111,7 @@ test('a sync before a write that is found is done, on the state before the write
   assert.deepEqual(bench.asked, []);
 });
 
-test('in the same epoch a sync comes first: proposals may still be on their way', () => {
+test('in the same epoch a sync is sent first, because proposals may still be in flight', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   for (const xid of [1, 2]) caller.ask(xid, SET);
@@ -125,7 +125,7 @@ test('in the same epoch a sync comes first: proposals may still be on their way'
   assert.deepEqual(caller.replies(), ['1@3']);
 });
 
-test('a leader that may yet read the lost link costs the connections', () => {
+test('connections close if the leader may still read from the lost link', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   caller.ask(1, SET);
@@ -135,7 +135,7 @@ test('a leader that may yet read the lost link costs the connections', () => {
   bench.caller();
 });
 
-test('a tree that a snapshot has replaced costs them: it has no history', () => {
+test('connections close if a snapshot replaces the tree', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   caller.ask(1, SET);
@@ -145,7 +145,7 @@ test('a tree that a snapshot has replaced costs them: it has no history', () => 
   assert.deepEqual([caller.isOpen, bench.asked], [false, []]);
 });
 
-test('a session that has gone on elsewhere is not written for', () => {
+test('writes are not resent for a session that has moved to another server', () => {
   const bench = new ClientBench();
   const [mover, other] = [bench.caller(), bench.caller()];
   for (const caller of [mover, other]) caller.ask(5, SET);
@@ -156,7 +156,7 @@ test('a session that has gone on elsewhere is not written for', () => {
   assert.deepEqual(bench.asked, ['5:5']);
 });
 
-test('the end of a session: found, sent again, or by its expiry', () => {
+test('a closeSession is found in the history, resent, or caused by expiry', () => {
   const bench = new ClientBench();
   const [found, lost, expired] = [bench.caller(), bench.caller(), bench.caller()];
   for (const caller of [found, lost]) caller.ask(1, CLOSE);
@@ -172,7 +172,7 @@ test('the end of a session: found, sent again, or by its expiry', () => {
   assert.deepEqual(lost.replies(), ['1@7']);
 });
 
-test('nobody writes for a client that has hung up meanwhile', () => {
+test('writes are not resent for a client that has disconnected', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   caller.ask(1, SET);
@@ -183,7 +183,7 @@ test('nobody writes for a client that has hung up meanwhile', () => {
   assert.equal(bench.clients.outstanding, 0);
 });
 
-test('but the session that it has ended ends, whatever it had asked before', () => {
+test("a disconnected client's closeSession is still sent", () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   bench.lose();
@@ -193,7 +193,7 @@ test('but the session that it has ended ends, whatever it had asked before', () 
   assert.deepEqual(bench.asked, [`3:${OpCode.closeSession}`]);
 });
 
-test('a client that counts from 1 again on a new connection is not mistaken', () => {
+test('a client that restarts its xids on a new connection gets no mismatched reply', () => {
   const bench = new ClientBench();
   const first = bench.caller();
   first.ask(1, SET);
@@ -201,7 +201,7 @@ test('a client that counts from 1 again on a new connection is not mistaken', ()
   const again = bench.resume(first);
   again.ask(1, SET);
   bench.found(first, 1, 1);
-  assert.deepEqual(again.replies(), [], 'that was the one of the connection before');
+  assert.deepEqual(again.replies(), [], 'that write came from the previous connection');
   bench.found(first, 1, 2);
   assert.deepEqual(again.replies(), ['1@4']);
   again.ask(2, SET);
@@ -209,10 +209,10 @@ test('a client that counts from 1 again on a new connection is not mistaken', ()
   const third = bench.resume(first);
   third.ask(2, SET);
   bench.lose();
-  assert.equal(third.isOpen, false, 'a history has no order that would tell');
+  assert.equal(third.isOpen, false, 'the history cannot distinguish the two writes');
 });
 
-test('handshakes wait, and what was asked for them is asked again', () => {
+test('handshakes wait, and their session requests are resent', () => {
   const bench = new ClientBench();
   const [lost, found, late] = [bench.connect(), bench.connect(), bench.connect()];
   lost.hello();
@@ -229,7 +229,7 @@ test('handshakes wait, and what was asked for them is asked again', () => {
   assert.ok(late.isOpen);
 });
 
-test('patience ends: for all, and for one that would give up sooner', () => {
+test('the pause times out for all clients, and earlier for one near its session timeout', () => {
   const bench = new ClientBench();
   const idle = bench.caller();
   bench.clock.time.runFor(TIMEOUT_MS / 2 - 1000);
@@ -245,12 +245,12 @@ test('patience ends: for all, and for one that would give up sooner', () => {
   assert.equal(fresh.isOpen, false);
   const late = bench.connect();
   late.hello();
-  assert.equal(late.isOpen, false, 'others may know a leader');
+  assert.equal(late.isOpen, false, 'another server may have a leader');
   bench.gain();
   bench.caller();
 });
 
-test('read-only service begins without those who have a session', () => {
+test('read-only mode disconnects clients that have a session', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   caller.ask(1, SET);
@@ -263,7 +263,7 @@ test('read-only service begins without those who have a session', () => {
   assert.ok(reader.isOpen);
 });
 
-test('an upgrade of a local session that was lost is asked for again', () => {
+test('a lost upgrade of a local session is resent', () => {
   const bench = new ClientBench([
     'localSessionsEnabled=true',
     'localSessionsUpgradingEnabled=true',

@@ -1,4 +1,4 @@
-/** Writes on their way, those of clients that have hung up among them. */
+/** Accounting of in-flight writes, including those of disconnected clients. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SessionId } from '../../../node/core/session-id.ts';
@@ -7,7 +7,7 @@ import { InFlight } from '../../../node/sessions/in-flight.ts';
 const A = new SessionId(1, 1);
 const B = new SessionId(1, 2);
 
-test('writes count from their beginning to their end', () => {
+test('writes count from start to completion', () => {
   const inFlight = new InFlight();
   inFlight.begun(100);
   inFlight.begun(50);
@@ -16,7 +16,7 @@ test('writes count from their beginning to their end', () => {
   assert.deepEqual([inFlight.count, inFlight.bytes], [1, 50]);
 });
 
-test('those of a client that has gone count until they are applied', () => {
+test('writes of a disconnected client count until they are applied', () => {
   const inFlight = new InFlight((bytes) => bytes > 80);
   for (const bytes of [100, 50, 10]) inFlight.begun(bytes);
   inFlight.orphan(A, [
@@ -30,14 +30,14 @@ test('those of a client that has gone count until they are applied', () => {
   assert.equal(inFlight.applied(A, 1), false);
   assert.deepEqual([inFlight.count, inFlight.bytes, inFlight.largeBytes], [2, 60, 0]);
   inFlight.addOrphan(B, 7, 90);
-  // A client that has come back twice, and has begun to count anew each time.
+  // A client that reconnected twice and restarted its xids each time.
   inFlight.addOrphan(B, 7, 30);
   assert.deepEqual([inFlight.count, inFlight.bytes, inFlight.largeBytes], [4, 180, 90]);
   assert.equal(inFlight.applied(B, 7), true);
   assert.deepEqual([inFlight.bytes, inFlight.largeBytes], [90, 0]);
   assert.equal(inFlight.isOrphan(B, 7), true);
   assert.equal(inFlight.applied(B, 7), true);
-  assert.equal(inFlight.applied(B, 7), false, 'the next one is that of the present connection');
+  assert.equal(inFlight.applied(B, 7), false, 'the next one is from the current connection');
   inFlight.addOrphan(B, 7, 30);
   inFlight.clear();
   assert.deepEqual([inFlight.count, inFlight.bytes, inFlight.largeBytes], [0, 0, 0]);

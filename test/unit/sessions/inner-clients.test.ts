@@ -1,4 +1,4 @@
-/** Who gets which client within a peer, and how long it lasts. */
+/** Allocation and lifetime of in-process clients. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import { hasCode } from '../../../node/client/client-error.ts';
@@ -14,7 +14,7 @@ import { ManualTimers, turns } from '../../helpers/net/ports.ts';
 const IDLE_MS = 5 * 60_000;
 const MAX = 4;
 
-/** A port that takes every connection and never answers. */
+/** A port that accepts every connection and never responds. */
 class SilentPort {
   readonly from: string[] = [];
   refusal: string | null = null;
@@ -59,7 +59,7 @@ function isThrottled(reason: RegExp): (error: unknown) => boolean {
     hasCode(error, ErrorCode.throttledOp) && reason.test(String((error.cause as Error).message));
 }
 
-/** Asks something that is never answered. */
+/** Sends a request that never gets a reply. */
 function work(client: InnerClient): void {
   client.exists('/').catch(() => undefined);
 }
@@ -80,7 +80,7 @@ test('one identity has one client, and no two share one', () => {
   assert.equal(inner.clientFor(at('::ffff:10.0.0.8')), clients[1], 'the same address');
 });
 
-test('credentials that are written alike are not taken for one another', () => {
+test('similar-looking credentials get different clients', () => {
   const [one, two] = [
     [{ scheme: 'digest', auth: 'a:b' }],
     [{ scheme: 'digest', auth: '["digest","a:b"]' }],
@@ -110,7 +110,7 @@ test('without an address there is no client', () => {
   assert.equal(inner.size, 0);
 });
 
-test('a client that nobody asks for is closed, unless it is at work', async () => {
+test('an unused client is closed, unless it is busy', async () => {
   const idle = inner.clientFor(at('10.0.0.7'));
   const busy = inner.clientFor(at('10.0.0.8'));
   work(busy);
@@ -122,11 +122,11 @@ test('a client that nobody asks for is closed, unless it is at work', async () =
   await turns();
   assert.deepEqual([idle.state, busy.state], ['CLOSED', 'CONNECTING']);
   port.timers.advance(IDLE_MS);
-  assert.equal(inner.size, 1, 'only who is at work remains');
+  assert.equal(inner.size, 1, 'only the busy client remains');
   assert.equal(inner.clientFor(at('10.0.0.8')), busy);
 });
 
-test('where there are too many, whose address has most gives one up', async () => {
+test('at the limit, a client of the address with the most clients is evicted', async () => {
   const first = inner.clientFor(at('10.0.0.7'));
   const guesses = ['a:1', 'a:2', 'a:3'].map((user) => inner.clientFor(at('10.0.0.8', user)));
   const [busy, ...others] = guesses;
@@ -142,14 +142,14 @@ test('where there are too many, whose address has most gives one up', async () =
   );
 });
 
-test('where all are at work, a further one is refused at once', () => {
+test('if all clients are busy, a new one is refused immediately', () => {
   for (let n = 1; n <= MAX; n += 1) work(inner.clientFor(at(`10.0.0.${n}`)));
   assert.throws(() => inner.clientFor(at('10.0.0.9')), isThrottled(/4 clients .* ask again later/));
   assert.equal(inner.size, MAX);
-  assert.equal(inner.clientFor(at('10.0.0.1')).isBusy, true, 'who has one keeps it');
+  assert.equal(inner.clientFor(at('10.0.0.1')).isBusy, true, 'an existing client is kept');
 });
 
-test('what the port would refuse is refused at once, with its reason', () => {
+test('a connection that the port would refuse is refused immediately, with the reason', () => {
   port.refusal = 'it has 60 connections already';
   assert.throws(() => inner.clientFor(at('10.0.0.7')), isThrottled(/10\.0\.0\.7: it has 60 conn/));
   assert.equal(inner.size, 0);
@@ -158,7 +158,7 @@ test('what the port would refuse is refused at once, with its reason', () => {
   assert.equal(inner.size, 1);
 });
 
-test('the end leaves neither connections nor timers, and nobody comes after it', async () => {
+test('close leaves no connections or timers, and refuses new clients', async () => {
   const client = inner.clientFor(at('10.0.0.7'));
   const asked = client.exists('/');
   await turns();

@@ -1,4 +1,4 @@
-/** The sessions of clients within a peer: local until the first write, whatever is configured. */
+/** In-process sessions are local until their first write, regardless of the configuration. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -10,7 +10,7 @@ const READ: Request = { type: OpCode.exists, path: '/a', watch: false };
 const CLOSE: Request = { type: OpCode.closeSession };
 const SESSION = `0:${OpCode.createSession}`;
 
-test('a look asks the leader for nothing, and neither does its end', () => {
+test('reading and closing send nothing to the leader', () => {
   const bench = new ClientBench();
   const caller = bench.innerCaller();
   caller.ask(1, READ);
@@ -20,7 +20,7 @@ test('a look asks the leader for nothing, and neither does its end', () => {
   assert.equal(bench.clients.localSessions?.size, 0);
 });
 
-test('the first write brings the session along, and only the first', () => {
+test('only the first write upgrades the session', () => {
   const bench = new ClientBench();
   const caller = bench.innerCaller();
   for (const xid of [1, 2]) caller.ask(xid, SET);
@@ -34,7 +34,7 @@ test('the first write brings the session along, and only the first', () => {
   assert.equal(bench.asked.at(-1), `4:${OpCode.closeSession}`);
 });
 
-test('a session that was lost with its leader is asked for again, in front of its write', () => {
+test('an upgrade lost with its leader is resent before its write', () => {
   const bench = new ClientBench();
   const caller = bench.innerCaller();
   caller.ask(1, SET);
@@ -46,7 +46,7 @@ test('a session that was lost with its leader is asked for again, in front of it
   assert.deepEqual(caller.replies(), ['1@3']);
 });
 
-test('an inner session outlives a change of leader, and expires when it is silent', () => {
+test('an in-process session survives a leader change, and expires when idle', () => {
   const bench = new ClientBench();
   const [silent, caller] = [bench.innerCaller(), bench.innerCaller()];
   for (let ms = 0; ms < 2 * TIMEOUT_MS; ms += TIMEOUT_MS / 2) {
@@ -63,7 +63,7 @@ test('an inner session outlives a change of leader, and expires when it is silen
   assert.deepEqual(bench.asked, []);
 });
 
-test('the sessions of others are global as before', () => {
+test('the sessions of other clients stay global', () => {
   const bench = new ClientBench();
   bench.innerCaller();
   const caller = bench.connect();

@@ -1,4 +1,4 @@
-/** Sessions that live at one peer: their time, their upgrade, and what a leader makes of theirs. */
+/** Local sessions: expiry, upgrade, and how the leader treats their writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
@@ -39,7 +39,7 @@ function bench(): Bench {
 
 const nothingIsGlobal = (): boolean => false;
 
-test('a local session expires in the bucket after its timeout, unless it is heard of', () => {
+test('a local session expires in the bucket after its timeout, unless it is renewed', () => {
   const { time, sessions, expired } = bench();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
@@ -57,7 +57,7 @@ test('a local session expires in the bucket after its timeout, unless it is hear
   assert.deepEqual(expired, [String(B), String(A)]);
 });
 
-test('nothing expires while the peer does not serve, and then everybody has the full time', () => {
+test('nothing expires while the server is not serving, and timeouts restart afterwards', () => {
   const { time, sessions, expired } = bench();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
@@ -65,7 +65,7 @@ test('nothing expires while the peer does not serve, and then everybody has the 
   sessions.end();
   time.runFor(60_000);
   assert.deepEqual(expired, []);
-  assert.equal(sessions.touch(A, 2500), false, 'not while nobody is served');
+  assert.equal(sessions.touch(A, 2500), false, 'not while serving is suspended');
   sessions.begin(nothingIsGlobal);
   time.runFor(2400);
   assert.equal(sessions.touch(A, 2500), true);
@@ -73,7 +73,7 @@ test('nothing expires while the peer does not serve, and then everybody has the 
   assert.deepEqual(expired, [String(A)]);
 });
 
-test('an upgraded session is not local, and expires here no more', () => {
+test('an upgraded session is no longer local and does not expire locally', () => {
   const { time, sessions, expired } = bench();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
@@ -86,7 +86,7 @@ test('an upgraded session is not local, and expires here no more', () => {
   assert.deepEqual(expired, []);
 });
 
-test('an upgrade that an election interrupts has happened or not; later news of it count', () => {
+test('an upgrade interrupted by an election is resolved from the tree or a later commit', () => {
   const { sessions } = bench();
   sessions.begin(nothingIsGlobal);
   for (const id of [A, B]) {
@@ -96,9 +96,9 @@ test('an upgrade that an election interrupts has happened or not; later news of 
   sessions.end();
   sessions.begin((id) => id.equals(A));
   assert.equal(sessions.has(A), false, 'the tree has it');
-  assert.equal(sessions.has(B), true, 'the tree has it not');
+  assert.equal(sessions.has(B), true, 'the tree lacks it');
   sessions.upgraded(B);
-  assert.equal(sessions.has(B), false, 'its transaction came after all');
+  assert.equal(sessions.has(B), false, 'its transaction was committed later');
 });
 
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
@@ -112,7 +112,7 @@ function upstreamOf(request: Upstream['request']): Upstream {
   return { request, sync: fail, revalidate: fail, touch: fail };
 }
 
-/** What goes upstream first, and the answer given here. */
+/** Returns the requests sent upstream before the write, and any local result. */
 function admit(canUpgrade: boolean, session: SessionId, request: Request) {
   const { sessions } = bench();
   sessions.begin(nothingIsGlobal);
@@ -145,7 +145,7 @@ const EPHEMERAL: Request[] = [
   { type: OpCode.multi, ops: [...PLAIN_OPS, createOf('/c', 1), createOf('/d', 3)] },
 ];
 
-test('only an ephemeral calls for an upgrade, and only of a local session', () => {
+test('only an ephemeral create in a local session triggers an upgrade', () => {
   for (const request of PLAIN) {
     assert.deepEqual(admit(true, A, request), { sent: [], answer: null, isLocal: true });
     assert.deepEqual(admit(false, A, request), { sent: [], answer: null, isLocal: true });
@@ -158,7 +158,7 @@ test('only an ephemeral calls for an upgrade, and only of a local session', () =
   }
 });
 
-test('without upgrading an ephemeral is refused, in a multi at its place', () => {
+test('without upgrading, an ephemeral create is rejected, in a multi at its position', () => {
   for (const request of EPHEMERAL) {
     const { sent, answer, isLocal } = admit(false, A, request);
     assert.deepEqual([sent, isLocal], [[], true]);
@@ -169,7 +169,7 @@ test('without upgrading an ephemeral is refused, in a multi at its place', () =>
   }
 });
 
-test('a write that is no record goes to the leader, who says so', () => {
+test('a malformed write is left to the leader to reject', () => {
   const { sessions } = bench();
   sessions.begin(nothingIsGlobal);
   sessions.open(A, 2500);
@@ -186,7 +186,7 @@ const EXPIRED = {
 const MOVED = { sessionError: ErrorCode.sessionMoved, ephemeralError: ErrorCode.sessionMoved };
 const LOCAL = { sessionError: ErrorCode.ok, ephemeralError: ErrorCode.sessionExpired };
 
-test('a leader without local sessions knows every session', () => {
+test('without local sessions, the leader treats unknown sessions as expired', () => {
   const tracker = new SessionTracker(TICK_MS);
   const gate = new SessionGate(tracker, 1, null);
   tracker.track(A, 2500, 0);
@@ -196,23 +196,23 @@ test('a leader without local sessions knows every session', () => {
   assert.deepEqual(gate.check(ELSEWHERE, 2), EXPIRED);
 });
 
-test('with local sessions a leader lets those of others write, but own nothing', () => {
+test("with local sessions, other servers' sessions can write but not own ephemerals", () => {
   const { sessions } = bench();
   sessions.begin(nothingIsGlobal);
   const tracker = new SessionTracker(TICK_MS);
   const gate = new SessionGate(tracker, 1, sessions);
   sessions.open(A, 2500);
-  assert.deepEqual(gate.check(A, 1), LOCAL, 'its own');
-  assert.deepEqual(gate.check(B, 1), EXPIRED, 'its own would be known');
-  assert.deepEqual(gate.check(A, 2), EXPIRED, 'its own cannot come through another');
+  assert.deepEqual(gate.check(A, 1), LOCAL, "the leader's own session");
+  assert.deepEqual(gate.check(B, 1), EXPIRED, "the leader's own sessions must be known");
+  assert.deepEqual(gate.check(A, 2), EXPIRED, "the leader's own session through another server");
   assert.deepEqual(gate.check(ELSEWHERE, 2), LOCAL);
-  assert.deepEqual(gate.check(ELSEWHERE, 1), EXPIRED, 'the local session of another');
+  assert.deepEqual(gate.check(ELSEWHERE, 1), EXPIRED, "another server's local session");
   tracker.track(ELSEWHERE, 2500, 0);
   assert.deepEqual(gate.check(ELSEWHERE, 2), OK);
   assert.deepEqual(gate.check(ELSEWHERE, 3), MOVED);
 });
 
-test('the late writes of a global session that has ended do not pass as those of a local one', () => {
+test("late writes of a closed global session are not mistaken for a local session's", () => {
   const { sessions } = bench();
   const tracker = new SessionTracker(TICK_MS);
   const gate = new SessionGate(tracker, 1, sessions);

@@ -1,4 +1,4 @@
-/** When a peer turns read-only, and what it then takes from clients. */
+/** When a server enters read-only mode, and which requests it then accepts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -33,7 +33,7 @@ function modeOf(tickTimeMs: number, isTreeCommitted = true) {
   return { mode, timers, heard, log };
 }
 
-test('it begins two seconds or a tick after the last leader, and ends with the next', () => {
+test('it starts after two seconds or a tick without a leader, and stops with the next', () => {
   for (const [tickTimeMs, graceMs] of [
     [500, 2000],
     [3000, 3000],
@@ -53,7 +53,7 @@ test('it begins two seconds or a tick after the last leader, and ends with the n
   }
 });
 
-test('an election that has an outcome in time leaves no trace, and the grace begins anew', () => {
+test('an election that completes in time cancels the grace period', () => {
   const { mode, timers, heard } = modeOf(2000);
   mode.stepped(true);
   timers.advance(1999);
@@ -69,7 +69,7 @@ test('an election that has an outcome in time leaves no trace, and the grace beg
   assert.deepEqual(heard, ['begin']);
 });
 
-test('a tree that may hold what was never committed is not read', () => {
+test('a tree that may hold uncommitted data is not served', () => {
   const { mode, timers, heard, log } = modeOf(2000, false);
   mode.stepped(true);
   timers.advance(2000);
@@ -80,7 +80,7 @@ test('a tree that may hold what was never committed is not read', () => {
   assert.equal(log.count(/may hold what was not committed/), 1);
 });
 
-test('every operation is served or refused, and what is none is left to its own error', () => {
+test('every operation is served or rejected, and unknown op codes keep their own error', () => {
   const refused = Object.entries(OpCode)
     .filter(([, opCode]) => isRefusedReadOnly(opCode))
     .map(([name]) => name)
@@ -92,7 +92,7 @@ test('every operation is served or refused, and what is none is left to its own 
   assert.equal(isRefusedReadOnly(99), false);
 });
 
-test("read-only clients are taken, and the ensemble's sessions are not", () => {
+test('read-only clients are accepted, and global sessions are not', () => {
   const known = SessionId.fromBigInt(0x100000000000007n);
   const tree = new DataTree();
   tree.apply(
@@ -117,7 +117,7 @@ test("read-only clients are taken, and the ensemble's sessions are not", () => {
   assert.match(problem({ session: known }), /cannot vouch/);
   assert.match(problem({ readOnly: false }), /did not say/);
   assert.equal(problem({ session: known, readOnly: false }, false), 'none');
-  // It has served in epoch 2, and nothing was written in it.
+  // The server has served in epoch 2, which has no writes.
   assert.equal(problem({ lastZxidSeen: 0x200000000 }), 'none');
   for (const isReadOnly of [true, false]) {
     assert.match(problem({ lastZxidSeen: 0x200000001 }, isReadOnly), /a later state, 0x200000001/);
@@ -131,7 +131,7 @@ function load(text: string) {
   return loadConfig(text, { file: 'zoo.cfg', readText: () => undefined, hostNames: ['b'] });
 }
 
-test('it is off unless the configuration of an ensemble says so', () => {
+test("it is off unless enabled in an ensemble's configuration", () => {
   assert.equal(load(ENSEMBLE).config.readOnlyMode, false);
   for (const key of ['readonlymode.enabled', 'zookeeper.readonlymode.enabled']) {
     const { config, warnings } = load(`${ENSEMBLE}${key}=true\n`);

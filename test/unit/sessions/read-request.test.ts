@@ -1,4 +1,4 @@
-/** Reads that ask for something odd: what is answered, and what is remembered. */
+/** Edge cases of reads: their replies and the watches that they set. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
@@ -28,7 +28,7 @@ function setUp() {
   return { replica, replyTo, errOf };
 }
 
-test('the operations of a multiRead set no watch, whatever their flags say', () => {
+test('the operations of a multiRead set no watch, regardless of their flags', () => {
   const { replica, errOf } = setUp();
   const ops = [OpCode.getData, OpCode.getChildren].map(
     (type) => ({ type, path: '/a', watch: true }) as const,
@@ -37,7 +37,7 @@ test('the operations of a multiRead set no watch, whatever their flags say', () 
   assert.equal(replica.watches.count, 0);
 });
 
-test('a kind of watch that nobody knows is a marshalling error, not a missing watch', () => {
+test('an unknown watcher type is a marshalling error, not a missing watch', () => {
   const { errOf } = setUp();
   for (const type of [OpCode.removeWatches, OpCode.checkWatches] as const) {
     for (const watcherType of [-1, 0, 6]) {
@@ -49,14 +49,14 @@ test('a kind of watch that nobody knows is a marshalling error, not a missing wa
   }
 });
 
-test('exists with a null character in the path is refused and waits for nothing', () => {
+test('exists with a null character in the path is rejected and sets no watch', () => {
   const { replica, errOf } = setUp();
   const request = { type: OpCode.exists, path: '/a\0', watch: true } as const;
   assert.equal(errOf(request), ErrorCode.badArguments);
   assert.equal(replica.watches.count, 0);
 });
 
-test('the empty path is one more name of the root', () => {
+test('the empty path is an alias of the root', () => {
   const { replica, replyTo, errOf } = setUp();
   const { exists, getData, getChildren, getChildren2, getAcl } = OpCode;
   const readsOf = (path: string): readonly ReadRequest[] => [
@@ -78,7 +78,7 @@ test('the empty path is one more name of the root', () => {
   assert.equal(replica.watches.count, 1);
 });
 
-test('below the empty path the root is counted too', () => {
+test('getAllChildrenNumber of the empty path includes the root', () => {
   const { replyTo } = setUp();
   const count = (path: string): number => {
     const reply = replyTo({ type: OpCode.getAllChildrenNumber, path });

@@ -1,4 +1,4 @@
-/** The request throttler and the limit of bytes, with the time and the load in the test's hand. */
+/** The request throttler and the byte limit, with time and load controlled by the test. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,14 +30,14 @@ function request(of: Client, opCode: number = OpCode.setData, sinceMs = 0, bytes
   return { client: of, opCode, frame: Buffer.alloc(bytes), sinceMs };
 }
 
-test('with room a request begins at once', () => {
+test('below the limits, a request starts immediately', () => {
   const gate = gateOf();
   assert.equal(gate.admit(request(client()), { requests: 10_000, bytes: BYTES_MAX - 1 }), true);
   assert.equal(gate.length, 0);
   assert.equal(gate.next(IDLE, 0), null);
 });
 
-test('a write waits while too many bytes are on their way; a read of another client does not', () => {
+test("a write waits while too many bytes are in flight; another client's read does not", () => {
   const gate = gateOf();
   const [a, b] = [client('a'), client('b')];
   assert.equal(gate.admit(request(a, OpCode.multi), FULL), false);
@@ -53,7 +53,7 @@ test('a write waits while too many bytes are on their way; a read of another cli
   assert.equal(gate.length, 0);
 });
 
-test('a client does not overtake itself, and what waits comes in order', () => {
+test("a client's requests keep their order, and the queue is FIFO", () => {
   const gate = gateOf();
   const [a, b] = [client('a'), client('b')];
   gate.admit(request(a), FULL);
@@ -71,7 +71,7 @@ test('a client does not overtake itself, and what waits comes in order', () => {
   assert.equal(gate.waitingBytes, 0);
 });
 
-test('request_throttle_max_requests holds everything back, reads and pings too', () => {
+test('request_throttle_max_requests blocks everything, including reads and pings', () => {
   const gate = gateOf(THROTTLED);
   assert.equal(gate.admit(request(client(), OpCode.ping), { requests: 1, bytes: 0 }), true);
   assert.equal(gate.admit(request(client(), OpCode.ping), BUSY), false);
@@ -79,14 +79,14 @@ test('request_throttle_max_requests holds everything back, reads and pings too',
   assert.equal(gate.next({ requests: 1, bytes: 0 }, 0)?.verdict, 'begin');
 });
 
-test('a request of a connection that has gone is dropped, room or not', () => {
+test('a request from a closed connection is dropped, regardless of load', () => {
   const gate = gateOf(THROTTLED);
   const gone = client();
   gate.admit(request(gone), BUSY);
   gate.admit(request(gone, OpCode.closeSession), BUSY);
   gone.isGone = true;
   assert.equal(gate.next(BUSY, 0)?.verdict, 'drop');
-  // The end of a session outlives its connection.
+  // closeSession must run even after its connection has closed.
   assert.equal(gate.next(BUSY, 0), null);
   const last = gate.next(IDLE, 0);
   assert.deepEqual([last?.verdict, last?.isStale], ['begin', false]);
@@ -112,7 +112,7 @@ test('request_stale_latency_check compares with the timeout of the session', () 
   assert.deepEqual([decision?.verdict, decision?.waitedMs], ['drop', 5001]);
 });
 
-test('throttled_op_wait_time refuses who has waited longer, but no ping and no end', () => {
+test('throttled_op_wait_time rejects late requests, except ping and closeSession', () => {
   const gate = gateOf({ ...THROTTLED, throttledOpWaitMs: 50 });
   const one = client();
   for (const opCode of [OpCode.create, OpCode.getData, OpCode.ping, OpCode.closeSession]) {
@@ -124,7 +124,7 @@ test('throttled_op_wait_time refuses who has waited longer, but no ping and no e
   assert.deepEqual(verdicts, ['throttle', 'throttle', 'begin', 'begin', 'begin']);
 });
 
-test('dropping a client lets go of all it waits for', () => {
+test('dropping a client removes all its queued requests', () => {
   const gate = gateOf();
   const [a, b] = [client('a'), client('b')];
   for (const it of [a, b, a]) gate.admit(request(it, OpCode.setData, 0, 100), FULL);
@@ -138,7 +138,7 @@ test('dropping a client lets go of all it waits for', () => {
   assert.equal(gate.admit(request(b), IDLE), true);
 });
 
-test('the bytes of some that wait', () => {
+test('bytesWhere sums the matching queued requests', () => {
   const gate = gateOf();
   for (const bytes of [10, 200, 300]) gate.admit(request(client(), OpCode.create, 0, bytes), FULL);
   assert.equal(

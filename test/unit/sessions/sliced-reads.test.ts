@@ -1,6 +1,6 @@
 /**
- * Reads of much, answered in slices: others are answered in between, and each shows the tree as it
- * was at its zxid, with the replies and events of its session in their order.
+ * Time-sliced reads: other clients are served in between, each read shows the tree as of its zxid,
+ * and a session's replies and events stay in order.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ import { JuteWriter } from '../../../node/jute/writer.ts';
 import { Xid } from '../../../node/jute/xids.ts';
 import { type Caller, ClientBench, OPEN } from '../../helpers/clients/client-bench.ts';
 
-/** More than two turns may write. */
+/** More names than two event-loop iterations can write. */
 const MANY = LIMITS.turnUnitsMax * 2 + 10;
 const EXISTS_A = { type: OpCode.exists, path: '/a', watch: false } as const;
 
@@ -56,7 +56,7 @@ function frames(caller: Caller): Reply[] {
   return out;
 }
 
-/** All that is due by now, and not what it leaves for later. */
+/** Runs one event-loop iteration. */
 function turn({ clock }: ClientBench): void {
   let isOver = false;
   clock.afterTurn(() => {
@@ -65,12 +65,12 @@ function turn({ clock }: ClientBench): void {
   while (!isOver) clock.time.runNext(clock.nowMs());
 }
 
-/** Turns that pass until there is something to read for `caller`, and what that is. */
+/** Runs iterations until `caller` has replies, and returns their count and the replies. */
 function awaitReplies(bench: ClientBench, caller: Caller): { turns: number; replies: Reply[] } {
   for (let turns = 0; ; turns += 1) {
     const replies = frames(caller);
     if (replies.length > 0) return { turns, replies };
-    assert.ok(turns < 100, 'the reply comes');
+    assert.ok(turns < 100, 'the reply arrives');
     turn(bench);
   }
 }
@@ -79,21 +79,21 @@ function strings(reader: JuteReader): string[] {
   return Array.from({ length: reader.int() }, () => reader.string());
 }
 
-test('a long list takes several turns, in which others are answered', () => {
+test('a long list takes several iterations, during which other clients are served', () => {
   const bench = withChildren(MANY);
   const [lister, other] = [bench.caller(), bench.caller()];
   lister.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
   other.ask(1, EXISTS_A);
   assert.equal(frames(other).length, 1);
   const { turns, replies } = awaitReplies(bench, lister);
-  assert.ok(turns >= 3, `the list took ${turns} turns`);
+  assert.ok(turns >= 3, `the list took ${turns} iterations`);
   assert.equal(new Set(strings(replies[0]?.body ?? new JuteReader(Buffer.alloc(0)))).size, MANY);
 });
 
-test('a long list is that of its zxid, and what comes after it is told behind it', () => {
+test('a long list shows the state at its zxid, and later events follow the reply', () => {
   const bench = withChildren(MANY);
   const caller = bench.caller();
-  // What is made later takes their places in memory.
+  // Free some rows for later creates to reuse.
   for (const path of ['/b', '/c']) create(bench, path);
   for (const path of ['/b', '/c']) remove(bench, path);
   const { lastZxid } = bench.replica.tree;
@@ -102,7 +102,7 @@ test('a long list is that of its zxid, and what comes after it is told behind it
   create(bench, '/list/new');
   create(bench, '/list/gone');
   remove(bench, '/list/gone');
-  // One that is written already, the last, and the next one, whose place another takes.
+  // Delete a child that is already encoded, the last one, and the next one, whose row is reused.
   for (const i of [0, MANY - 1, LIMITS.turnUnitsMax]) remove(bench, `/list/${i}`);
   create(bench, '/elsewhere');
   create(bench, '/list/0');
@@ -116,7 +116,7 @@ test('a long list is that of its zxid, and what comes after it is told behind it
   assert.equal(replies.length, 2);
 });
 
-test('who lists the same children at the same time gets the same list, each with its zxid', () => {
+test('concurrent reads of the same children get the same list', () => {
   const bench = withChildren(MANY);
   const callers = [bench.caller(), bench.caller()] as const;
   for (const caller of callers) {
@@ -128,21 +128,21 @@ test('who lists the same children at the same time gets the same list, each with
   assert.deepEqual(second, first);
 });
 
-test('a read behind a long list waits for it; a write of the session does not overtake', () => {
+test('a long list pauses its session, and a later write does not overtake it', () => {
   const bench = withChildren(MANY);
   const caller = bench.caller();
   const before = bench.replica.tree.lastZxid;
   caller.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
   assert.deepEqual(caller.replies(), []);
   assert.equal(caller.connection.isReading, false);
-  // As a request does that was held back before the list was begun.
+  // Simulate a request that was queued before the list started.
   bench.clients.sessionOf(caller.connection)?.frame(deletion(2));
   assert.deepEqual(caller.replies(), [`1@${before % 2 ** 32}`]);
   bench.apply(caller.session, 2, { type: OpCode.delete, path: '/a' });
   assert.deepEqual(caller.replies(), [`2@${(before + 1) % 2 ** 32}`]);
 });
 
-test('the last write of a client that has gone is sent on, though its list is not done', () => {
+test("a disconnected client's last write is forwarded, although its list is unfinished", () => {
   const bench = withChildren(MANY);
   const caller = bench.caller();
   caller.ask(1, { type: OpCode.getChildren, path: '/list', watch: false });
@@ -155,7 +155,7 @@ test('the last write of a client that has gone is sent on, though its list is no
   assert.equal(bench.clients.slices.length, 0);
 });
 
-test('a multiRead of thousands is of one state', () => {
+test('a multiRead with thousands of operations sees one state', () => {
   const bench = withChildren(10);
   const caller = bench.caller();
   const ops: MultiReadOp[] = Array.from({ length: 5000 }, (_, i) => ({
@@ -179,7 +179,7 @@ test('a multiRead of thousands is of one state', () => {
   assert.equal(body.int(), -1);
 });
 
-test('the ephemerals of a session are those of one moment, and only those below the prefix', () => {
+test('getEphemerals sees one state and returns only paths with the prefix', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   const count = LIMITS.turnUnitsMax / 2;
@@ -199,7 +199,7 @@ test('the ephemerals of a session are those of one moment, and only those below 
   assert.deepEqual(paths.sort(), expected.sort());
 });
 
-test('watches that are set again by the thousand are all set, or told', () => {
+test('setWatches with thousands of paths sets or fires every watch', () => {
   const bench = new ClientBench();
   const caller = bench.caller();
   const paths = Array.from({ length: 5000 }, (_, i) => `/w${i}`);
@@ -218,7 +218,7 @@ test('watches that are set again by the thousand are all set, or told', () => {
   create(bench, '/w4999');
   const all: Reply[] = [];
   while (all.length < 3) all.push(...awaitReplies(bench, caller).replies);
-  // One was found gone by when its turn came, the other fired behind the request.
+  // One had already been created when its slice ran; the other fired after the reply.
   assert.deepEqual(
     all.map(({ xid }) => xid),
     [Xid.notification, Xid.setWatches, Xid.notification],

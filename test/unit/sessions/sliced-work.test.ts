@@ -1,4 +1,4 @@
-/** How much is done in a turn of the event loop, counted: for whatever takes long. */
+/** The amount of work per event-loop iteration, for each kind of large job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -10,7 +10,7 @@ import { LeaderBench } from '../../helpers/tree/leader-bench.ts';
 
 const UNITS = 100;
 
-/** All that is due by now, and not what it leaves for later. */
+/** Runs one event-loop iteration. */
 function turn(clock: VirtualClock): void {
   let isOver = false;
   clock.afterTurn(() => {
@@ -40,7 +40,7 @@ class Job implements SlicedJob {
   }
 }
 
-test('a turn has its measure; the smallest job and the oldest take turns', () => {
+test('each iteration has a budget, and starts with the smallest or oldest job in alternation', () => {
   const clock = new VirtualClock();
   const done: string[] = [];
   let idle = 0;
@@ -69,7 +69,7 @@ test('a turn has its measure; the smallest job and the oldest take turns', () =>
   assert.deepEqual([work.length, idle], [0, 1]);
 });
 
-test('what must not see a transaction is done before it, and nothing else', () => {
+test('only jobs that must not see a transaction are finished before it', () => {
   const clock = new VirtualClock();
   const done: string[] = [];
   const work = new SlicedWork(clock, UNITS);
@@ -80,24 +80,24 @@ test('what must not see a transaction is done before it, and nothing else', () =
   assert.equal(work.length, 1);
 });
 
-test('what one change leaves for thousands of clients is sent over several turns', () => {
+test('a fan-out to thousands of clients is flushed over several iterations', () => {
   const clock = new VirtualClock();
   const line = new FlushLine(clock);
   const sent: string[] = [];
   const add = (name: string): void => line.add({ flush: () => sent.push(name) });
   for (let i = 0; i < 1000; i += 1) add(`watcher ${i}`);
   turn(clock);
-  assert.ok(sent.length <= 300, `${sent.length} in one turn`);
+  assert.ok(sent.length <= 300, `${sent.length} in one iteration`);
   add('other');
   turn(clock);
-  assert.ok(sent.includes('other'), 'who has something now does not wait for all of them');
-  assert.ok(sent.length <= 900, `${sent.length} in two turns`);
+  assert.ok(sent.includes('other'), 'a new reply does not wait for the fan-out');
+  assert.ok(sent.length <= 900, `${sent.length} in two iterations`);
   for (let i = 0; i < 5; i += 1) turn(clock);
   assert.equal(new Set(sent).size, 1001);
   assert.equal(sent.length, 1001);
 });
 
-test('20,000 sessions that expire together are closed a portion at a time', () => {
+test('20,000 sessions that expire together are closed in batches', () => {
   const bench = new LeaderBench();
   for (let i = 0; i < 20_000; i += 1) bench.history(new SessionId(1, i), 4000);
   bench.lead();
@@ -109,17 +109,17 @@ test('20,000 sessions that expire together are closed a portion at a time', () =
     most = Math.max(most, closed() - before);
     turn(bench.clock);
   }
-  assert.ok(most > 0 && most <= 300, `${most} in one turn`);
+  assert.ok(most > 0 && most <= 300, `${most} in one iteration`);
   assert.equal(bench.tree.sessions.size, 0);
 });
 
-test('no further portion is proposed before the last one is applied', () => {
+test('the next batch is not proposed until the previous one is applied', () => {
   const bench = new LeaderBench();
   for (let i = 0; i < 1000; i += 1) bench.history(new SessionId(1, i), 4000);
   bench.lead(true);
   bench.clock.time.runFor(10_000);
   const { length } = bench.proposed;
-  assert.ok(length > 0 && length <= 300, `${length} are on their way`);
+  assert.ok(length > 0 && length <= 300, `${length} are in flight`);
   for (const proposed of bench.proposed.slice(0, length)) bench.commit(proposed);
   bench.clock.time.runFor(0);
   assert.ok(bench.proposed.length > length);
