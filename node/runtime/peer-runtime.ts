@@ -324,13 +324,13 @@ export class PeerRuntime {
     if (this.inner !== null) await this.inner.close();
     if (this.zab.canHandOver && !this.isHalted) {
       this.steppingDown = new SteppingDown(this.options.clock);
-      this.handOver('the server is stopping');
+      this.handOver('this server is stopping');
       await this.steppingDown.done;
     }
     this.step({ type: 'stop' });
     this.stopWatching();
     this.leaveRole();
-    this.clients.end('the server is stopping');
+    this.clients.end('this server is stopping');
     this.isHalted = true;
     this.cancelTick?.();
     await Promise.all([this.clientPort.close(), this.net?.close(), this.inner?.close()]);

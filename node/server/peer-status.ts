@@ -7,7 +7,7 @@ type Waits = Pick<PeerRuntime, 'waitsFor' | 'portWaitsFor'>;
 export function peerStatus(view: EnsembleView, { waitsFor, portWaitsFor }: Waits): string {
   if (portWaitsFor !== null) return `Waiting to open a port: ${portWaitsFor}`;
   const own = view.boards.find(({ sid }) => sid === view.askedSid);
-  if (own?.role === 'waiting') return `Waiting to rejoin; ${own.reason}`;
+  if (own?.role === 'waiting') return `Not voting; ${own.reason}`;
   const parts = [activity(view, own)];
   const missing = view.boards.filter(isMissing);
   if (waitsFor !== null) parts.push(waitsFor);

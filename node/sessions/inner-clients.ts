@@ -148,7 +148,7 @@ export class InnerClients {
   }
 
   private admitted(address: string): string {
-    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'the server is stopping');
+    if (this.isClosed) throw refusal(ErrorCode.connectionLoss, 'this server is stopping');
     if (isIP(address) === 0) {
       const reason = `'${address}' is not an IP address: pass the request's source address`;
       throw refusal(ErrorCode.badArguments, reason);

@@ -191,8 +191,8 @@ test("a server refuses a voter with an unknown sid or with the server's own sid"
       raw.write(framed(encodeNotification(notification)));
       await within(WAIT_MS, 'the peer to disconnect', raw.closed());
     }
-    assert.match(ensemble.log(own, 200), /there is no server\.9 here/);
-    assert.match(ensemble.log(own, 200), new RegExp(`claims this peer's own sid ${own}`));
+    assert.match(ensemble.log(own, 200), /zoo\.cfg has no server\.9;/);
+    assert.match(ensemble.log(own, 200), new RegExp(`claims this server's own id ${own}`));
   }
   assert.equal(await ensemble.leader(), leader);
   await assertGoesOn();

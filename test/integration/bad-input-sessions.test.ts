@@ -201,7 +201,7 @@ test('a client that watches a busy subtree and reads nothing is closed', async (
   connection.sendRaw(request(1, OpCode.addWatch, watch));
   assert.equal((await connection.reply())?.err, ErrorCode.ok);
   connection.pause();
-  const refusal = /closed the connection from [^"]*: it does not read/;
+  const refusal = /closed the connection from [^"]*: slow client/;
   const set = { type: OpCode.setData, path, data: null, version: -1 } as const;
   for (let round = 0; !refusal.test(ensemble.log(sid, 1000)); round += 1) {
     assert.ok(round < 60, 'it is closed within 60 000 events');

@@ -92,7 +92,7 @@ test('a client whose backlog exceeds the limit is closed', async () => {
   assert.equal(connection.isUsable, false);
   raw.socket.resume();
   await raw.closed();
-  assert.equal(log.count(/does not read: more than 1048576 bytes wait/), 1);
+  assert.equal(log.count(/slow client: more than 1048576 bytes are unread/), 1);
 });
 
 test('an oversized reply is rolled back, and earlier replies are still sent', async () => {
@@ -134,7 +134,7 @@ test('the client with the largest backlog is closed when the total exceeds the l
     [true, false, true],
   );
   await eventually('it is closed', () => port.stats.endings.slowReader === 1);
-  assert.equal(log.count(/too many for all clients together/), 1);
+  assert.equal(log.count(/total for all clients is over the limit/), 1);
   // The total is below the limit again.
   deafOnes[0]?.[1].send(framed(Buffer.from('more')));
   assert.equal(deafOnes[0]?.[1].isUsable, true);
@@ -149,7 +149,7 @@ test('connections are refused before they use the reserved open files', async ()
   await third.closed();
   assert.equal(port.connectionCount, 2);
   assert.equal(port.stats.refused, 1);
-  assert.equal(log.count(/limit of open files \(ulimit -n\) leaves room for 2 clients/), 1);
+  assert.equal(log.count(/open file limit \(ulimit -n\) allows only 2 clients/), 1);
   first.socket.destroy();
   await eventually('one has closed', () => port.connectionCount === 1);
   const fourth = await connect(port);

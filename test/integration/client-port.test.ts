@@ -187,7 +187,7 @@ test('a client that stays connected after its response is disconnected', async (
   assert.deepEqual(server.closed, []);
   server.timers.advance(1);
   await eventually('it is closed', () => server.closed.length === 1);
-  assert.deepEqual(server.closed, ['ended by this server']);
+  assert.deepEqual(server.closed, ['closed by this server']);
 });
 
 for (const [what, bytes, pattern] of [
@@ -257,7 +257,7 @@ test('connections per address are limited, and a burst of refusals is logged onc
     const refused = await RawSocket.connect(server.port.port);
     await refused.closed();
   }
-  assert.equal(server.log.count(/it has 2 connections already; maxClientCnxns/), 1);
+  assert.equal(server.log.count(/already has 2 connections; raise maxClientCnxns/), 1);
   assert.equal(server.port.stats.refused, 5);
   assert.deepEqual(server.closed, [], 'onClose is not called for a refused connection');
   first.socket.destroy();
@@ -270,7 +270,7 @@ test('the total number of connections is limited', async () => {
   await server.connect();
   const refused = await RawSocket.connect(server.port.port);
   await refused.closed();
-  assert.equal(server.log.count(/there are 1 connections already; maxCnxns/), 1);
+  assert.equal(server.log.count(/already has 1 connections; raise maxCnxns/), 1);
 });
 
 test('a client that does not read is closed when its backlog exceeds the limit', async () => {
@@ -283,7 +283,7 @@ test('a client that does not read is closed when its backlog exceeds the limit',
     for (let i = 0; i < 5; i += 1) connection.send(event);
     return server.closed.length === 1;
   });
-  assert.match(server.closed.join(), /it does not read: more than 1048576 bytes wait/);
+  assert.match(server.closed.join(), /slow client: more than 1048576 bytes are unread/);
   assert.equal(server.port.stats.endings.slowReader, 1);
   assert.ok(!connection.isUsable);
 });
@@ -324,7 +324,7 @@ test('end flushes pending data, close does not', async () => {
   server.connection.send(frame('lost too'));
   await closing.closed();
   assert.equal(closing.received.length, 0);
-  assert.deepEqual(server.closed, ['ended by this server', 'session expired']);
+  assert.deepEqual(server.closed, ['closed by this server', 'session expired']);
 });
 
 test('nothing is delivered after close, even from the same chunk', async () => {
@@ -384,7 +384,7 @@ test('latency statistics match cons and can be reset', async () => {
 test('the error names a port that is in use', async () => {
   const server = await started();
   const second = new Server({ listenPort: server.port.port });
-  await assert.rejects(second.port.start(), /client port \d+ on 127.0.0.1 is taken.*clientPort/);
+  await assert.rejects(second.port.start(), /client port \d+ on 127.0.0.1 is in use.*clientPort/);
 });
 
 test('close closes every connection, including lingering ones', async () => {

@@ -74,7 +74,7 @@ test('observers listed only in their own zoo.cfg join, and do not count toward a
   assert.equal(
     await fourLetter(three.clientPort, 'srvr'),
     'This ZooKeeper instance is not currently serving requests\n' +
-      'Reason: 1 of 2 servers reachable; that is no quorum; missing: server 2 (127.0.0.1)\n',
+      'Reason: 1 of 2 servers reachable; not enough for a quorum; missing: server 2 (127.0.0.1)\n',
   );
 });
 
@@ -91,11 +91,11 @@ for (const canAsk of [true, false]) {
     const newcomer = await start(t, 3, lines, undefined, ports[2]);
     await eventually('both to answer', () => newcomer.runtime.peer.members.differing.size === 2);
     const status = await statusAt(newcomer);
-    assert.match(status, /Server 3 is not serving: .* has the voters 1, 2, without server 3/);
+    assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /server 1 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
     assert.doesNotMatch(status, /earlier versions|All is well|No server leads/);
     assert.ok(status.endsWith(`exit ${canAsk ? ExitCode.impaired : ExitCode.noQuorum}`), status);
-    assert.equal(one.log.count(/warn: server 3 wants to vote, but there is no server\.3 here/), 1);
+    assert.equal(one.log.count(/warn: server 3 is trying to vote, .* has no server\.3;/), 1);
   });
 }
 
@@ -124,5 +124,5 @@ test('exceeded quotas and slow flushes are logged', async (t) => {
       'warn: Quota exceeded: /b [current bytes=5, hardByteLimit=2]',
     ],
   );
-  assert.notEqual(peer.log.count(/warn: a flush of the journal took \d+ ms/), 0);
+  assert.notEqual(peer.log.count(/warn: a journal flush took \d+ ms/), 0);
 });

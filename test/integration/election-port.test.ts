@@ -192,11 +192,11 @@ test("the server's own sid and invalid sids are refused with a reason", async ()
   const unknown = await RawSocket.connect(peer.port.port);
   unknown.write(initial(999));
   await unknown.closed();
-  assert.equal(peer.log.count(/warn: .*127\.0\.0\.1:\d+: its sid is not from 0 to 255/), 1);
+  assert.equal(peer.log.count(/warn: .*127\.0\.0\.1:\d+: its server id is not between 0 and 255/), 1);
   const again = await RawSocket.connect(peer.port.port);
   again.write(initial(999));
   await again.closed();
-  assert.equal(peer.log.count(/its sid is not/), 1, 'a burst is one line');
+  assert.equal(peer.log.count(/its server id is not/), 1, 'a burst is one line');
   assert.deepEqual(peer.events, []);
 });
 
@@ -230,7 +230,7 @@ test('an observer without a sid exchanges votes under a negative sid', async () 
   observer.socket.destroy();
   await eventually('it is forgotten', () => peer.events.includes('down -1'));
   peer.port.send(-1, vote(7));
-  assert.equal(peer.log.count(/server -1 has no line in zoo.cfg here/), 1);
+  assert.equal(peer.log.count(/server -1 is not listed in this server's zoo.cfg/), 1);
 });
 
 test('garbage closes only its own connection', async () => {
@@ -352,7 +352,7 @@ test('only the newest notification is queued for a peer that does not read', asy
 test('the error names a port that is in use', async () => {
   const [peer] = await lonePeer();
   const second = new Peer(2, systemTimers, peer.port.port);
-  const expected = new RegExp(`election port ${peer.port.port} on 127.0.0.1 is taken.*server.2`);
+  const expected = new RegExp(`election port ${peer.port.port} on 127.0.0.1 is in use.*server.2`);
   await assert.rejects(second.port.start(), expected);
 });
 

@@ -94,7 +94,7 @@ test('a server keeps writing when clients reach the open file limit', async () =
   const writer = await connected(clientPort);
   const crowd = await Promise.all(Array.from({ length: 200 }, () => WireClient.open(clientPort)));
   await until('some clients to be refused', WAIT_MS, () => crowd.some((client) => !client.isOpen));
-  assert.match(peers.log(1), /limit of open files \(ulimit -n\) leaves room for 30 clients/);
+  assert.match(peers.log(1), /open file limit \(ulimit -n\) allows only 30 clients/);
   // Several segments' worth, and a snapshot or two.
   const data = Buffer.alloc(30_000, 1);
   for (let xid = 1; xid <= 40; xid += 1) {

@@ -266,7 +266,7 @@ test('in-process clients can read from a server in read-only mode', { timeout: 6
     assert.equal(inner.clientFor(ANNA).state, 'CONNECTEDREADONLY');
     assert.equal(String((await inner.clientFor(BROWSER).getData('/a')).data), 'x', 'the writer');
     inner.separateClient(BROWSER);
-    await eventually('a refusal', () => last.log.count(/refused .*did not say/) > 0);
+    await eventually('a refusal', () => last.log.count(/refused .*does not allow read-only/) > 0);
     assert.equal(last.log.count(/^info: refused/), 0);
   }),
 );

@@ -86,7 +86,7 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
 test('a leader transfers leadership before it shuts down', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGTERM'));
   const log = ensemble.log(leader, 400);
-  const handedOver = log.indexOf('leadership goes over: this peer stops');
+  const handedOver = log.indexOf('leadership goes over: this server is stopping');
   assert.ok(handedOver !== -1, log);
   assert.ok(log.indexOf(`"leader":${next}`, handedOver) !== -1, 'it follows before it stops');
   assert.match(log, /"exitCode":0/);

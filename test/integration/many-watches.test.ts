@@ -101,7 +101,7 @@ test('a client over the watch limit gets errors, and other clients are unaffecte
   const watchBytes = WATCH_BYTES + WATCHED_PATH_BYTES + PATH_LENGTH_MAX;
   assert.equal(set, Math.floor(LIMITS.connectionWatchBytesMax / watchBytes));
   assert.equal(await watchCount(), set);
-  assert.match(peer.log(1), /refused a watch to \S+: watches take too much memory \(67108864 byte/);
+  assert.match(peer.log(1), /refused a watch from \S+: watches use too much memory \(67108864 b/);
   // Reads still succeed without a watch, or with a watch that is already set.
   const unwatched = { type: OpCode.exists, path: longPath(9999), watch: false } as const;
   assert.equal((await greedy.call(10_000, unwatched))?.err, ErrorCode.noNode);
@@ -116,7 +116,7 @@ test('a client over the watch limit gets errors, and other clients are unaffecte
   // Clients ignore errors from setWatches, so this one must be disconnected.
   greedy.send(Xid.setWatches, setWatches([longPath(9998)]));
   await greedy.closed();
-  assert.match(peer.log(1), /closed the connection from \S+: watches take too much memory/);
+  assert.match(peer.log(1), /closed the connection from \S+: watches use too much memory/);
   await until('its watches to be gone', WAIT_MS, async () => (await watchCount()) === 1);
   other.drop();
 });

@@ -248,7 +248,7 @@ test('closed unidentified connections are logged by address, once per burst', as
     leader.port.close(leader.link, 'it was silent for 12 ms');
     await raw.closed();
   }
-  const says = /warn: closed the link from 127.0.0.1:\d+, which has not said .*silent for 12 ms/;
+  const says = /warn: closed the link from 127.0.0.1:\d+, which has not identified.*silent for 12 ms/;
   assert.equal(leader.log.count(says), 1);
 });
 
@@ -256,7 +256,7 @@ test('the number of learners is limited', async () => {
   const [leader] = await connected({ learnersMax: 1 });
   const raw = await RawSocket.connect(leader.port.port);
   await raw.closed();
-  assert.equal(leader.log.count(/warn: refused a learner from 127.0.0.1:\d+: 1 are connected/), 1);
+  assert.equal(leader.log.count(/warn: refused a learner from 127.0.0.1:\d+: 1 are already connected/), 1);
   leader.port.close(leader.link);
   await RawSocket.connect(leader.port.port).then((again) =>
     cleanups.push(() => again.socket.destroy()),
@@ -349,7 +349,7 @@ test('a learner that does not read is disconnected', async () => {
       leader.port.send(leader.link, { type: 'proposal', zxid: 1, txn });
     return leader.events.length === 2;
   });
-  assert.match(leader.events[1] ?? '', /more than 4194304 bytes wait/);
+  assert.match(leader.events[1] ?? '', /more than 4194304 bytes are unread/);
   raw.socket.destroy();
 });
 
@@ -376,7 +376,7 @@ test('a dial times out at its deadline', async () => {
   // Same event-loop iteration, so the connect event cannot have arrived yet.
   timers.advance(2000);
   await eventually('it is closed', () => learner.events.length === 1);
-  assert.match(learner.events[0] ?? '', /down: no answer from 127.0.0.1:\d+ within 2000 ms/);
+  assert.match(learner.events[0] ?? '', /down: no response from 127.0.0.1:\d+ within 2000 ms/);
   learner.port.dial(1);
   await eventually('the next is up', () => learner.events.length === 2);
   assert.equal(timers.pendingCount, 0, 'the deadline is for the dial alone');
@@ -386,7 +386,7 @@ test('the error names a port that is in use', async () => {
   const leader = new Peer();
   await leader.port.start();
   const second = new Peer({ listenPort: leader.port.port });
-  await assert.rejects(second.port.start(), /quorum port \d+ on 127.0.0.1 is taken.*server.1/);
+  await assert.rejects(second.port.start(), /quorum port \d+ on 127.0.0.1 is in use.*server.1/);
 });
 
 test('closeAll closes every link without further events', async () => {

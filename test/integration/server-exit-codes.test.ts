@@ -122,14 +122,14 @@ test('a wildcard client port that is in use is reported as on all addresses', as
     home.configure(clientPort);
     const text = fs.readFileSync(home.configFile, 'utf8');
     fs.writeFileSync(home.configFile, text.replace(/^clientPortAddress=.*$/m, ''));
-    const says = new RegExp(`the client port ${clientPort} on every address is taken`);
+    const says = new RegExp(`the client port ${clientPort} on all addresses is in use`);
     assertEnd(await home.end(), ExitCode.clientPort, says);
   });
 });
 
 test('a client port that is in use, standalone and in an ensemble', async () => {
   await withTaken(clientPort, async () => {
-    const says = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is taken`);
+    const says = new RegExp(`the client port ${clientPort} on 127\\.0\\.0\\.1 is in use`);
     home.configure(clientPort);
     assertEnd(await home.end(), ExitCode.clientPort, says, /clientPort/);
     home.configure(clientPort, await members());
@@ -142,10 +142,10 @@ test('a quorum port or an election port that is in use', async () => {
   const [taken = 0] = await claimPorts(1);
   await withTaken(taken, async () => {
     home.configure(clientPort, await members({ quorumPort: taken }));
-    const quorum = new RegExp(`the quorum port ${taken} .* is taken.*server\\.1`);
+    const quorum = new RegExp(`the quorum port ${taken} .* is in use.*server\\.1`);
     assertEnd(await home.end(), ExitCode.quorumPort, quorum);
     home.configure(clientPort, await members({ electionPort: taken }));
-    const election = new RegExp(`the election port ${taken} .* is taken.*server\\.1`);
+    const election = new RegExp(`the election port ${taken} .* is in use.*server\\.1`);
     assertEnd(await home.end(), ExitCode.electionPort, election);
   });
 });
@@ -168,7 +168,7 @@ test('an unreachable broker does not block the exit', async () => {
   const [broker = 0] = await claimPorts(1);
   home.configure(clientPort, [`picket.mqtt.url=mqtt://127.0.0.1:${broker}`]);
   await withTaken(clientPort, async () => {
-    assertEnd(await home.end(), ExitCode.clientPort, /is taken/);
+    assertEnd(await home.end(), ExitCode.clientPort, /is in use/);
   });
 });
 

@@ -85,7 +85,7 @@ test('the connection throttle refuses handshakes when it runs out of tokens', as
   const late = await WireClient.open(port);
   assert.equal(await late.hello({ session, password }), null);
   assert.equal(await at.metric('connection_rejected'), 2);
-  const lines = at.log.match(/[^\n]*connection_throttle_tokens allows more[^\n]*/g);
+  const lines = at.log.match(/[^\n]*raise connection_throttle_tokens[^\n]*/g);
   assert.equal(lines?.length, 1, 'the first of a burst is in the log');
   assert.equal(await at.metric('connection_request_count'), 2);
   assert.equal(await at.metric('max_connection_token_deficit'), 5);
@@ -123,7 +123,7 @@ test('a request that exceeds largeRequestMaxBytes closes its connection', async 
   client.send(3, create('/too-large', Buffer.alloc(6000)));
   await client.closed();
   assert.equal(await at.metric('large_requests_rejected'), 1);
-  assert.match(at.log, /large requests of more than 5000 bytes together/);
+  assert.match(at.log, /pending large requests exceed 5000 bytes/);
 });
 
 test('a connection without a session is closed after nio.sessionlessCnxnTimeout', async () => {
@@ -145,7 +145,7 @@ test('a list larger than jute.maxbuffer is sent, as in ZooKeeper, and logged', a
   assert.equal(list === null ? 0 : readStrings(list.body).length, 101);
   assert.match(
     at.log,
-    /"level":"warn"[^\n]*getChildren of \/ for [^\n]* takes \d+ bytes, more than jute\.maxbuffer/,
+    /"level":"warn"[^\n]*getChildren of \/ for [^\n]* is \d+ bytes, more than jute\.maxbuffer/,
   );
 });
 
@@ -168,11 +168,11 @@ test('a child list may exceed the frame size, but not the reply limit', async ()
   assert.equal(reply === null ? 0 : readStrings(reply.body).length, children);
   assert.match(
     at.log,
-    /"level":"warn"[^\n]*getChildren of \/many for [^\n]* takes \d+ bytes, more/,
+    /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/,
   );
   while (children * NAME_BYTES < LIMITS.replyBytesMax) await add(900);
   assert.equal((await client.call(100_001, list))?.err, ErrorCode.marshallingError);
-  assert.match(at.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* it got an error/);
+  assert.match(at.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/);
   // This session and others still work.
   const count = { type: OpCode.getAllChildrenNumber, path: '/many' } as const;
   assert.equal((await client.call(100_002, count))?.body.int(), children);
@@ -257,7 +257,7 @@ test('a multiRead that would exhaust memory gets an error', async () => {
   assert.equal(reply?.err, ErrorCode.marshallingError);
   assert.match(
     at.log,
-    /"level":"error"[^\n]*multiRead of 20000 operations for [^\n]* it got an err/,
+    /"level":"error"[^\n]*multiRead of 20000 operations for [^\n]* an error was/,
   );
   // The session still works.
   assert.equal((await client.call(3, { ...op, type: OpCode.exists }))?.err, ErrorCode.ok);

@@ -53,7 +53,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
       two.picket(['host', two.home.configFile]),
       serve(three),
     ];
-    await first.waitFor(/board1 leads to 127\.0\.1\.1 .* listening on every address/);
+    await first.waitFor(/board1 leads to 127\.0\.1\.1 .* listening on all addresses/);
     await first.waitFor(/not serving: 1 of 3 servers reachable; a new ensemble waits for all/);
     await second.waitFor(/board2 \(10\.99\.0\.2, fd99::2\) is not an address/);
     await second.waitFor(/picket is up/);
@@ -62,7 +62,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     await third.waitFor(/the name board3 is not known/);
     assert.match(
       await three.ask('srvr'),
-      /requests\nReason: it waits for its address: the name.*myid/,
+      /requests\nReason: waiting for the address of server 3 \(from myid\): the name/,
     );
 
     t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
@@ -129,7 +129,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     t.after(() => systemd.close());
     board.configure(1, SERVERS);
     const peer = board.picket(['server', board.home.configFile], systemd.environment(900));
-    await systemd.heard.waitFor(/STATUS=Waits for its address: the name board1 is not known/);
+    await systemd.heard.waitFor(/STATUS=Waiting to open a port: the name board1 is not known/);
     await systemd.heard.waitFor(/READY=1[\s\S]*WATCHDOG=1[\s\S]*WATCHDOG=1/);
     assert.equal((await peer.stop('SIGTERM')).code, ExitCode.ok);
     assert.doesNotMatch(peer.output, /looking for a leader/);
@@ -159,7 +159,7 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
       await peer.waitFor(/picket is up/);
       await board.plug(1);
       assert.equal((await endOf(peer)).code, code, peer.output);
-      assert.match(peer.output, new RegExp(`port ${port} on board1 is taken`));
+      assert.match(peer.output, new RegExp(`port ${port} on board1 is in use`));
     });
   }
 });

@@ -128,7 +128,7 @@ export class ClientPort {
   /** Closes all connections immediately; resolves when the port is free. `onClose` still fires. */
   async close(): Promise<void> {
     this.isClosed = true;
-    for (const connection of [...this.open.values()]) connection.close('the server is stopping');
+    for (const connection of [...this.open.values()]) connection.close('this server is stopping');
     await this.listener.close();
   }
 

@@ -86,7 +86,7 @@ test('an unresponsive name server does not block startup, and a closed port stay
   const started = listener.start();
   timers.advance(2000);
   await started;
-  assert.match(listener.waitsFor ?? '', /name server has not answered/);
+  assert.match(listener.waitsFor ?? '', /name server has not responded/);
   await listener.close();
   answer(['127.0.0.1']);
   await new Promise(setImmediate);
@@ -97,14 +97,14 @@ test('a port in use is retried only as often as configured', async (t) => {
   const squatter = await RawServer.listen();
   t.after(() => squatter.close());
   const at = { host: '127.0.0.1', port: squatter.port };
-  await assert.rejects(bench(t, at).listener.start(), /is taken: .* change key/);
+  await assert.rejects(bench(t, at).listener.start(), /is in use: .* change key/);
   const [twice, endless] = [
     bench(t, { ...at, attemptsMax: 2 }),
     bench(t, { ...at, attemptsMax: 0 }),
   ];
   for (const { listener, nextAttempt } of [twice, endless])
     await listener.start().then(nextAttempt);
-  assert.match(String(twice.failures), /given up after attempt 2: port \d+ is taken/);
+  assert.match(String(twice.failures), /giving up after attempt 2: port \d+ is in use/);
   assert.equal(endless.server.listenerCount('listening'), 0);
   await squatter.close();
   endless.timers.advance(1000);

@@ -43,16 +43,16 @@ test('a status is one short line, sent once, and the first exit reason is kept',
   t.after(() => socket.close());
   const log = new RecordingLog();
   const manager = ServiceManager.open(log, { ...process.env, ...socket.environment(0) });
-  for (const text of ['Leads', 'Leads', 'x'.repeat(5000)]) manager?.status(text);
+  for (const text of ['Leading', 'Leading', 'x'.repeat(5000)]) manager?.status(text);
   manager?.ended(2, 'one mistake\nand another');
-  manager?.status('Looks for a leader');
+  manager?.status('Looking for a leader');
   manager?.stopping();
   await manager?.close();
   await socket.heard.waitFor(/STOPPING=1/);
   assert.deepEqual(socket.heard.output.match(/(?<=^STATUS=).*/gm), [
-    'Leads',
+    'Leading',
     'x'.repeat(900),
-    'Ended with exit code 2: one mistake and another',
+    'Exited with code 2: one mistake and another',
   ]);
   assert.equal(log.count(/install systemd-notify/), 0);
 });

@@ -62,19 +62,19 @@ test('an isolated server warns after three seconds, then every ten minutes, and 
   time.runFor(2999);
   assert.deepEqual([log.lines.length, counts.redials], [0, 0]);
   time.runFor(600_000);
-  const line = 'warn: not serving: 1 of 3 servers reachable; that is no quorum';
+  const line = 'warn: not serving: 1 of 3 servers reachable; not enough for a quorum';
   assert.deepEqual(log.lines, [`${line}; missing: server 2 (pi2), server 3 (pi3)`]);
   time.runFor(1);
   watch.end();
   time.runFor(3_600_000);
-  assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after a wait of 603 s']);
+  assert.deepEqual(log.lines.slice(1), [log.lines[0], 'info: serving after waiting 603 s']);
   assert.deepEqual([watch.reason, counts.redials], [null, 601]);
 });
 
 test('a server without its address logs that it is not serving, even if a port has warned', () => {
-  const { time, log } = waiting({}, '1:2:3', 'it waits for its address');
+  const { time, log } = waiting({}, '1:2:3', 'waiting for an address');
   time.runFor(60_000);
-  assert.deepEqual(log.lines, ['warn: not serving: it waits for its address']);
+  assert.deepEqual(log.lines, ['warn: not serving: waiting for an address']);
 });
 
 test('a link that flaps for an hour produces twelve log lines', () => {
@@ -103,7 +103,7 @@ test('the reason explains why a reachable majority is not enough', () => {
   assert.match(waiting({ believesNew: true }).hear(2), /new ensemble waits for all.*server 3/);
   assert.match(waiting().hear(2, FORGETFUL_ZXID), /server 2 cannot vote/);
   assert.match(waiting({ mayVote: false }).hear(2), /server 1 cannot vote/);
-  assert.match(waiting({}, '1:2:3:4:5').hear(2), /majority of its former voters 1, 2, 3, 4, 5/);
+  assert.match(waiting({}, '1:2:3:4:5').hear(2), /majority of the previous voters 1, 2, 3, 4, 5/);
   assert.match(waiting({ leaderSid: 2 }).hear(2), /quorum port of leader 2/);
 });
 

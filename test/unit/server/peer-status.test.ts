@@ -15,24 +15,24 @@ function status(leaderSid: number | null, states: Partial<BoardView>[], waits = 
 }
 
 test('a serving server shows its role, missing servers and board problems', () => {
-  assert.equal(status(1, [{ role: 'leading' }]), 'Serves alone');
+  assert.equal(status(1, [{ role: 'leading' }]), 'Serving standalone');
   assert.equal(
     status(1, [{ role: 'leading' }, {}, { role: 'offline' }]),
-    'Leads; missing: server 3 (pi)',
+    'Leading; missing: server 3 (pi)',
   );
   assert.equal(
     status(2, [{ role: 'observing', reason: 'too hot' }, { role: 'leading' }]),
-    'Observes server 2 (pi); this board is not well: too hot',
+    'Observing server 2 (pi); board health: too hot',
   );
 });
 
 test('no server counts as missing under a leader that does not report on boards', () => {
-  assert.equal(status(2, [{}, { role: null }, { role: null }]), 'Follows server 2 (pi)');
+  assert.equal(status(2, [{}, { role: null }, { role: null }]), 'Following server 2 (pi)');
 });
 
 test('a waiting server shows the reason, and a pending port takes precedence', () => {
   const states = [{ role: 'looking' }, { role: 'looking' }] as const;
-  assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looks for a leader; why');
+  assert.equal(status(null, [...states], { waitsFor: 'why' }), 'Looking for a leader; why');
   const waits = { waitsFor: 'why', portWaitsFor: 'no name' };
-  assert.equal(status(null, [...states], waits), 'Waits for its address: no name');
+  assert.equal(status(null, [...states], waits), 'Waiting to open a port: no name');
 });

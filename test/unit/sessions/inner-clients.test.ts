@@ -144,14 +144,14 @@ test('at the limit, a client of the address with the most clients is evicted', a
 
 test('if all clients are busy, a new one is refused immediately', () => {
   for (let n = 1; n <= MAX; n += 1) work(inner.clientFor(at(`10.0.0.${n}`)));
-  assert.throws(() => inner.clientFor(at('10.0.0.9')), isThrottled(/4 clients .* ask again later/));
+  assert.throws(() => inner.clientFor(at('10.0.0.9')), isThrottled(/4 in-process clients .* again later/));
   assert.equal(inner.size, MAX);
   assert.equal(inner.clientFor(at('10.0.0.1')).isBusy, true, 'an existing client is kept');
 });
 
 test('a connection that the port would refuse is refused immediately, with the reason', () => {
-  port.refusal = 'it has 60 connections already';
-  assert.throws(() => inner.clientFor(at('10.0.0.7')), isThrottled(/10\.0\.0\.7: it has 60 conn/));
+  port.refusal = 'this address already has 60 connections';
+  assert.throws(() => inner.clientFor(at('10.0.0.7')), isThrottled(/10\.0\.0\.7: .* has 60 conn/));
   assert.equal(inner.size, 0);
   port.refusal = null;
   inner.clientFor(at('10.0.0.7'));

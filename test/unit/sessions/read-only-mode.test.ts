@@ -77,7 +77,7 @@ test('a tree that may hold uncommitted data is not served', () => {
   timers.advance(10_000);
   mode.stepped(false);
   assert.deepEqual(heard, []);
-  assert.equal(log.count(/may hold what was not committed/), 1);
+  assert.equal(log.count(/may hold uncommitted data/), 1);
 });
 
 test('every operation is served or rejected, and unknown op codes keep their own error', () => {
@@ -114,13 +114,13 @@ test('read-only clients are accepted, and global sessions are not', () => {
   };
   assert.equal(problem({}), 'none');
   assert.equal(problem({ session: stranger }), 'none');
-  assert.match(problem({ session: known }), /cannot vouch/);
-  assert.match(problem({ readOnly: false }), /did not say/);
+  assert.match(problem({ session: known }), /cannot validate global sessions/);
+  assert.match(problem({ readOnly: false }), /does not allow read-only/);
   assert.equal(problem({ session: known, readOnly: false }, false), 'none');
   // The server has served in epoch 2, which has no writes.
   assert.equal(problem({ lastZxidSeen: 0x200000000 }), 'none');
   for (const isReadOnly of [true, false]) {
-    assert.match(problem({ lastZxidSeen: 0x200000001 }, isReadOnly), /a later state, 0x200000001/);
+    assert.match(problem({ lastZxidSeen: 0x200000001 }, isReadOnly), /has seen zxid 0x200000001/);
   }
 });
 
