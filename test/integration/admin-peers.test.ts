@@ -256,7 +256,7 @@ describe('the metrics port of a peer', () => {
       home.configure(clientPort, config());
       const { code, output } = await home.end();
       assert.equal(code, ExitCode.adminPort);
-      assert.match(output, /the metrics port \d+ on 127\.0\.0\.1 is taken/);
+      assert.match(output, /the metrics port \d+ on 127\.0\.0\.1 is in use/);
     } finally {
       home.remove();
       holder.close();

@@ -39,7 +39,7 @@ describe('commands and page', { skip }, () => {
     const { reach, status, log } = await start(t);
     assert.deepEqual([...reach(NEAR), ...reach(FAR)], [200, 200, CLOSED, CLOSED]);
     assert.equal(status(NEAR, '/', '-H', 'Via: 1.1 proxy'), 404);
-    assert.match(log, /the page is at http:\/\/127.0.0.1:8080\/ .*picket.page=read/);
+    assert.match(log, /the web UI is at http:\/\/127.0.0.1:8080\/ .*picket.page=read/);
   });
 
   it('admin.serverAddress opens the commands alone', async (t) => {

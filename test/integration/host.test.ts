@@ -103,7 +103,7 @@ describe('a host beside a service', () => {
     home.configure(port, ['picket.trial=true']);
     const [forPeer, forHost] = [await NotifySocket.listen(), await NotifySocket.listen()];
     const peer = home.start(home.configFile, forPeer.environment(300));
-    await forPeer.heard.waitFor(/STATUS=Loads its data from /);
+    await forPeer.heard.waitFor(/STATUS=Loading data from /);
     await forPeer.heard.waitFor(/READY=1/);
     const host = startHost(home.configFile, ['--watch'], forHost.environment(300));
     for (const { heard } of [forHost, forPeer]) {

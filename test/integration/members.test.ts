@@ -33,7 +33,7 @@ test('a peer with an old file that names it alone does not serve before it may f
   home.configure(clientPort, ['server.1=127.0.0.1:2888:3888'], dataDir);
   const refused = await home.end();
   assert.equal(refused.code, ExitCode.invalidInvocation, refused.output);
-  assert.match(refused.output, /last served together with others \(1, 2, 3\)/);
+  assert.match(refused.output, /last ran in an ensemble with other servers \(1, 2, 3\)/);
   const shown = members(home.configFile);
   assert.equal(shown.status, ExitCode.ok, shown.stderr);
   assert.match(shown.stdout, /zoo\.cfg has +1\nlast served +with 1, 2, 3\n/);

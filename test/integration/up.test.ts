@@ -222,7 +222,7 @@ describe('picket up', () => {
     );
     assert.equal(code, 1);
     assert.match(text, /2 peers survive no more failures than 1/);
-    assert.match(text, /peer \d ended with exit code 22 \(another process uses/);
+    assert.match(text, /peer \d ended with exit code 22 \(another process is using/);
     assert.match(text, /no such card/);
   });
 

@@ -215,7 +215,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.writeFileSync(second, text);
     const { code, out, err } = await zkServer('start', second);
     assert.deepEqual([code, out], [1, 'Starting zookeeper ... FAILED TO START\n']);
-    assert.match(err, /the client port \d+ on 127\.0\.0\.1 is taken/);
+    assert.match(err, /the client port \d+ on 127\.0\.0\.1 is in use/);
     await taken.stop('SIGTERM');
   });
 

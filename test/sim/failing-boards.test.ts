@@ -170,7 +170,7 @@ describe('boards that fail', () => {
     await room.after(500);
     const [role, health, reason] = told(room.view(room.leader), broken);
     assert.deepEqual([role, health], ['offline', 'failed']);
-    assert.match(reason ?? '', /^its medium has failed: /);
+    assert.match(reason ?? '', /^its disk has failed: /);
   });
 
   it('all hot at once, and the ensemble works on', async () => {

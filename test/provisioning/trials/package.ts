@@ -59,15 +59,15 @@ function inAnEnsemble(boards: readonly Board[]): void {
     const leader = await settledLeader();
     const pid = await propertyOf(leader, 'MainPID');
     await leader.sh('systemctl kill --kill-whom=main -s USR2 picket');
-    await statusBecomes(leader, /^Follows server (\d) \(board\1\.local\)$/);
+    await statusBecomes(leader, /^Following server (\d) \(board\1\.local\)$/);
     assert.equal(await propertyOf(leader, 'MainPID'), pid);
   });
 
   it('waits for its board after SIGPWR, and is no failed service', async () => {
     await settledLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
-    await statusBecomes(first, /^Has no vote; it waits until its board is well again: SIGPWR/);
-    assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|hears nothing/);
+    await statusBecomes(first, /^Not voting; it waits until its board is well again: SIGPWR/);
+    assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|cannot notify/);
     await first.sh('picket board --clear');
   });
 
@@ -80,22 +80,22 @@ function inAnEnsemble(boards: readonly Board[]): void {
     // ssh may lose its connection before the command returns.
     await leader.sh('systemctl reboot').catch(() => undefined);
     const other = rig.board((leader.number % boards.length) + 1);
-    await statusBecomes(other, new RegExp(`^(Leads|Follows server [^${leader.number}])`));
+    await statusBecomes(other, new RegExp(`^(Leading|Following server [^${leader.number}])`));
     await settledLeader();
     const log = await leader.sh('journalctl -b -1 -o cat -n 20 -u picket -u cable');
-    assert.match(log, /this peer stops[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
+    assert.match(log, /this server is stopping[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
   });
 
   it('starts without its address or a quorum, and says what it waits for', async () => {
     await Promise.all(boards.map((board) => board.sh('systemctl stop picket')));
     await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
-    await statusBecomes(first, /^Waits for its address: the name board1.local is not known/);
+    await statusBecomes(first, /^Waiting to open a port: the name board1.local is not known/);
     await first.sh(`echo ${rig.board(4).address} board1.local >>/etc/hosts`);
     // More starts than systemd allows by default.
     await first.sh('for start in 1 2 3 4 5; do systemctl restart picket; done');
-    await statusBecomes(first, /^Waits for its address: .*not an address of this machine/);
+    await statusBecomes(first, /^Waiting to open a port: .*not an address of this machine/);
     await first.sh(`sed -i '$c ${first.address} board1.local' /etc/hosts`);
-    await statusBecomes(first, /^Looks for a leader; 1 of 3 .*missing: server 2 .*, server 3 /);
+    await statusBecomes(first, /^Looking for a leader; 1 of 3 .*missing: server 2 .*, server 3 /);
     assert.match(await first.sh('systemctl show -p NRestarts picket'), /^NRestarts=0$/m);
   });
 }
@@ -104,7 +104,7 @@ function onOneBoard(board: Board): void {
   async function assertStaysDown(exitCode: number, reason: string): Promise<void> {
     await board.sh('systemctl restart picket || true');
     await comesToPrint(board, 'systemctl is-failed picket', /^failed$/);
-    await statusBecomes(board, new RegExp(`^Ended with exit code ${exitCode}: .*${reason}`));
+    await statusBecomes(board, new RegExp(`^Exited with code ${exitCode}: .*${reason}`));
   }
 
   it('installs beside ZooKeeper and despite stale locks, and starts nothing', async () => {
@@ -125,7 +125,7 @@ function onOneBoard(board: Board): void {
 
   it('serves, also for zkCli.sh, and sees the rest of the card read-only', async () => {
     await board.sh('systemctl enable --now picket; /usr/lib/picket/bin/zkCli.sh create /kept yes');
-    await statusBecomes(board, /^Serves alone$/);
+    await statusBecomes(board, /^Serving standalone$/);
     assert.match(await board.sh('/usr/lib/picket/bin/zkServer.sh status'), /Mode: standalone/);
     const pid = await propertyOf(board, 'MainPID');
     await assert.rejects(board.sh(`touch /proc/${pid}/root/srv/file`), /Read-only file system/);
@@ -166,7 +166,7 @@ function onOneBoard(board: Board): void {
   it('names a data directory that no drop-in allows', async () => {
     await board.sh(`install -d -o picket /srv/other; echo dataDir=/srv/other >>${CONFIG}
       systemctl restart picket || true`);
-    await statusBecomes(board, /^Ended with exit code 3: .*\/srv\/other/);
+    await statusBecomes(board, /^Exited with code 3: .*\/srv\/other/);
     await board.sh(`sed -i '$d' ${CONFIG}`);
   });
 
@@ -180,7 +180,7 @@ function onOneBoard(board: Board): void {
     const fault = { cause: 'card', reason: 'EIO', atSeconds: 0, times: 1, returnedAtSeconds: null };
     const record = `/run/picket/fault-$(printf ${DATA} | sha256sum | cut -c-16).json`;
     await board.sh(`echo '${JSON.stringify(fault)}' >${record}`);
-    await assertStaysDown(28, 'the medium has failed');
+    await assertStaysDown(28, 'the disk has failed');
     await board.sh('picket board --clear');
   });
 
@@ -221,7 +221,7 @@ async function settledLeader(): Promise<Board> {
     // A board that reboots does not answer.
     const asked = boards.map((board) => propertyOf(board, 'StatusText').catch(() => ''));
     const statuses = await Promise.all(asked);
-    const followers = statuses.filter((status) => status.startsWith('Follows'));
-    return followers.length === 2 && boards[statuses.indexOf('Leads')];
+    const followers = statuses.filter((status) => status.startsWith('Following'));
+    return followers.length === 2 && boards[statuses.indexOf('Leading')];
   });
 }

@@ -63,6 +63,6 @@ test('the server reads the configuration without a warning, in any directory', (
 
 test('how a process ended, in words', () => {
   assert.equal(howItEnded({ code: null, signal: 'SIGKILL' }), 'was killed by SIGKILL');
-  assert.match(howItEnded({ code: 22, signal: null }), /exit code 22 \(another process uses/);
+  assert.match(howItEnded({ code: 22, signal: null }), /exit code 22 \(another process is using/);
   assert.equal(howItEnded({ code: 99, signal: null }), 'ended with exit code 99');
 });
