@@ -134,7 +134,8 @@ export class Listener {
       this.boundPort = await this.target.open(at);
     } catch (error) {
       const code = errorCode(error);
-      if (code === 'EADDRNOTAVAIL') return this.missed(`the address ${address} is no longer available`);
+      if (code === 'EADDRNOTAVAIL')
+        return this.missed(`the address ${address} is no longer available`);
       if (code === 'EADDRINUSE' && attemptsMax !== undefined) {
         return this.missed(`port ${port} is in use`);
       }
@@ -216,7 +217,7 @@ function explain(error: unknown, options: ListenerOptions): string {
     case 'EADDRINUSE':
       return `${where} is in use: stop the process that listens on it, or change ${setting}`;
     case 'EACCES':
-      return `${where} cannot be opened (permission denied): use a port above 1023, or change ${setting}`;
+      return `${where} is not permitted: use a port above 1023, or change ${setting}`;
     default:
       return `${where} cannot be opened (${errorMessage(error)}); check ${setting}`;
   }

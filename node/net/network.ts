@@ -7,9 +7,7 @@
  * interfaces and both pass the same contract tests, so simulator results for broken and stalled
  * connections apply to the production code.
  */
-import net from 'node:net';
-import { dial, type Names, systemNames } from './names.ts';
-import { bindUdp } from './peer/udp-port.ts';
+import type { Names } from './names.ts';
 
 /** One connection: a `net.Socket`, or one end of an in-process pair (socket-pair.ts). */
 export interface Socket {
@@ -77,10 +75,3 @@ export interface Network extends Names {
     onDatagram: (bytes: Uint8Array, from: string) => void,
   ): Promise<DatagramPort>;
 }
-
-export const systemNetwork: Network = {
-  ...systemNames,
-  createServer: (options, onConnection) => net.createServer(options, onConnection),
-  connect: dial,
-  bindDatagrams: (at, peers, onDatagram) => bindUdp(at, peers, onDatagram),
-};

@@ -8,13 +8,14 @@
  * requests of one client.
  */
 
+import { Buffer } from 'node:buffer';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
-import type { ErrorCode } from '../core/request/error-code.ts';
-import { OpCode } from '../core/request/op-code.ts';
+import { ErrorCode } from '../core/request/error-code.ts';
+import { isWrite, OpCode, type WriteOpCode } from '../core/request/op-code.ts';
 import { Preparer } from '../core/request/prepare.ts';
 import type { TxnSizes } from '../core/request/prepare-scope.ts';
-import type { Ids, WriteRequest } from '../core/request/requests.ts';
+import type { Ids, Request, WriteRequest } from '../core/request/requests.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
@@ -22,11 +23,13 @@ import type { AgeOf } from '../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
+import { JuteError, UnknownOpCodeError } from '../jute/errors.ts';
+import { JuteReader } from '../jute/reader.ts';
+import { decodeRequest } from '../jute/requests.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type LocalSessions, type SessionSet, setsOf } from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
-import { decodeWrite } from './decode-write.ts';
 import { ExpiryPace } from './expiry-pace.ts';
 import { PrepMeter } from './prep-meter.ts';
 import { type Asker, ProposalWindow, type WindowLimits } from './proposal-window.ts';
@@ -110,7 +113,7 @@ export class LeaderService implements Upstream {
     this.expiry = new ExpiryPace({
       tree: () => options.replica.tree,
       endSession: (session) => {
-        // Its client may have closed it while it waited for its turn.
+        // Its client may have closed it while it was queued.
         if (this.tracker.isClosing(session)) return null;
         return this.proposeRequest(session, NO_CXID, { type: OpCode.closeSession }, [], UNCHECKED);
       },
@@ -253,7 +256,7 @@ export class LeaderService implements Upstream {
     if (link === undefined) return;
     this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
-    const reason = `over ${unproposedBytesMax} bytes are waiting to be proposed, most from this learner`;
+    const reason = `over ${unproposedBytesMax} bytes of requests are queued, most from this learner`;
     this.options.proposer.cutOff(link, reason);
   }
 
@@ -401,3 +404,25 @@ export class LeaderService implements Upstream {
 
 /** Maximum number of expired sessions listed in one log line. */
 const EXPIRED_NAMED_MAX = 10;
+
+/** Decodes a write request, or returns the error code to reply with. */
+function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode {
+  let request: Request;
+  try {
+    request = decodeRequest(opCode, new JuteReader(asBuffer(body)));
+  } catch (error) {
+    if (error instanceof UnknownOpCodeError) return ErrorCode.unimplemented;
+    if (error instanceof JuteError) return ErrorCode.marshallingError;
+    throw error;
+  }
+  return isWriteRequest(request) ? request : ErrorCode.unimplemented;
+}
+
+function isWriteRequest(request: Request): request is Extract<Request, { type: WriteOpCode }> {
+  return isWrite(request.type);
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  if (Buffer.isBuffer(bytes)) return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

@@ -29,7 +29,8 @@ export class TreeRoom {
       this.warnedAtMs = nowMs;
       const facts = { treeBytes: memoryBytes, znodes: tree.nodeCount, bytesMax: this.bytesMax };
       this.log.warn(
-        'the tree is full: writes that add znodes or data are refused with SystemError (-1); ' + 'delete znodes, or raise picket.tree.bytesMax if the boards have enough memory',
+        'the tree is full: writes that add znodes or data are refused with SystemError (-1); ' +
+          'delete znodes, or raise picket.tree.bytesMax if the boards have enough memory',
         facts,
       );
     }

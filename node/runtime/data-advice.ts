@@ -21,11 +21,12 @@ export function foreignDataReason(
   const { ensembleId, foreignServers } = peer;
   if (foreignServers.length === 0) return null;
   const ids = [...new Set(foreignServers.map((server) => server.ensembleId))].join(' and ');
-  const others = `the data of ${serversText(foreignServers.map(({ sid }) => sid))} belongs to ${ids}`;
+  const sids = foreignServers.map(({ sid }) => sid);
+  const others = `the data of ${serversText(sids)} belongs to ${ids}`;
   // Without a majority on either side, suggesting a command could set the wrong data aside.
   const remedy = peer.isOutvoted
     ? `to archive the data and rejoin empty, stop this server and run: ${setAside(config)}`
-    : 'start the other servers to find out which data is misplaced, then run picket set-aside there';
+    : 'start the other servers to see which data is misplaced, then run picket set-aside there';
   const own = `${peer.isOutvoted ? 'another ensemble,' : 'ensemble'} ${ensembleId?.id}`;
   return `this server's data belongs to ${own}, and ${others}; ${remedy}`;
 }

@@ -25,7 +25,7 @@ import { QuorumPort } from '../net/peer/quorum-port.ts';
 import { formatAddress } from '../net/sockets.ts';
 import { HASH_KEY } from '../replica/hash-key.ts';
 import { ExitCode } from './exit-codes.ts';
-import { HaltError } from './halt.ts';
+import { HaltError, startPort } from './halt.ts';
 import { KeyCheck } from './key-check.ts';
 import { UnlistedVoters } from './unlisted-voters.ts';
 
@@ -166,7 +166,7 @@ export class EnsembleNet {
    * code of a port that cannot be bound.
    */
   async start(): Promise<void> {
-    await bind(ExitCode.electionPort, this.election.start());
+    await startPort(ExitCode.electionPort, this.election.start());
     if (this.election.listener.isOpen) await this.startOthers();
     else this.isElectionLate = true;
   }
@@ -245,8 +245,8 @@ export class EnsembleNet {
 
   /** Runs after the election port is open: a process that holds that port also holds these. */
   private async startOthers(): Promise<void> {
-    if (this.gasps !== null) await bind(ExitCode.electionPort, this.gasps.start());
-    await bind(ExitCode.quorumPort, this.quorum.start());
+    if (this.gasps !== null) await startPort(ExitCode.electionPort, this.gasps.start());
+    await startPort(ExitCode.quorumPort, this.quorum.start());
     this.quorum.accepting = true;
   }
 
@@ -299,13 +299,4 @@ function addressesOf(
   return new Map(
     servers.map((server) => [server.sid, { host: server.host, port: portOf(server) }]),
   );
-}
-
-async function bind(exitCode: ExitCode, listening: Promise<void>): Promise<void> {
-  try {
-    await listening;
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw new HaltError(exitCode, message, { cause: error });
-  }
 }

@@ -57,7 +57,11 @@ export interface ExitCodeEntry {
 /** Used by the CLI, lab reports and docs/exit-codes.md. */
 export const exitCodeTable: readonly ExitCodeEntry[] = [
   row('ok', 'success, or a requested shutdown', 'no action needed'),
-  row('unexpected', 'an unexpected error occurred', 'report a bug and include the stack trace from the log'),
+  row(
+    'unexpected',
+    'an unexpected error occurred',
+    'report a bug and include the stack trace from the log',
+  ),
   row(
     'invalidInvocation',
     'the arguments or the configuration are invalid',
@@ -90,7 +94,8 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   ),
   row(
     'electionPort',
-    'the election port is in use, or its address is still unavailable after ' + 'electionPortBindRetry attempts',
+    'the election port is in use, or its address is still unavailable after ' +
+      'electionPortBindRetry attempts',
     "check this server's `server.N` line, and whether another process uses the port",
   ),
   row(
@@ -126,12 +131,14 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
   row(
     'failStop',
     'the server halted because its board is failing, and notified the other servers',
-    'fix the fault shown in the log; after a restart, the server waits until the board is ' + 'healthy before it rejoins',
+    'fix the fault shown in the log; after a restart, the server waits until the board is ' +
+      'healthy before it rejoins',
   ),
   row(
     'diverged',
     "the server's data tree differs from the quorum's, or was corrupted in memory",
-    'restart the server: it saves its journal and snapshots under `diverged` in dataDir and ' + "loads the leader's tree; if this recurs, test the board's memory",
+    'restart the server: it saves its journal and snapshots under `diverged` in dataDir and ' +
+      "loads the leader's tree; if this recurs, test the board's memory",
   ),
   row(
     'cardFailed',
@@ -158,7 +165,11 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     "no server reported the ensemble's status",
     'give the host and client port of a running server with this version of Picket',
   ),
-  row('boardDegraded', 'the board is degraded and should not lead', 'run `picket board` to see why'),
+  row(
+    'boardDegraded',
+    'the board is degraded and should not lead',
+    'run `picket board` to see why',
+  ),
   row(
     'boardFailed',
     'the board has failed and cannot run a server',
@@ -175,7 +186,11 @@ export const exitCodeTable: readonly ExitCodeEntry[] = [
     "read the error message; check the board's actual state before you unplug or open anything",
   ),
   row('promiseBroken', 'a lab scenario violated a guarantee', 'see the evidence in the report'),
-  row('notTried', 'a lab scenario could not be run', 'see the end of the output for what is missing'),
+  row(
+    'notTried',
+    'a lab scenario could not be run',
+    'see the end of the output for what is missing',
+  ),
 ];
 
 function row(name: keyof typeof ExitCode, meaning: string, remedy: string): ExitCodeEntry {

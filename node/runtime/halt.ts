@@ -3,6 +3,7 @@
 import { ConfigError } from '../config/config-error.ts';
 import { SecretFileError } from '../config/secret-file.ts';
 import { InvariantError } from '../core/invariant.ts';
+import { errorMessage } from '../core/system-error.ts';
 import type { HaltCause } from '../core/zab/outputs.ts';
 import {
   ApacheDataError,
@@ -74,4 +75,13 @@ export function exitCodeOf(error: unknown): ExitCode {
     return ExitCode.dataDir;
   }
   return ExitCode.unexpected;
+}
+
+/** Waits for a port to start, and converts a failure to a HaltError with the port's exit code. */
+export async function startPort(exitCode: ExitCode, starting: Promise<void>): Promise<void> {
+  try {
+    await starting;
+  } catch (error) {
+    throw new HaltError(exitCode, errorMessage(error), { cause: error });
+  }
 }

@@ -80,7 +80,9 @@ export class KeyCheck {
     const there = lacksKey ? ` (server ${sid} has none)` : '';
     const detail = clusterKey === undefined ? ' (this server has none)' : there;
     log.warn(
-      `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` + "each other's dying gasps and power commands: use the same picket.cluster.keyFile on all " + 'servers',
+      `the cluster key differs between this server and server ${sid}${detail}, so they ignore ` +
+        "each other's dying gasps and power commands: use the same picket.cluster.keyFile on all " +
+        'servers',
     );
   }
 }

@@ -25,7 +25,7 @@ export interface LoggerOptions {
 
 const SECRETS = ['auth', 'password', 'passwd', 'superDigest', 'token'];
 const STDERR = 2;
-/** syslog priorities. The journal reads them from a `<N>` prefix: see sd-daemon(3). */
+/** syslog priorities. journald reads them from a `<N>` prefix: see sd-daemon(3). */
 const PRIORITIES: Readonly<Record<string, number>> = { error: 3, warn: 4, info: 6, debug: 7 };
 
 /** Turns a line of JSON into the text that is written. */
@@ -123,7 +123,7 @@ function prettyFormat(isJournal: boolean): Format {
   const require = createRequire(import.meta.url);
   // A single-file bundle, built at this relative path for every copy of this code.
   const pretty: typeof import('pino-pretty') = require('../shared/pino-pretty.cjs');
-  // The journal shows its own timestamps.
+  // The systemd journal adds its own timestamps.
   const time = isJournal ? { ignore: 'time' } : { translateTime: 'SYS:HH:MM:ss.l' };
   const format = pretty.prettyFactory({ singleLine: true, ...time });
   return (json) => format(JSON.parse(json, shownValue));

@@ -1,4 +1,6 @@
 /** Builds the components of a `PeerRuntime` from its options. */
+
+import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type { PeerConfig } from '../config/peer-config.ts';
 import type { Limits } from '../core/limits.ts';
@@ -10,7 +12,7 @@ import type { Disk } from '../log/disk.ts';
 import { explainDiskError } from '../log/errors.ts';
 import type { MetricsRegistry } from '../metrics/metrics.ts';
 import { ClientPort } from '../net/client/client-port.ts';
-import { systemNetwork } from '../net/network.ts';
+import { systemNetwork } from '../net/system-network.ts';
 import { LeaderService, type Proposer } from '../proposals/leader-service.ts';
 import { TreeRoom } from '../proposals/tree-room.ts';
 import { type DivergenceActions, DivergenceGuard } from '../replica/divergence-guard.ts';
@@ -121,7 +123,10 @@ function rememberedVoters(disk: Disk, config: PeerConfig): readonly VoterList[] 
   const last = `this server last ran in an ensemble with other servers (${listed(others)})`;
   const forget = 'if the other servers are permanently lost, run picket members --forget';
   const remedy = `update zoo.cfg if it is outdated; ${forget}`;
-  throw new HaltError(ExitCode.invalidInvocation, `${last}, but zoo.cfg lists only this server; ${remedy}`);
+  throw new HaltError(
+    ExitCode.invalidInvocation,
+    `${last}, but zoo.cfg lists only this server; ${remedy}`,
+  );
 }
 
 export function newDivergenceGuard(
@@ -231,4 +236,11 @@ export function newLeaderService(
     clock,
     log,
   });
+}
+
+/** A new incarnation: 128 random bits in hexadecimal that identify this run of the process. */
+export function newIncarnation({ newSeed }: PeerRuntimeOptions): string {
+  if (newSeed === undefined) return randomBytes(16).toString('hex');
+  const seeds = Array.from({ length: 4 }, newSeed);
+  return seeds.map((seed) => seed.toString(16).padStart(8, '0')).join('');
 }

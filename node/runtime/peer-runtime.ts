@@ -23,9 +23,9 @@ import { DiskFullError } from '../log/errors.ts';
 import { MetricsRegistry } from '../metrics/metrics.ts';
 import { PeerMetrics } from '../metrics/peer-metrics.ts';
 import type { ClientPort } from '../net/client/client-port.ts';
-import { systemNetwork } from '../net/network.ts';
 import type { IdConflict } from '../net/peer/election-identity.ts';
 import type { LinkStats } from '../net/peer/link-stats.ts';
+import { systemNetwork } from '../net/system-network.ts';
 import type { LeaderService } from '../proposals/leader-service.ts';
 import type { DivergenceGuard } from '../replica/divergence-guard.ts';
 import { ENSEMBLE_NAME, ensembleText } from '../replica/ensemble-file.ts';
@@ -45,18 +45,17 @@ import type { FaultCause } from './board/fault-memory.ts';
 import { lostWritesAdvice } from './data-advice.ts';
 import { EnsembleNet } from './ensemble-net.ts';
 import { ExitCode } from './exit-codes.ts';
-import { exitCodeOfCause, HaltError } from './halt.ts';
+import { exitCodeOfCause, startPort } from './halt.ts';
 import type { PeerRuntimeOptions } from './peer-options.ts';
 import {
   newClientPort,
   newDivergenceGuard,
+  newIncarnation,
   newReadOnlyMode,
   newTransientAges,
   openStore,
 } from './peer-parts.ts';
 import { RoleService } from './role-service.ts';
-import { nameOfRun } from './run-name.ts';
-import { SteppingDown } from './stepping-down.ts';
 import { SlowFlushes } from './waiting/slow-flushes.ts';
 import { WaitWatch } from './waiting/wait-watch.ts';
 
@@ -91,7 +90,7 @@ export class PeerRuntime {
   private awaitsPorts = false;
   private isStepping = false;
   private isHalted = false;
-  private steppingDown: SteppingDown | null = null;
+  private onSteppedDown: (() => void) | null = null;
   private cancelTick: Cancel | null = null;
   private tickAtMs = Number.POSITIVE_INFINITY;
   /** When the current role started, on the monotonic clock. */
@@ -106,7 +105,7 @@ export class PeerRuntime {
     this.observer = new PeerMetrics(this.metrics, clock);
     this.config = config;
     this.slowFlushes = new SlowFlushes(config.fsyncWarningMs, clock, log);
-    const boot = nameOfRun(options);
+    const boot = newIncarnation(options);
     const opened = openStore(options, boot, this.metrics, {
       onDurable: (token) => this.step({ type: 'durable', token }),
       onFlushed: (flushMs) => this.slowFlushes.flushed(flushMs),
@@ -254,12 +253,7 @@ export class PeerRuntime {
   /** Opens the ports and starts leader election. Also resolves while a bind is pending. */
   async start(): Promise<void> {
     await this.net?.start();
-    try {
-      if (this.config.clientPort !== 0) await this.clientPort.start();
-    } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      throw new HaltError(ExitCode.clientPort, message, { cause: error });
-    }
+    if (this.config.clientPort !== 0) await startPort(ExitCode.clientPort, this.clientPort.start());
     if (this.isHalted) return;
     this.slowFlushes.watch(() => this.journalWaitsMs);
     this.waiting.begin();
@@ -322,11 +316,7 @@ export class PeerRuntime {
   async stop(): Promise<void> {
     // Close these first, while a leader can still close their sessions.
     if (this.inner !== null) await this.inner.close();
-    if (this.zab.canHandOver && !this.isHalted) {
-      this.steppingDown = new SteppingDown(this.options.clock);
-      this.handOver('this server is stopping');
-      await this.steppingDown.done;
-    }
+    if (this.zab.canHandOver && !this.isHalted) await this.stepDown();
     this.step({ type: 'stop' });
     this.stopWatching();
     this.leaveRole();
@@ -472,7 +462,7 @@ export class PeerRuntime {
     else this.net?.unwatch();
     this.ages.setServing(role !== 'looking');
     this.service.enter(role, leader, epoch);
-    this.steppingDown?.entered(role);
+    if (role === 'following' || role === 'observing') this.onSteppedDown?.();
     this.guard.entered(role);
     this.board.entered(role);
     this.options.hooks.onRole?.(role, leader, epoch);
@@ -511,6 +501,18 @@ export class PeerRuntime {
   }
 
   // Stopping and halting
+
+  /** Transfers leadership, and resolves when another server leads or after a timeout. */
+  private stepDown(): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.options.clock.after(STEP_DOWN_TIMEOUT_MS, resolve);
+      this.onSteppedDown = () => {
+        cancel();
+        resolve();
+      };
+      this.handOver('this server is stopping');
+    });
+  }
 
   private stopWatching(): void {
     this.guard.stop();
@@ -566,3 +568,5 @@ export class PeerRuntime {
 
 /** How long a server does not stand for election after transferring leadership. */
 const HAND_OVER_FOR_MS = 30_000;
+/** With a quorum, an election takes milliseconds; without one, waiting does not help. */
+const STEP_DOWN_TIMEOUT_MS = 1500;

@@ -30,8 +30,12 @@ export class UnlistedVoters {
     if (/:observer(;|$)/.test(ownLine ?? '')) return false;
     if (!this.warned.has(from)) {
       this.warned.add(from);
-      const remedy = 'check server.N and myid on both servers, or append :observer to its server line';
-      this.log.warn(`server ${from} is trying to vote, but this server's zoo.cfg has no server.${from}; ` + `${remedy}`);
+      const remedy =
+        'check server.N and myid on both servers, or append :observer to its server line';
+      this.log.warn(
+        `server ${from} is trying to vote, but this server's zoo.cfg has no server.${from}; ` +
+          `${remedy}`,
+      );
     }
     // A real server lists at least itself.
     if (ownLine === undefined) this.port.hangUp(from);

@@ -2,6 +2,7 @@
 import process from 'node:process';
 import { InvariantError } from '../core/invariant.ts';
 import type { Log } from '../core/log-sink.ts';
+import { errorMessage } from '../core/system-error.ts';
 import type { ServiceManager } from '../net/local/service-manager.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
 import { exitCodeOf } from '../runtime/halt.ts';
@@ -55,4 +56,15 @@ export function catchWhatNobodyCaught(log: Log, ending: Ending): void {
   };
   process.once('uncaughtException', onError);
   process.once('unhandledRejection', onError);
+}
+
+/** Reports a startup error to systemd. Resolves when the process can exit. */
+export async function reportFailedStart(
+  manager: ServiceManager | null,
+  exitCode: number,
+  error: unknown,
+): Promise<void> {
+  if (manager === null) return;
+  manager.ended(exitCode, errorMessage(error));
+  await manager.close();
 }

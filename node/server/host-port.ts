@@ -8,6 +8,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import process from 'node:process';
 import type { Log } from '../core/log-sink.ts';
+import { errorMessage } from '../core/system-error.ts';
 import {
   decodeFromHost,
   encodeWord,
@@ -58,7 +59,7 @@ export class HostPort {
       this.server = server;
     } catch (error) {
       server.close();
-      log.info('cannot open the socket for the host agent: ' + `${error instanceof Error ? error.message : error}`);
+      log.info(`cannot open the socket for the host agent: ${errorMessage(error)}`);
     }
   }
 

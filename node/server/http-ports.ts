@@ -5,11 +5,8 @@
 import { isIPv6 } from 'node:net';
 import os from 'node:os';
 import { ChangeMemory } from '../admin/page/memory/change-memory.ts';
-import type { EventMemory } from '../admin/page/memory/event-memory.ts';
-import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
 import { type AdminConfig, isOnNetwork } from '../config/keys/http-keys.ts';
 import type { PeerConfig } from '../config/peer-config.ts';
-import type { Log } from '../core/log-sink.ts';
 import { errorMessage } from '../core/system-error.ts';
 import { HttpPort } from '../http/http-port.ts';
 import type { HttpService } from '../http/http-service.ts';
@@ -17,16 +14,7 @@ import { HTTP_LIMITS } from '../http/limits.ts';
 import type { Listener } from '../net/listener.ts';
 import { isLoopback } from '../net/names.ts';
 import { openFilesMax } from '../net/open-files.ts';
-import type { PeerRuntime } from '../runtime/peer-runtime.ts';
-import type { HttpServices } from './http-services.ts';
-
-export interface HttpParts {
-  readonly runtime: PeerRuntime;
-  readonly view: () => ServerView;
-  readonly control: ServerControl;
-  readonly events: EventMemory;
-  readonly log: Log;
-}
+import type { HttpParts, HttpServices } from './http-services.ts';
 
 const LOOPBACK = '127.0.0.1';
 const EVERY_ADDRESS = '';

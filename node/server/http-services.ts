@@ -2,16 +2,26 @@
 import { AdminSite } from '../admin/admin-site.ts';
 import { CommandSite } from '../admin/commands/command-site.ts';
 import type { ChangeMemory } from '../admin/page/memory/change-memory.ts';
+import type { EventMemory } from '../admin/page/memory/event-memory.ts';
+import type { ServerControl, ServerView } from '../admin/view/view-types.ts';
 import type { AdminConfig } from '../config/keys/http-keys.ts';
 import { localNames } from '../config/local-names.ts';
+import type { Log } from '../core/log-sink.ts';
 import { bufferBytes } from '../core/memory-budget.ts';
 import { HttpService, type Site } from '../http/http-service.ts';
 import { HTTP_LIMITS, type HttpLimits } from '../http/limits.ts';
 import { Logins } from '../http/logins.ts';
 import { OwnNames } from '../http/own-names.ts';
 import { systemTimers } from '../net/system-clock.ts';
-import { openPage } from './http-page.ts';
-import type { HttpParts } from './http-ports.ts';
+import type { PeerRuntime } from '../runtime/peer-runtime.ts';
+
+export interface HttpParts {
+  readonly runtime: PeerRuntime;
+  readonly view: () => ServerView;
+  readonly control: ServerControl;
+  readonly events: EventMemory;
+  readonly log: Log;
+}
 
 /** Enough for a few requests with the largest znode. */
 const HELD_BYTES_MIN = 8 * 1024 * 1024;
@@ -34,7 +44,7 @@ export class HttpServices {
 
   admin(config: AdminConfig, changes: ChangeMemory): HttpService {
     const commands = new CommandSite(config, this.parts);
-    const site = new AdminSite(config, commands, () => openPage({ ...this.parts, changes }));
+    const site = new AdminSite(config, commands, () => this.openPage(changes));
     return this.serve(site, { idleTimeoutMs: config.idleTimeoutMs });
   }
 
@@ -43,5 +53,11 @@ export class HttpServices {
     const share = bufferBytes(HTTP_LIMITS.heldBytesMax, this.parts.runtime.config.memoryBytes);
     const limits = { heldBytesMax: Math.max(HELD_BYTES_MIN, share), ...own };
     return new HttpService({ site, logins, names, limits, log: this.parts.log });
+  }
+
+  /** Loads the web UI on its first request. */
+  private async openPage(changes: ChangeMemory): Promise<Site> {
+    const { Page } = await import('../admin/page/page.ts');
+    return new Page({ ...this.parts, changes, inner: await this.parts.runtime.openInner() });
   }
 }

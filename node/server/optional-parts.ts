@@ -7,8 +7,6 @@ import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
 import { treeSource } from '../mqtt/peer-bridge.ts';
-import { ExitCode } from '../runtime/exit-codes.ts';
-import { HaltError } from '../runtime/halt.ts';
 
 export async function newBridge(
   config: PeerConfig,
@@ -44,13 +42,4 @@ export async function newMetricsPort(
   // A server without a metrics port does not load the Prometheus client.
   const { PrometheusPort } = await import('../admin/prometheus.ts');
   return new PrometheusPort({ ...metrics, view, log, onFailed });
-}
-
-export async function startMetrics(metrics: PrometheusPort | null): Promise<void> {
-  try {
-    await metrics?.start();
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw new HaltError(ExitCode.adminPort, message, { cause: error });
-  }
 }

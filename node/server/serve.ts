@@ -36,14 +36,19 @@ import { connectionsWithin, openFilesMax } from '../net/open-files.ts';
 import { systemClock } from '../net/system-clock.ts';
 import { type Fault, type FaultMemory, RunDirectory } from '../runtime/board/fault-memory.ts';
 import { ExitCode } from '../runtime/exit-codes.ts';
-import { exitCodeOf, HaltError } from '../runtime/halt.ts';
+import { exitCodeOf, HaltError, startPort } from '../runtime/halt.ts';
 import { watchPauses } from '../runtime/pause-monitor.ts';
 import { PeerRuntime } from '../runtime/peer-runtime.ts';
-import { catchWhatNobodyCaught, Ending, endBySignal, exitSoon } from './ending.ts';
-import { reportFailedStart } from './failed-start.ts';
+import {
+  catchWhatNobodyCaught,
+  Ending,
+  endBySignal,
+  exitSoon,
+  reportFailedStart,
+} from './ending.ts';
 import { HostPort } from './host-port.ts';
 import { filesForHttp, HttpPorts } from './http-ports.ts';
-import { newBridge, newMetricsPort, startMetrics } from './optional-parts.ts';
+import { newBridge, newMetricsPort } from './optional-parts.ts';
 import { peerStatus } from './peer-status.ts';
 
 /** How long a graceful shutdown may take before the process exits anyway. */
@@ -205,7 +210,7 @@ async function servePeer(
   // Sent by init and UPS daemons when power is about to fail.
   process.once('SIGPWR', () => runtime.failStop('SIGPWR: the power is failing'));
   const openPorts = async (): Promise<void> => {
-    await startMetrics(metrics);
+    if (metrics !== null) await startPort(ExitCode.adminPort, metrics.start());
     if (!ending.hasEnded) await host.start();
     // Before the first vote: a server must not join with a critical reading.
     if (!ending.hasEnded) await board.look();

@@ -29,12 +29,11 @@ import { ElectionPause } from './election-pause.ts';
 import { type Client, Handshake, type HandshakeHost } from './handshake.ts';
 import { Admission } from './limits/admission.ts';
 import { ConnectionThrottle } from './limits/connection-throttle.ts';
-import { ReadLimits } from './limits/read-limits.ts';
+import { opNameOf, ReadLimits } from './limits/read-limits.ts';
 import { LocalSessions } from './local-sessions.ts';
 import { ReadOnlyService } from './reads/read-only-service.ts';
 import { SharedNames } from './reads/shared-names.ts';
-import { lostTwice, resend } from './resend.ts';
-import type { SessionHost } from './session-host.ts';
+import type { HostedSession, SessionHost } from './session-host.ts';
 import { admitLocalWrite } from './session-upgrade.ts';
 import { SlicedWork, WorkUnits } from './sliced-work.ts';
 import type { Downstream, Upstream } from './upstream.ts';
@@ -64,7 +63,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   private readonly clients = new Map<number, Client>();
   private readonly bySession = new SessionMap<Client>();
   /** Sessions waiting for a sync, oldest first, which is the order of the responses. */
-  private readonly syncs = new PendingQueue<ClientSession>();
+  private readonly syncs = new PendingQueue<HostedSession>();
   readonly throttle: ConnectionThrottle;
   readonly admission: Admission;
   readonly readLimits: ReadLimits;
@@ -176,7 +175,8 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
   }
 
   private giveUp({ connection }: ClientSession, write: string): void {
-    const reason = 'two consecutive leaders were lost while processing the same write from this client';
+    const reason =
+      'two consecutive leaders were lost while processing the same write from this client';
     this.log.warn(`closed the connection from ${connection.remote}: ${reason}`, { write });
     connection.close(reason);
   }
@@ -349,11 +349,11 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return this.wallTime.at(nowMs);
   }
 
-  touch({ id, timeoutMs }: ClientSession): void {
+  touch({ id, timeoutMs }: HostedSession): void {
     if (this.localSessions?.touch(id, timeoutMs) !== true) this.upstream?.touch(id, timeoutMs);
   }
 
-  admitWrite({ id, connection }: ClientSession, opCode: number, body: Buffer): TxnResult | null {
+  admitWrite({ id, connection }: HostedSession, opCode: number, body: Buffer): TxnResult | null {
     const { localSessions: sessions, upstream } = this;
     if (sessions === null || upstream === null) return null;
     const canUpgrade = this.options.localSessions === 'upgrading';
@@ -361,7 +361,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     return admitLocalWrite(rules, upstream, id, opCode, body);
   }
 
-  awaitSync(session: ClientSession): void {
+  awaitSync(session: HostedSession): void {
     this.syncs.push(session);
   }
 
@@ -392,4 +392,42 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     this.metrics.counters.stale_sessions_expired += 1;
     this.bySession.get(id)?.session.connection.close('its session has expired');
   }
+}
+
+/**
+ * Resends a session's pending requests to a new leader, in order and with the same cxids, and
+ * returns their number. They are not in the new leader's history, so they never took effect and
+ * never will.
+ */
+function resend(session: ClientSession, host: SessionHost): number {
+  let sent = 0;
+  // Iterate over a copy: a synchronous reply removes its request from the queue.
+  for (const item of [...session.waiting()]) {
+    const { upstream } = host;
+    if (upstream === null || session.isGone) break;
+    if (item.kind === 'write') {
+      // A local session whose upgrade was lost must be upgraded again.
+      host.admitWrite(session, item.opCode, item.body);
+      item.isResent = true;
+      upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);
+    } else if (item.kind === 'sync') {
+      host.awaitSync(session);
+      upstream.sync(session.id, item.xid, item.body, item.ids);
+    } else continue;
+    sent += 1;
+  }
+  return sent;
+}
+
+/**
+ * Describes a write that this session sent to two leaders that were both lost; null if there is
+ * none. The write may have caused the failures, so it must not reach a third leader. Its client is
+ * disconnected instead, which signals that the outcome is unknown.
+ */
+function lostTwice(session: ClientSession): string | null {
+  for (const item of session.waiting()) {
+    if (item.kind !== 'write' || item.isResent !== true) continue;
+    return `${opNameOf(item.opCode)} of ${item.body.length} bytes`;
+  }
+  return null;
 }

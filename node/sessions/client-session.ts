@@ -19,7 +19,7 @@ import { NO_SESSION, type SessionId } from '../core/session-id.ts';
 import { checkAcl } from '../core/tree/acl/access.ts';
 import { type AclList, Perms } from '../core/tree/acl/acl.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
-import type { WatchEventType, Watcher } from '../core/tree/watches/watches.ts';
+import type { WatchEventType } from '../core/tree/watches/watches.ts';
 import type { Zxid } from '../core/zxid.ts';
 import { JuteError } from '../jute/errors.ts';
 import { JuteReader } from '../jute/reader.ts';
@@ -40,13 +40,13 @@ import type { Pending } from './pending-request.ts';
 import { isRefusedReadOnly } from './reads/read-only-service.ts';
 import { READS } from './reads/read-request.ts';
 import { SessionReads } from './reads/session-reads.ts';
-import type { SessionHost } from './session-host.ts';
+import type { HostedSession, SessionHost } from './session-host.ts';
 import { SessionQueue } from './session-queue.ts';
 import { SessionReplies } from './session-replies.ts';
 
 const NO_ZXID: Zxid = -1;
 
-export class ClientSession implements Watcher {
+export class ClientSession implements HostedSession {
   readonly connection: ClientConnection;
   private readonly host: SessionHost;
   private sessionId: SessionId = NO_SESSION;

@@ -6,20 +6,22 @@
 import type { Log } from '../core/log-sink.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { SessionId, SessionMap } from '../core/session-id.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
 import { SessionIdGenerator } from '../core/tree/sessions/session-id-generator.ts';
 import { isSessionPassword, sessionPassword } from '../core/tree/sessions/session-password.ts';
-import type { Zxid } from '../core/zxid.ts';
+import { formatZxid, makeZxid, type Zxid } from '../core/zxid.ts';
 import {
   type ConnectRequest,
+  decodeConnectRequest,
   encodeConnectRefusal,
   encodeConnectResponse,
 } from '../jute/connect.ts';
+import { JuteError } from '../jute/errors.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { LogBurst } from '../net/log-burst.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import type { ClientSession } from './client-session.ts';
-import { connectProblem, parseConnectRequest } from './connect-problem.ts';
 import type { ConnectionThrottle } from './limits/connection-throttle.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import { requestSession } from './session-upgrade.ts';
@@ -234,5 +236,42 @@ export class Handshake {
     const wallMs = host.wallMsAt(nowMs);
     connection.stats.noteReply(OpCode.createSession, 0, lastZxid, latencyMs, wallMs);
     host.noteLatency(latencyMs, host.newSessionsOf(connection) === null);
+  }
+}
+
+interface ServingState {
+  readonly tree: DataTree;
+  /** The last epoch in which this server served clients. */
+  readonly epoch: number;
+  readonly isReadOnly: boolean;
+}
+
+/**
+ * Why the client must use another server, or null. Such a connection is closed without a response,
+ * so that the client keeps its session.
+ */
+export function connectProblem(request: ConnectRequest, state: ServingState): string | null {
+  const { tree, epoch, isReadOnly } = state;
+  if (isReadOnly && !request.readOnly) {
+    return 'this server is read-only, and the client does not allow read-only mode';
+  }
+  // As in ZooKeeper: without a leader, it is unknown whether the session has moved or expired.
+  if (isReadOnly && tree.sessions.has(request.session)) {
+    return 'this server is read-only and cannot validate global sessions';
+  }
+  // A ZooKeeper leader reports (e, 0) to its clients before the first transaction of its epoch.
+  const lastZxid = Math.max(tree.lastZxid, makeZxid(epoch, 0));
+  if (request.lastZxidSeen <= lastZxid) return null;
+  const [seen, last] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];
+  return `the client has seen zxid ${seen}, which is ahead of this server's ${last}`;
+}
+
+/** The request, or an error message. */
+function parseConnectRequest(frame: Buffer): ConnectRequest | string {
+  try {
+    return decodeConnectRequest(frame);
+  } catch (error) {
+    if (error instanceof JuteError) return error.message;
+    throw error;
   }
 }

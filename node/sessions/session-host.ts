@@ -1,14 +1,20 @@
-/** The part of `ClientService` that a client session uses. */
+/** The interfaces between `ClientService` and a `ClientSession`. */
 import type { Log } from '../core/log-sink.ts';
+import type { Ids } from '../core/request/requests.ts';
 import type { TxnResult } from '../core/tree/txn-result.ts';
+import type { Watcher } from '../core/tree/watches/watches.ts';
 import type { Replica } from '../replica/replica.ts';
-import type { ClientSession } from './client-session.ts';
-import type { Admission } from './limits/admission.ts';
+import type { Admission, AdmittedSession } from './limits/admission.ts';
 import type { ReadLimits } from './limits/read-limits.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import type { SharedNames } from './reads/shared-names.ts';
 import type { SlicedWork } from './sliced-work.ts';
 import type { Upstream } from './upstream.ts';
+
+export interface HostedSession extends AdmittedSession, Watcher {
+  readonly ids: Ids;
+  syncDone(): void;
+}
 
 export interface SessionHost {
   readonly replica: Replica;
@@ -38,11 +44,11 @@ export interface SessionHost {
   nowMs(): number;
   /** Converts a monotonic time to milliseconds since 1970. */
   wallMsAt(nowMs: number): number;
-  touch(session: ClientSession): void;
+  touch(session: HostedSession): void;
   /** Called before a write is sent upstream. Null allows it; otherwise returns its result. */
-  admitWrite(session: ClientSession, opCode: number, body: Buffer): TxnResult | null;
+  admitWrite(session: HostedSession, opCode: number, body: Buffer): TxnResult | null;
   /** Registers a pending sync. Syncs complete in the order of these calls. */
-  awaitSync(session: ClientSession): void;
+  awaitSync(session: HostedSession): void;
   /** Records the latency and size of a reply. */
   noteReply(latencyMs: number, bytes: number, isUpdate: boolean): void;
   noteAuthFailure(remote: string, scheme: string): void;

@@ -81,7 +81,9 @@ describe('the AdminServer', () => {
     const config = [...ADMIN_CONFIG, `picket.isos.port=${port}`];
     const second = await PicketEnsemble.start(1, { config });
     t.after(() => second.stop());
-    await eventually('the warning', () => /is in use.*without the service registry/.test(second.log(1)));
+    await eventually('the warning', () =>
+      /is in use.*without the service registry/.test(second.log(1)),
+    );
     assert.equal((await ask(await adminPortOf(second, 1), '/commands/ruok')).status, 200);
   });
 

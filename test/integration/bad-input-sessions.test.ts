@@ -85,7 +85,10 @@ const BODIES: readonly (readonly [what: string, body: Uint8Array])[] = [
   ['a length beyond the frame', ints(1000, 0)],
   ['a length of 2 GiB', ints(0x7fffffff, 0, 0)],
   ['a negative length', ints(-2, 0, 0)],
-  ['a path that is not UTF-8', Buffer.concat([ints(4), Buffer.from('2fffc0aa', 'hex'), ints(0, 0)])],
+  [
+    'a path that is not UTF-8',
+    Buffer.concat([ints(4), Buffer.from('2fffc0aa', 'hex'), ints(0, 0)]),
+  ],
   ['a path with a null character', new JuteWriter().string('/a\0b').int(0).int(0).take()],
   ['an invalid path', new JuteWriter().string('no/slash//..').int(0).int(0).take()],
   ['a vector of 2^31 - 1', Buffer.concat([ints(0, 0, 0x7fffffff), Buffer.alloc(20)])],

@@ -134,7 +134,7 @@ test('the client with the largest backlog is closed when the total exceeds the l
     [true, false, true],
   );
   await eventually('it is closed', () => port.stats.endings.slowReader === 1);
-  assert.equal(log.count(/total for all clients is over the limit/), 1);
+  assert.equal(log.count(/total backlog is too large/), 1);
   // The total is below the limit again.
   deafOnes[0]?.[1].send(framed(Buffer.from('more')));
   assert.equal(deafOnes[0]?.[1].isUsable, true);

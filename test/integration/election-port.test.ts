@@ -128,7 +128,10 @@ test('simultaneous dials settle on one connection', async () => {
 test('the smaller sid sends its initial message and disconnects', async () => {
   const [peer, neighbour] = await lonePeer();
   peer.port.send(3, vote(1));
-  await eventually('the callback request is complete', () => neighbour.accepted[0]?.isEnded === true);
+  await eventually(
+    'the callback request is complete',
+    () => neighbour.accepted[0]?.isEnded === true,
+  );
   assert.equal(neighbour.accepted[0]?.received.readBigInt64BE(8), 2n);
   assert.ok(!peer.port.isUp(3));
   const three = await RawSocket.connect(peer.port.port);
@@ -188,11 +191,14 @@ test("the server's own sid and invalid sids are refused with a reason", async ()
   const own = await RawSocket.connect(peer.port.port);
   own.write(initial(2));
   await own.closed();
-  assert.equal(peer.log.count(/warn: .*own sid 2; check both myid/), 1);
+  assert.equal(peer.log.count(/warn: .*own id 2; check both myid/), 1);
   const unknown = await RawSocket.connect(peer.port.port);
   unknown.write(initial(999));
   await unknown.closed();
-  assert.equal(peer.log.count(/warn: .*127\.0\.0\.1:\d+: its server id is not between 0 and 255/), 1);
+  assert.equal(
+    peer.log.count(/warn: .*127\.0\.0\.1:\d+: its server id is not between 0 and 255/),
+    1,
+  );
   const again = await RawSocket.connect(peer.port.port);
   again.write(initial(999));
   await again.closed();

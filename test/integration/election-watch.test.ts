@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { type Notification, PeerState } from '../../node/core/zab/election/vote.ts';
 import { encodeInitialMessage } from '../../node/jute/initial-message.ts';
 import { encodeNotification } from '../../node/jute/notification.ts';
-import { systemNetwork } from '../../node/net/network.ts';
 import { ElectionPort } from '../../node/net/peer/election-port.ts';
+import { systemNetwork } from '../../node/net/system-network.ts';
 import {
   eventually,
   framed,

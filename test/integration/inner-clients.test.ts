@@ -203,7 +203,10 @@ test(
       assert.equal(await fourLetter(leader.clientPort, 'ruok'), '', 'TCP clients are refused too');
       await inner.clientFor(BROWSER).getData('/');
       await other.close();
-      await eventually('a free slot', () => leader.runtime.clientPort.refusalOf('127.0.0.1') === null);
+      await eventually(
+        'a free slot',
+        () => leader.runtime.clientPort.refusalOf('127.0.0.1') === null,
+      );
       await inner.clientFor({ ...here, auth: ANNA.auth }).getData('/');
       const { clientPort } = leader.runtime;
       // A dual-stack socket reports an IPv4 address with this prefix.

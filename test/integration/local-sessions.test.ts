@@ -133,7 +133,11 @@ async function electionSparesThem(
     assert.equal((await again.call(3, request))?.err, ErrorCode.ok, what);
     again.drop();
   }
-  assert.equal(await resume(ensemble, sid, over.credentials), null, 'a closed session stays closed');
+  assert.equal(
+    await resume(ensemble, sid, over.credentials),
+    null,
+    'a closed session stays closed',
+  );
   await ensemble.restart(leader);
 }
 

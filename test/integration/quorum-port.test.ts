@@ -248,7 +248,8 @@ test('closed unidentified connections are logged by address, once per burst', as
     leader.port.close(leader.link, 'it was silent for 12 ms');
     await raw.closed();
   }
-  const says = /warn: closed the link from 127.0.0.1:\d+, which has not identified.*silent for 12 ms/;
+  const says =
+    /warn: closed the link from 127.0.0.1:\d+, which has not identified.*silent for 12 ms/;
   assert.equal(leader.log.count(says), 1);
 });
 
@@ -256,7 +257,7 @@ test('the number of learners is limited', async () => {
   const [leader] = await connected({ learnersMax: 1 });
   const raw = await RawSocket.connect(leader.port.port);
   await raw.closed();
-  assert.equal(leader.log.count(/warn: refused a learner from 127.0.0.1:\d+: 1 are already connected/), 1);
+  assert.equal(leader.log.count(/warn: refused a learner from 127.0.0.1:\d+: 1 are connected/), 1);
   leader.port.close(leader.link);
   await RawSocket.connect(leader.port.port).then((again) =>
     cleanups.push(() => again.socket.destroy()),

@@ -84,7 +84,7 @@ test('a full log disk drops lines, which are counted and reported later', {
 });
 
 for (const command of ['server', 'host']) {
-  test(`picket ${command} serves and stops while nobody reads its log`, { skip }, async () => {
+  test(`picket ${command} serves and stops while its log is not being read`, { skip }, async () => {
     execFileSync('mkfifo', [log]);
     const fd = fs.openSync(log, fs.constants.O_RDWR | fs.constants.O_NONBLOCK);
     try {

@@ -166,10 +166,7 @@ test('a child list may exceed the frame size, but not the reply limit', async ()
   while (children * NAME_BYTES < 1024 * 1024) await add(900);
   const reply = await client.call(100_000, list);
   assert.equal(reply === null ? 0 : readStrings(reply.body).length, children);
-  assert.match(
-    at.log,
-    /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/,
-  );
+  assert.match(at.log, /"level":"warn"[^\n]*getChildren of \/many for [^\n]* is \d+ bytes, more/);
   while (children * NAME_BYTES < LIMITS.replyBytesMax) await add(900);
   assert.equal((await client.call(100_001, list))?.err, ErrorCode.marshallingError);
   assert.match(at.log, /"level":"error"[^\n]*getChildren of \/many for [^\n]* an error was sent/);

@@ -117,7 +117,9 @@ describe('a network that comes up late', { skip, concurrency: true }, () => {
     ]);
     const peers = [serve(three), serve(one)];
     for (const peer of peers) await peer.waitFor(/picket is up/);
-    await until('ZooKeeper to wait', WAIT_MS, async () => /not currently/.test(await two.ask('srvr')));
+    await until('ZooKeeper to wait', WAIT_MS, async () =>
+      /not currently/.test(await two.ask('srvr')),
+    );
     t.diagnostic(`served ${await plugAll(boards)} ms after the network came`);
     await one.picket(['cli', '-server', 'board2', 'create', '/mixed']).succeeded();
     assert.match(peers[0]?.output ?? '', /election port 3888 now listens on 10\.99\.0\.3/);

@@ -28,7 +28,9 @@ describe('a misbehaving network', { skip }, () => {
     await allServe(boards);
     const startMs = performance.now();
     await Promise.all(boards.map(forgetConnections));
-    await Promise.all(servers.map((server) => server.waitFor(/timed out after|silent for|no quorum of learners/)));
+    await Promise.all(
+      servers.map((server) => server.waitFor(/timed out after|silent for|no quorum of learners/)),
+    );
     await allServe(boards);
     t.diagnostic(`all serve after ${Math.round(performance.now() - startMs)} ms`);
   });

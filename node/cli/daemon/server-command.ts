@@ -7,7 +7,7 @@ import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { exitCodeOf } from '../../runtime/halt.ts';
-import { reportFailedStart } from '../../server/failed-start.ts';
+import { reportFailedStart } from '../../server/ending.ts';
 import { serve } from '../../server/serve.ts';
 import { asTyped } from '../invocation.ts';
 import { packageVersion } from '../package-files.ts';

@@ -183,7 +183,7 @@ export class ClientConnection {
   /** Closes this connection because the port's total backlog is too large and it holds the most. */
   shed(): void {
     const bytes = this.outboundBytes;
-    const reason = `slow client: ${bytes} bytes are unread, and the total for all clients is over the limit`;
+    const reason = `slow client: ${bytes} bytes are unread, and the total backlog is too large`;
     this.misbehave(reason, 'slowReader');
     this.close(reason, 'slowReader');
   }

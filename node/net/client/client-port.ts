@@ -9,9 +9,10 @@ import { formatJavaAddress, plainAddress } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { connectWithin } from '../local/socket-pair.ts';
 import { LogBurst } from '../log-burst.ts';
-import { type Network, type Socket, systemNetwork } from '../network.ts';
+import type { Network, Socket } from '../network.ts';
 import { tune } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
+import { systemNetwork } from '../system-network.ts';
 import { ClientConnection, type ClientConnectionHandlers } from './client-connection.ts';
 import { ConnectionStats, PortStats } from './connection-stats.ts';
 import { FlushLine } from './flush-scheduler.ts';
@@ -188,10 +189,10 @@ export class ClientPort {
       return `the open file limit (ulimit -n) allows only ${openFilesForClients} clients`;
     }
     if (maxCnxns > 0 && this.open.size >= maxCnxns) {
-      return `the server already has ${maxCnxns} connections; raise maxCnxns to allow more`;
+      return `the server already has ${maxCnxns} connections; raise maxCnxns`;
     }
     if (maxClientCnxns > 0 && (this.perAddress.get(address) ?? 0) >= maxClientCnxns) {
-      return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns to allow more`;
+      return `this address already has ${maxClientCnxns} connections; raise maxClientCnxns`;
     }
     return null;
   }

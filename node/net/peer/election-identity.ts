@@ -136,10 +136,14 @@ export function probeAnswer(boot: string): Buffer {
 export function idConflictText({ sid, configured, from, isDuplicate }: IdConflict): string {
   if (isDuplicate) {
     return (
-      `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` + `${from}, which is refused; stop the second one, or give it a unique myid and an empty ` + 'dataDir'
+      `two servers have the id ${sid}: one at ${configured}, as in zoo.cfg, and one at ` +
+      `${from}, which is refused; stop the second one, or give it a unique myid and an empty ` +
+      'dataDir'
     );
   }
   return (
-    `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` + `${configured}, so it cannot lead; if it is a clone, stop it or change its myid; otherwise ` + `correct server.${sid} in zoo.cfg, or check the firewall`
+    `a server at ${from} has the id ${sid}, but server ${sid} does not respond at ` +
+    `${configured}, so it cannot lead; if it is a clone, stop it or change its myid; otherwise ` +
+    `correct server.${sid} in zoo.cfg, or check the firewall`
   );
 }

@@ -24,9 +24,10 @@ import { plainAddress } from '../java-address.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
 import { isLoopback, LOOK_AGAIN_MS } from '../names.ts';
-import { type Network, type Socket, systemNetwork } from '../network.ts';
+import type { Network, Socket } from '../network.ts';
 import { formatAddress, type HostPort, remoteOf, tune } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
+import { systemNetwork } from '../system-network.ts';
 import { type Claimant, ElectionClaims } from './election-claims.ts';
 import { ElectionGate } from './election-gate.ts';
 import { ElectionIdentity, type IdConflict, probeAnswer } from './election-identity.ts';
@@ -416,7 +417,10 @@ export class ElectionPort {
       return null;
     }
     if (guests >= GUESTS_MAX) {
-      this.refuse(socket, `${GUESTS_MAX} servers that are not listed in zoo.cfg are already connected`);
+      this.refuse(
+        socket,
+        `${GUESTS_MAX} servers that are not listed in zoo.cfg are already connected`,
+      );
       return null;
     }
     const lane = this.lanes.get(sid) ?? newLane(sid);

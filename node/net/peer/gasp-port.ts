@@ -141,9 +141,12 @@ export class GaspPort {
     }
     const hidden = this.bursts.open('refused');
     if (hidden === null) return;
-    this.options.log.warn(`ignored a datagram from ${from}: not a dying gasp signed with this cluster's key`, {
-      hidden,
-    });
+    this.options.log.warn(
+      `ignored a datagram from ${from}: not a dying gasp signed with the cluster key`,
+      {
+        hidden,
+      },
+    );
   }
 }
 

@@ -15,9 +15,10 @@ import type { SnapshotSink } from '../../jute/snapshot-body.ts';
 import type { SnapshotSource } from '../../jute/snapshot-stream.ts';
 import { Listener, type ListenPolicy } from '../listener.ts';
 import { LogBurst } from '../log-burst.ts';
-import { type Network, type Socket, systemNetwork } from '../network.ts';
+import type { Network, Socket } from '../network.ts';
 import { formatAddress, type HostPort, remoteOf, tune } from '../sockets.ts';
 import { systemTimers } from '../system-clock.ts';
+import { systemNetwork } from '../system-network.ts';
 import type { LinkStats } from './link-stats.ts';
 import { QuorumLink } from './quorum-link.ts';
 
@@ -299,7 +300,7 @@ export class QuorumPort {
   private warnFull(socket: Socket): void {
     const hidden = this.bursts.open('full');
     if (hidden === null) return;
-    const text = `refused a learner from ${remoteOf(socket)}: ${this.learners.size} are already connected`;
+    const text = `refused a learner from ${remoteOf(socket)}: ${this.learners.size} are connected`;
     this.options.log.warn(text, { hidden });
   }
 }

@@ -59,12 +59,12 @@ function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[
     voter === sid ? !peer.mayVote : heard.get(voter)?.zxid === FORGETFUL_ZXID;
   if (!verifier.containsQuorum(new Set(present.filter((voter) => !lacksVote(voter))))) {
     const who = serversText(present.filter(lacksVote));
-    return `${who} cannot vote with a new or emptied dataDir (docs/failures.md, "Replacing a disk")`;
+    return `${who} cannot vote with a new or empty dataDir (docs/failures.md, "Replacing a disk")`;
   }
   const reachable = new Set([sid, ...heard.keys()]);
   const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));
   if (former !== undefined) {
-    return `a majority of the previous voters ${listed(former)} is also required (see picket members)`;
+    return `a majority of the previous voters ${listed(former)} is also needed (see picket members)`;
   }
   if (leaderSid === -1) return 'leader election is in progress';
   return leaderSid === sid

@@ -14,10 +14,20 @@ import type { Log } from '../../core/log-sink.ts';
 import { isWrite } from '../../core/request/op-code.ts';
 import type { SessionId } from '../../core/session-id.ts';
 import type { MetricsRegistry } from '../../metrics/metrics.ts';
+import type { ClientConnection } from '../../net/client/client-connection.ts';
 import { LogBurst } from '../../net/log-burst.ts';
-import type { ClientSession } from '../client-session.ts';
-import { InFlight } from '../in-flight.ts';
-import { type Decision, RequestGate } from './request-gate.ts';
+import { InFlight, type WriteInFlight } from '../in-flight.ts';
+import { type Decision, type Requester, RequestGate } from './request-gate.ts';
+
+/** The part of `ClientSession` that admission control uses. */
+export interface AdmittedSession extends Requester {
+  readonly id: SessionId;
+  readonly connection: ClientConnection;
+  readonly pendingWeight: number;
+  pendingWrites(): IterableIterator<WriteInFlight>;
+  frame(frame: Buffer, isThrottled?: boolean): void;
+  throttle(isOverloaded: boolean): void;
+}
 
 export interface AdmissionOptions {
   /** Maximum writes in flight before reading from clients pauses. */
@@ -36,9 +46,9 @@ export class Admission {
   private readonly options: AdmissionOptions;
   private readonly bursts: LogBurst;
   private readonly inFlight: InFlight;
-  private readonly gate: RequestGate<ClientSession>;
+  private readonly gate: RequestGate<AdmittedSession>;
   /** The sessions that are paused for backpressure. */
-  private readonly paused = new Set<ClientSession>();
+  private readonly paused = new Set<AdmittedSession>();
   private isPumpDue = false;
   private isPaused = false;
   private cancelStall: Cancel | null = null;
@@ -56,7 +66,7 @@ export class Admission {
   }
 
   /** Starts or queues a session's request, or closes its connection. */
-  submit(session: ClientSession, frame: Buffer): void {
+  submit(session: AdmittedSession, frame: Buffer): void {
     if (!this.hasRoomForLarge(session, frame)) return;
     const sinceMs = this.options.clock.monotonicMs();
     const opCode = frame.length < 8 ? 0 : frame.readInt32BE(4);
@@ -107,7 +117,7 @@ export class Admission {
    * A reconnected client may restart its xids at 1. If a write with the same xid from its previous
    * connection is in flight, a new leader's history does not show which of the two it contains.
    */
-  isAmbiguous(session: Pick<ClientSession, 'id' | 'pendingWrites'>): boolean {
+  isAmbiguous(session: Pick<AdmittedSession, 'id' | 'pendingWrites'>): boolean {
     for (const { cxid } of session.pendingWrites()) {
       if (this.inFlight.isOrphan(session.id, cxid)) return true;
     }
@@ -117,7 +127,7 @@ export class Admission {
   /**
    * Called when a request is queued. Pauses reading if a per-session or global limit is exceeded.
    */
-  enqueued(session: ClientSession): void {
+  enqueued(session: AdmittedSession): void {
     const { outstandingMax, limits } = this.options;
     const isTooMuch =
       this.requests > outstandingMax ||
@@ -134,7 +144,7 @@ export class Admission {
     this.readAgain();
   }
 
-  closed(session: ClientSession): void {
+  closed(session: AdmittedSession): void {
     this.paused.delete(session);
     const writes = [...session.pendingWrites()];
     this.inFlight.orphan(session.id, writes);
@@ -197,7 +207,14 @@ export class Admission {
     this.armStall();
   }
 
-  private carryOut({ client, frame, opCode, verdict, isStale, waitedMs }: Decision<ClientSession>) {
+  private carryOut({
+    client,
+    frame,
+    opCode,
+    verdict,
+    isStale,
+    waitedMs,
+  }: Decision<AdmittedSession>) {
     const { counters, detailed } = this.options.metrics;
     if (verdict === 'drop') {
       counters.stale_requests_dropped += 1;
@@ -227,7 +244,7 @@ export class Admission {
     return thresholdBytes >= 0 && bytes > thresholdBytes;
   }
 
-  private hasRoomForLarge({ connection }: ClientSession, frame: Buffer): boolean {
+  private hasRoomForLarge({ connection }: AdmittedSession, frame: Buffer): boolean {
     if (!this.isLarge(frame.length)) return true;
     const { bytesMax } = this.options.largeRequests;
     const waiting = this.gate.bytesWhere((bytes) => this.isLarge(bytes));

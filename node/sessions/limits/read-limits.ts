@@ -45,7 +45,10 @@ export class ReadLimits {
       return;
     }
     const text = `the reply to ${what} for ${remote} is ${bytes} bytes, more than jute.maxbuffer`;
-    this.log.warn(`${text} (${frameBytesMax}), which makes many clients disconnect; ${REMEDY}`, facts);
+    this.log.warn(
+      `${text} (${frameBytesMax}), which makes many clients disconnect; ${REMEDY}`,
+      facts,
+    );
   }
 
   /**
@@ -60,7 +63,7 @@ export class ReadLimits {
       const { connectionWatchBytesMax, watchBytesMax } = this.options.limits;
       const what = isSetAgain ? 'closed the connection from' : 'refused a watch from';
       const most = `${connectionWatchBytesMax} bytes per client, ${watchBytesMax} in total`;
-      const why = `watches use too much memory (${most}; raise picket.watches.bytesMax to allow more)`;
+      const why = `watches use too much memory (${most}; raise picket.watches.bytesMax)`;
       const or = `or a path is longer than ${PATH_LENGTH_MAX} characters`;
       this.log.warn(`${what} ${connection.remote}: ${why} ${or}`, {
         request: nameOf(request).slice(0, TEXT_MAX),
@@ -74,8 +77,12 @@ export class ReadLimits {
 /** Maximum length of a logged path, which could otherwise be as long as a frame. */
 const TEXT_MAX = 200;
 
+export function opNameOf(opCode: number): string {
+  return Object.entries(OpCode).find(([, code]) => code === opCode)?.[0] ?? 'request';
+}
+
 function nameOf(request: ReadRequest): string {
-  const [name] = Object.entries(OpCode).find(([, code]) => code === request.type) ?? ['a read'];
+  const name = opNameOf(request.type);
   if (request.type === OpCode.multiRead) return `${name} of ${request.ops.length} operations`;
   return 'path' in request ? `${name} of ${request.path}` : name;
 }

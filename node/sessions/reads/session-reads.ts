@@ -4,9 +4,8 @@
  * until it is sent.
  */
 import type { Zxid } from '../../core/zxid.ts';
-import type { ClientSession } from '../client-session.ts';
 import type { PendingRead } from '../pending-request.ts';
-import type { SessionHost } from '../session-host.ts';
+import type { HostedSession, SessionHost } from '../session-host.ts';
 import type { SessionQueue } from '../session-queue.ts';
 import type { Answer, SessionReplies } from '../session-replies.ts';
 import { LateRead } from './late-read.ts';
@@ -14,7 +13,7 @@ import { answerRead, type Reader } from './read-request.ts';
 import { sizeOfRead } from './sliced-read.ts';
 
 export interface SessionReadsOptions {
-  readonly session: ClientSession;
+  readonly session: HostedSession;
   readonly host: SessionHost;
   readonly pending: SessionQueue;
   readonly replies: SessionReplies;

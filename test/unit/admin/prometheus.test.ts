@@ -141,6 +141,9 @@ describe('the metrics port', () => {
     const { metrics, log } = await serve(() => LEADER);
     const at = { host: '127.0.0.1', port: metrics.port };
     const second = new PrometheusPort({ ...at, hasProcessMetrics: false, view: () => LEADER, log });
-    await assert.rejects(second.start(), /metrics port \d+ .* is in use.*metricsProvider\.httpPort/);
+    await assert.rejects(
+      second.start(),
+      /metrics port \d+ .* is in use.*metricsProvider\.httpPort/,
+    );
   });
 });

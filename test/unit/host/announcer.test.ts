@@ -4,8 +4,8 @@ import dgram from 'node:dgram';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { Announcer } from '../../../firmware-host/host/announcer.ts';
 import type { ServerSpec } from '../../../node/config/peer-config.ts';
-import { systemNetwork } from '../../../node/net/network.ts';
 import { decodeGasp } from '../../../node/net/peer/gasp-port.ts';
+import { systemNetwork } from '../../../node/net/system-network.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
 const KEY = Buffer.from('a secret of sixteen bytes or more');

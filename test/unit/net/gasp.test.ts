@@ -102,7 +102,7 @@ describe('the gasp port', () => {
     lan.time.runFor(100);
     assert.deepEqual(lan.heard, []);
     assert.deepEqual(lan.log.lines, [
-      "warn: ignored a datagram from 10.0.0.3:3888: not a dying gasp signed with this cluster's key",
+      'warn: ignored a datagram from 10.0.0.3:3888: not a dying gasp signed with the cluster key',
     ]);
   });
 

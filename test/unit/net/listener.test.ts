@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { findListenAddress } from '../../../node/net/listen-address.ts';
 import { Listener, type ListenerOptions } from '../../../node/net/listener.ts';
 import { dial, LOOK_AGAIN_MS, type Names, systemNames } from '../../../node/net/names.ts';
-import { bindUdp } from '../../../node/net/peer/udp-port.ts';
+import { bindUdp } from '../../../node/net/system-network.ts';
 import {
   eventually,
   ManualTimers,

@@ -144,7 +144,10 @@ test('at the limit, a client of the address with the most clients is evicted', a
 
 test('if all clients are busy, a new one is refused immediately', () => {
   for (let n = 1; n <= MAX; n += 1) work(inner.clientFor(at(`10.0.0.${n}`)));
-  assert.throws(() => inner.clientFor(at('10.0.0.9')), isThrottled(/4 in-process clients .* again later/));
+  assert.throws(
+    () => inner.clientFor(at('10.0.0.9')),
+    isThrottled(/4 in-process clients .* again later/),
+  );
   assert.equal(inner.size, MAX);
   assert.equal(inner.clientFor(at('10.0.0.1')).isBusy, true, 'an existing client is kept');
 });

@@ -6,7 +6,7 @@ import { OpCode } from '../../../node/core/request/op-code.ts';
 import { NO_SESSION, SessionId } from '../../../node/core/session-id.ts';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { type ConnectRequest, PASSWORD_BYTES } from '../../../node/jute/connect.ts';
-import { connectProblem } from '../../../node/sessions/connect-problem.ts';
+import { connectProblem } from '../../../node/sessions/handshake.ts';
 import { ReadOnlyMode } from '../../../node/sessions/reads/read-only-mode.ts';
 import { isRefusedReadOnly } from '../../../node/sessions/reads/read-only-service.ts';
 import { ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';

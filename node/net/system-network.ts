@@ -1,16 +1,24 @@
 /**
- * A bound UDP socket. Names are resolved at startup and then periodically, so that an urgent
- * datagram never waits for DNS. A datagram is sent to every address of a name, because the sender
- * cannot know which one the receiver listens on.
+ * The operating system's TCP and UDP behind the `Network` interface.
+ *
+ * A UDP port resolves names at startup and then periodically, so that an urgent datagram never
+ * waits for DNS. It sends to every address of a name, because the receiver may listen on any.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';
-import type { Cancel, Timers } from '../../core/clock.ts';
-import { isName } from '../listen-address.ts';
-import { LOOK_AGAIN_MS, type Names, systemNames } from '../names.ts';
-import type { DatagramPort } from '../network.ts';
-import type { HostPort } from '../sockets.ts';
-import { systemTimers } from '../system-clock.ts';
+import type { Cancel, Timers } from '../core/clock.ts';
+import { isName } from './listen-address.ts';
+import { dial, LOOK_AGAIN_MS, type Names, systemNames } from './names.ts';
+import type { DatagramPort, Network } from './network.ts';
+import type { HostPort } from './sockets.ts';
+import { systemTimers } from './system-clock.ts';
+
+export const systemNetwork: Network = {
+  ...systemNames,
+  createServer: (options, onConnection) => net.createServer(options, onConnection),
+  connect: dial,
+  bindDatagrams: (at, peers, onDatagram) => bindUdp(at, peers, onDatagram),
+};
 
 const ADDRESSES_MAX = 8;
 /** The retry interval for a name that has never resolved. */
