@@ -69,7 +69,7 @@ describe('a card from another ensemble', () => {
     for (const board of [one, three]) board.start();
     await boards.runFor(2000);
     for (const { peer } of [one, three]) {
-      assert.match(peer?.waitsFor ?? '', /start the other servers to find out which data is misplaced/);
+      assert.match(peer?.waitsFor ?? '', /start the other servers to see which data is misplaced/);
     }
   });
 

@@ -27,7 +27,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'ids-lost-when-resent',
     what: 'a write that is sent to the next leader comes from nobody in particular',
-    file: 'sessions/resend',
+    file: 'sessions/client-service',
     from: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);',
     to: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids.slice(0, 1));',
     narrow: changing,
