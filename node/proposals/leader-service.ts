@@ -256,7 +256,7 @@ export class LeaderService implements Upstream {
     if (link === undefined) return;
     this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
-    const reason = `over ${unproposedBytesMax} bytes of requests are queued, most from this learner`;
+    const reason = `over ${unproposedBytesMax} bytes are queued, most from this learner`;
     this.options.proposer.cutOff(link, reason);
   }
 

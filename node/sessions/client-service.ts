@@ -34,7 +34,7 @@ import { LocalSessions } from './local-sessions.ts';
 import { ReadOnlyService } from './reads/read-only-service.ts';
 import { SharedNames } from './reads/shared-names.ts';
 import type { HostedSession, SessionHost } from './session-host.ts';
-import { admitLocalWrite } from './session-upgrade.ts';
+import { admitLocalWrite, type LocalSessionRules } from './session-upgrade.ts';
 import { SlicedWork, WorkUnits } from './sliced-work.ts';
 import type { Downstream, Upstream } from './upstream.ts';
 
@@ -357,7 +357,7 @@ export class ClientService implements SessionHost, HandshakeHost, Downstream {
     const { localSessions: sessions, upstream } = this;
     if (sessions === null || upstream === null) return null;
     const canUpgrade = this.options.localSessions === 'upgrading';
-    const rules = { sessions, canUpgrade, isInner: connection.isInner };
+    const rules: LocalSessionRules = { sessions, canUpgrade, isInner: connection.isInner };
     return admitLocalWrite(rules, upstream, id, opCode, body);
   }
 

@@ -64,7 +64,7 @@ function obstacle(sid: number, peer: WaitingPeer, heard: Heard, present: number[
   const reachable = new Set([sid, ...heard.keys()]);
   const former = members.remembered.find((list) => !verifierOf(list)?.containsQuorum(reachable));
   if (former !== undefined) {
-    return `a majority of the previous voters ${listed(former)} is also needed (see picket members)`;
+    return `also needs a majority of the previous voters ${listed(former)} (see picket members)`;
   }
   if (leaderSid === -1) return 'leader election is in progress';
   return leaderSid === sid

@@ -16,7 +16,7 @@ test('a learner that sends no key proof is not reported', () => {
   assert.deepEqual(leader.differing, []);
 });
 
-test("a proof differs per incarnation, and the leader's response reveals nothing of its key", () => {
+test("a proof differs per incarnation, and the leader's response does not leak its key", () => {
   const proofOf = (boot: string): unknown =>
     Object(checkWith('a').outgoing(7, { ...learnerInfo(2, 1), boot })).keyProof;
   assert.notEqual(proofOf('one'), proofOf('two'));
