@@ -1,20 +1,21 @@
 /**
- * Entry of the room `proposals`, the leader's side of a write. Requests come in from this peer's
- * clients (as `Upstream`) and from learners; transactions go out to the Zab core (`Proposer`). It
- * also keeps the clocks of all global sessions and proposes the end of what expires. It exists from
- * the moment the leader has its quorum until it stops leading.
+ * Entry point of the `proposals` module, the leader's side of a write. It receives requests from
+ * local clients (as `Upstream`) and from learners, and passes transactions to the Zab core
+ * (`Proposer`). It also tracks the timeouts of all global sessions and proposes expirations. It
+ * exists from when the leader has a quorum until it stops leading.
  *
- * Must never expire a session before it has read what clients may have sent meanwhile, nor propose
- * requests of one client in another order than they came.
+ * It must never expire a session before reading pending input from clients, and never reorder the
+ * requests of one client.
  */
 
+import { Buffer } from 'node:buffer';
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { Log } from '../core/log-sink.ts';
-import type { ErrorCode } from '../core/request/error-code.ts';
-import { OpCode } from '../core/request/op-code.ts';
+import { ErrorCode } from '../core/request/error-code.ts';
+import { isWrite, OpCode, type WriteOpCode } from '../core/request/op-code.ts';
 import { Preparer } from '../core/request/prepare.ts';
 import type { TxnSizes } from '../core/request/prepare-scope.ts';
-import type { Ids, WriteRequest } from '../core/request/requests.ts';
+import type { Ids, Request, WriteRequest } from '../core/request/requests.ts';
 import { NO_SESSION, type SessionId, SessionMap } from '../core/session-id.ts';
 import type { DataTree } from '../core/tree/data-tree.ts';
 import { SessionTracker } from '../core/tree/sessions/session-tracker.ts';
@@ -22,11 +23,13 @@ import type { AgeOf } from '../core/tree/transient-nodes.ts';
 import type { Txn, TxnHeader } from '../core/tree/txn.ts';
 import type { ZabMessage } from '../core/zab/messages.ts';
 import type { Zxid } from '../core/zxid.ts';
+import { JuteError, UnknownOpCodeError } from '../jute/errors.ts';
+import { JuteReader } from '../jute/reader.ts';
+import { decodeRequest } from '../jute/requests.ts';
 import { SizeStats } from '../metrics/summary.ts';
 import type { Replica } from '../replica/replica.ts';
 import { type LocalSessions, type SessionSet, setsOf } from '../sessions/local-sessions.ts';
 import type { Downstream, Upstream } from '../sessions/upstream.ts';
-import { decodeWrite } from './decode-write.ts';
 import { ExpiryPace } from './expiry-pace.ts';
 import { PrepMeter } from './prep-meter.ts';
 import { type Asker, ProposalWindow, type WindowLimits } from './proposal-window.ts';
@@ -35,16 +38,16 @@ import { SessionGate, type SessionVerdict, UNCHECKED } from './session-gate.ts';
 import { type ContainerRules, TransientExpiry } from './transient-expiry.ts';
 import { TxnMaker } from './txn-maker.ts';
 
-/** What the service asks of the Zab peer. */
+/** The operations that the service needs from the Zab peer. */
 export interface Proposer {
-  /** The last transaction that was proposed. */
+  /** The last proposed zxid. */
   readonly lastZxid: Zxid;
   /** Null when the epoch has no zxid left. */
   nextZxid(): Zxid | null;
   propose(zxid: Zxid, txn: Uint8Array): void;
   sync(token: number): void;
   send(link: number, message: ZabMessage): void;
-  /** Ends a learner's link. */
+  /** Closes a learner's link. */
   cutOff(link: number, reason: string): void;
   resign(reason: string): void;
 }
@@ -63,13 +66,13 @@ export interface LeaderServiceOptions {
   readonly replica: Replica;
   readonly proposer: Proposer;
   readonly clients: Downstream;
-  /** The local sessions of this peer; null while they are off. */
+  /** This server's local sessions; null if they are disabled. */
   readonly localSessions: LocalSessions | null;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** Who waits for a sync: a learner's link, or null for this peer's own clients. */
+/** The origin of a sync: a learner's link, or null for local clients. */
 type SyncWaiter = number | null;
 
 const NO_CXID = 0;
@@ -85,7 +88,7 @@ export class LeaderService implements Upstream {
   private readonly maker: TxnMaker;
   private readonly syncs = new Map<number, SyncWaiter>();
   private lastSync = 0;
-  /** The answers to those who want to go on with a session that is closing. */
+  /** Revalidation callbacks that wait for a closing session's closeSession to be applied. */
   private readonly awaitingEnd = new SessionMap<((isValid: boolean) => void)[]>();
   private cancelExpiry: Cancel | null = null;
   private isOver = false;
@@ -110,7 +113,7 @@ export class LeaderService implements Upstream {
     this.expiry = new ExpiryPace({
       tree: () => options.replica.tree,
       endSession: (session) => {
-        // Its client may have closed it while it waited for its turn.
+        // Its client may have closed it while it was queued.
         if (this.tracker.isClosing(session)) return null;
         return this.proposeRequest(session, NO_CXID, { type: OpCode.closeSession }, [], UNCHECKED);
       },
@@ -146,15 +149,15 @@ export class LeaderService implements Upstream {
     return setsOf(this.tracker, this.options.clock);
   }
 
-  /** Proposes nothing more: leadership is over, or about to go to another peer. */
+  /** Stops proposing, because leadership is lost or about to be transferred. */
   end(): void {
     this.isOver = true;
     this.cancelExpiry?.();
   }
 
-  /** Gives data to a znode that has none: a write of the service itself, which no ACL hinders. */
+  /** Sets the data of an empty znode. This is an internal write that bypasses ACLs. */
   fillIfEmpty(path: string, data: Uint8Array): void {
-    // The caller may be within a step of the core, where the next zxid is not known.
+    // The caller may be inside a core step, where the next zxid is not known.
     this.options.clock.afterTurn(() => {
       const node = this.options.replica.tree.get(path);
       if (node === undefined || (node.data?.length ?? 0) > 0) return;
@@ -163,7 +166,7 @@ export class LeaderService implements Upstream {
     });
   }
 
-  // Upstream: this peer's own clients
+  // Upstream: local clients
 
   request(session: SessionId, cxid: number, opCode: number, body: Uint8Array, ids: Ids): void {
     const { sid } = this.options;
@@ -213,7 +216,7 @@ export class LeaderService implements Upstream {
     }
   }
 
-  /** Everything before the sync has been applied here; the answer queues behind its commits. */
+  /** Everything before the sync has been applied locally; the reply queues behind the commits. */
   syncDone(token: number): void {
     const waiter = this.syncs.get(token);
     this.syncs.delete(token);
@@ -237,9 +240,9 @@ export class LeaderService implements Upstream {
     for (const answer of waiters) answer(false);
   }
 
-  /** Runs `act` now, or when there is room and all requests before it have had their turn. */
+  /** Runs `act` now, or after all earlier requests once the proposal window has space. */
   private inTurn(asker: Asker, bytes: number, act: () => void): void {
-    // A sync behind a write that was not proposed would be answered out of turn.
+    // A sync that follows a dropped write would be answered out of order.
     if (this.isOver) return;
     if (this.window.admit(asker, bytes, act)) {
       act();
@@ -253,11 +256,11 @@ export class LeaderService implements Upstream {
     if (link === undefined) return;
     this.window.drop(link);
     const { unproposedBytesMax } = this.options.window;
-    const reason = `over ${unproposedBytesMax} bytes wait to be proposed, most from this learner`;
+    const reason = `over ${unproposedBytesMax} bytes are queued, most from this learner`;
     this.options.proposer.cutOff(link, reason);
   }
 
-  /** Not within the step that has applied a transaction: the next zxid is known after that step. */
+  /** Deferred, because the next zxid is known only after the current core step. */
   private schedulePump(): void {
     if (this.isPumpDue || this.window.waitingCount === 0 || !this.window.isOpen) return;
     this.isPumpDue = true;
@@ -286,8 +289,8 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * `request` is an error code where only an error can be proposed. Returns the zxid of the
-   * transaction; null when nothing more is proposed.
+   * If `request` is an error code, proposes an error transaction. Returns the zxid, or null if the
+   * service has stopped proposing.
    */
   private proposeRequest(
     session: SessionId,
@@ -300,7 +303,7 @@ export class LeaderService implements Upstream {
     const { proposer, clock } = this.options;
     const zxid = proposer.nextZxid();
     if (zxid === null) {
-      proposer.resign('the epoch has no zxid left; a new one must begin');
+      proposer.resign('the zxid counter is exhausted; a new epoch is needed');
       return null;
     }
     const endsSession = typeof request !== 'number' && request.type === OpCode.closeSession;
@@ -326,7 +329,7 @@ export class LeaderService implements Upstream {
         this.tracker.setOwner(session, owner);
         return UNCHECKED;
       case OpCode.closeSession:
-        // Nothing can follow in this session, and expiry closes it without owning it.
+        // Nothing can follow in this session, and expiry closes it without being its owner.
         return UNCHECKED;
       default:
         return this.gate.check(session, owner);
@@ -334,9 +337,9 @@ export class LeaderService implements Upstream {
   }
 
   /**
-   * The client wants to go on with its session at the server `sid`. While the end of the session is
-   * proposed and not committed, the answer waits: should this leader fail, the session may live on,
-   * and a client that had been refused would take the session and its ephemerals for gone.
+   * Revalidates a session that a client is resuming on server `sid`. If a closeSession is proposed
+   * but not committed, the response is deferred: should this leader fail, the session may survive,
+   * and a rejected client would wrongly assume that the session and its ephemerals are gone.
    */
   private takeOver(
     session: SessionId,
@@ -364,13 +367,13 @@ export class LeaderService implements Upstream {
     const { clock, tickTimeMs } = this.options;
     const delayMs = Math.floor(tickTimeMs / 2);
     const dueMs = this.nowMs() + delayMs;
-    // Pings that arrived while this process could not run are read before anyone is expired.
+    // Read any pings that arrived during a process pause before expiring sessions.
     this.cancelExpiry = clock.after(delayMs, () => clock.afterTurn(() => this.expire(dueMs)));
   }
 
   private expire(dueMs: number): void {
     if (this.isOver) return;
-    // Learners name the sessions they have heard of when this leader pings, and it has not pinged.
+    // Learners report active sessions in response to pings, and a paused leader sent none.
     const pausedMs = this.nowMs() - dueMs;
     if (pausedMs > this.options.tickTimeMs) this.tracker.postpone(pausedMs);
     const expired = this.tracker.expired(this.nowMs());
@@ -382,7 +385,7 @@ export class LeaderService implements Upstream {
     if (!this.isOver) this.scheduleExpiry();
   }
 
-  /** After a network failure many sessions may expire: a line for each would hide all else. */
+  /** Logs one summary line, because many sessions can expire after a network failure. */
   private tellExpired(expired: readonly SessionId[]): void {
     const { log } = this.options;
     for (const session of expired) log.debug(`session ${session} has expired`);
@@ -399,5 +402,27 @@ export class LeaderService implements Upstream {
   }
 }
 
-/** How many expired sessions one line names. */
+/** Maximum number of expired sessions listed in one log line. */
 const EXPIRED_NAMED_MAX = 10;
+
+/** Decodes a write request, or returns the error code to reply with. */
+function decodeWrite(opCode: number, body: Uint8Array): WriteRequest | ErrorCode {
+  let request: Request;
+  try {
+    request = decodeRequest(opCode, new JuteReader(asBuffer(body)));
+  } catch (error) {
+    if (error instanceof UnknownOpCodeError) return ErrorCode.unimplemented;
+    if (error instanceof JuteError) return ErrorCode.marshallingError;
+    throw error;
+  }
+  return isWriteRequest(request) ? request : ErrorCode.unimplemented;
+}
+
+function isWriteRequest(request: Request): request is Extract<Request, { type: WriteOpCode }> {
+  return isWrite(request.type);
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  if (Buffer.isBuffer(bytes)) return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

@@ -1,10 +1,9 @@
-/**
- * How a peer ends when it cannot go on: the reason in words and the exit code that stands for it.
- */
+/** Maps fatal errors and halt causes to exit codes. */
 
 import { ConfigError } from '../config/config-error.ts';
 import { SecretFileError } from '../config/secret-file.ts';
 import { InvariantError } from '../core/invariant.ts';
+import { errorMessage } from '../core/system-error.ts';
 import type { HaltCause } from '../core/zab/outputs.ts';
 import {
   ApacheDataError,
@@ -24,7 +23,7 @@ import {
 } from '../log/errors.ts';
 import { ExitCode } from './exit-codes.ts';
 
-/** An error with which the process ends, with its exit code. */
+/** A fatal error that carries the process's exit code. */
 export class HaltError extends Error {
   readonly exitCode: ExitCode;
 
@@ -45,7 +44,7 @@ export function exitCodeOfCause(cause: HaltCause): ExitCode {
   return CAUSES[cause];
 }
 
-/** The exit code that an error at start stands for. */
+/** The exit code for a startup error. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof HaltError) return error.exitCode;
   if (error instanceof ConfigError || error instanceof SecretFileError) {
@@ -76,4 +75,13 @@ export function exitCodeOf(error: unknown): ExitCode {
     return ExitCode.dataDir;
   }
   return ExitCode.unexpected;
+}
+
+/** Waits for a port to start, and converts a failure to a HaltError with the port's exit code. */
+export async function startPort(exitCode: ExitCode, starting: Promise<void>): Promise<void> {
+  try {
+    await starting;
+  } catch (error) {
+    throw new HaltError(exitCode, errorMessage(error), { cause: error });
+  }
 }

@@ -1,4 +1,4 @@
-/** The parts that only some peers have: the MQTT bridge, a port for Prometheus. */
+/** Optional components, loaded on demand: the MQTT bridge and the Prometheus port. */
 
 import type { PrometheusPort } from '../admin/prometheus.ts';
 import type { ServerView } from '../admin/view/view-types.ts';
@@ -7,8 +7,6 @@ import { MQTT_PASSWORD, readSecret } from '../config/secret-file.ts';
 import type { Log } from '../core/log-sink.ts';
 import type { MqttBridge } from '../mqtt/bridge.ts';
 import { treeSource } from '../mqtt/peer-bridge.ts';
-import { ExitCode } from '../runtime/exit-codes.ts';
-import { HaltError } from '../runtime/halt.ts';
 
 export async function newBridge(
   config: PeerConfig,
@@ -17,7 +15,7 @@ export async function newBridge(
 ): Promise<MqttBridge | null> {
   const { mqtt } = config;
   if (mqtt === undefined) return null;
-  // A peer without a bridge does not load the MQTT client.
+  // A server without a bridge does not load the MQTT client.
   const { MqttBridge } = await import('../mqtt/bridge.ts');
   const password =
     mqtt.passwordFile === undefined ? undefined : readSecret(mqtt.passwordFile, MQTT_PASSWORD);
@@ -41,16 +39,7 @@ export async function newMetricsPort(
   onFailed: (error: Error) => void,
 ): Promise<PrometheusPort | null> {
   if (metrics === undefined) return null;
-  // A peer without a metrics port does not load the Prometheus client.
+  // A server without a metrics port does not load the Prometheus client.
   const { PrometheusPort } = await import('../admin/prometheus.ts');
   return new PrometheusPort({ ...metrics, view, log, onFailed });
-}
-
-export async function startMetrics(metrics: PrometheusPort | null): Promise<void> {
-  try {
-    await metrics?.start();
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw new HaltError(ExitCode.adminPort, message, { cause: error });
-  }
 }

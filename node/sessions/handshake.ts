@@ -1,58 +1,60 @@
 /**
- * The beginning of a client connection: from the connect request to the session that it gets, new,
- * resumed, or refused. Nothing is read from the client in between.
+ * The client handshake: creates, resumes or refuses a session in response to a connect request.
+ * Nothing else is read from the client until it completes.
  */
 
 import type { Log } from '../core/log-sink.ts';
 import { OpCode } from '../core/request/op-code.ts';
 import type { SessionId, SessionMap } from '../core/session-id.ts';
+import type { DataTree } from '../core/tree/data-tree.ts';
 import { SessionIdGenerator } from '../core/tree/sessions/session-id-generator.ts';
 import { isSessionPassword, sessionPassword } from '../core/tree/sessions/session-password.ts';
-import type { Zxid } from '../core/zxid.ts';
+import { formatZxid, makeZxid, type Zxid } from '../core/zxid.ts';
 import {
   type ConnectRequest,
+  decodeConnectRequest,
   encodeConnectRefusal,
   encodeConnectResponse,
 } from '../jute/connect.ts';
+import { JuteError } from '../jute/errors.ts';
 import type { ClientConnection } from '../net/client/client-connection.ts';
 import { LogBurst } from '../net/log-burst.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ClientServiceOptions } from './client-service-options.ts';
 import type { ClientSession } from './client-session.ts';
-import { connectProblem, parseConnectRequest } from './connect-problem.ts';
 import type { ConnectionThrottle } from './limits/connection-throttle.ts';
 import type { LocalSessions } from './local-sessions.ts';
 import { requestSession } from './session-upgrade.ts';
 import type { Upstream } from './upstream.ts';
 
-/** A connection with what is known of its session. */
+/** A connection and its session state. */
 export interface Client {
   readonly session: ClientSession;
   /** Set while the session `wanted` is being created or revalidated. */
   connect: ConnectRequest | null;
   /**
-   * Transactions up to here came of earlier connections. Clients that count their requests anew on
-   * each connection use the cxids of those again.
+   * Transactions up to this zxid belong to earlier connections. Clients that restart their xid
+   * counter on each connection reuse those cxids.
    */
   sinceZxid: Zxid;
   wanted: SessionId;
   timeoutMs: number;
-  /** When the client asked, monotonic. */
+  /** When the connect request arrived, on the monotonic clock. */
   askedAtMs: number;
-  /** A connect request that came while there was no leader. */
+  /** A connect request that arrived while there was no leader. */
   held: Buffer | null;
 }
 
-/** What a handshake needs of the service. */
+/** The part of `ClientService` that the handshake uses. */
 export interface HandshakeHost {
   readonly replica: Replica;
   readonly log: Log;
   readonly upstream: Upstream | null;
   readonly isReadOnly: boolean;
   readonly localSessions: LocalSessions | null;
-  /** Where a new session of this connection lives; null: in every tree. */
+  /** The table for a new local session on this connection, or null if the session is global. */
   newSessionsOf(connection: ClientConnection): LocalSessions | null;
-  /** The last epoch in which this peer has served. */
+  /** The last epoch in which this server served clients. */
   readonly epoch: number;
   readonly throttle: ConnectionThrottle;
   nowMs(): number;
@@ -76,8 +78,8 @@ export class Handshake {
     this.host = host;
     this.rules = rules;
     this.bySession = bySession;
-    // Where the clock begins anew with each start, ids of ended sessions would be given out again,
-    // and their clients, coming back late, would take over the sessions of others.
+    // If the clock resets at each boot, the ids of closed sessions would be reused, and a client
+    // that reconnects late would take over another client's session. Adding the zxid prevents that.
     const writtenSoFar = host.replica.tree.lastZxid % 2 ** 40;
     this.ids = new SessionIdGenerator(rules.sid, rules.clock.wallMs() + writtenSoFar);
     this.bursts = new LogBurst(rules.clock);
@@ -102,12 +104,12 @@ export class Handshake {
     const { epoch, isReadOnly } = host;
     const problem = connectProblem(request, { tree: host.replica.tree, epoch, isReadOnly });
     if (problem !== null) {
-      // Inner clients ask every second until the quorum is back, which would fill the log.
+      // In-process clients retry every second until there is a quorum, which would flood the log.
       host.log[connection.isInner ? 'debug' : 'info'](`refused ${connection.remote}: ${problem}`);
       connection.close(problem);
       return;
     }
-    // Nothing is read until the session is settled.
+    // Nothing is read until the session is established.
     connection.pause();
     client.connect = request;
     client.askedAtMs = host.nowMs();
@@ -118,8 +120,8 @@ export class Handshake {
   }
 
   /**
-   * The last leader did not answer the request for this session, and the new leader's history does
-   * not settle it: asks the new leader.
+   * Resends a session request to the new leader, if the previous leader did not respond and the new
+   * leader's history does not resolve it.
    */
   askAgain({ connect, wanted, timeoutMs }: Client): void {
     const { upstream } = this.host;
@@ -128,7 +130,7 @@ export class Handshake {
     else upstream.revalidate(wanted, timeoutMs);
   }
 
-  /** `lastZxid`: the last transaction that the leader has proposed, as far as it says so. */
+  /** `lastZxid` is the leader's last proposed transaction, if the leader reports it. */
   accept(client: Client, id: SessionId, lastZxid: Zxid = 0): void {
     const { connection } = client.session;
     const request = client.connect;
@@ -143,13 +145,13 @@ export class Handshake {
         hasReadOnly: request?.hasReadOnly ?? false,
       }),
     );
-    // An observer hears of a transaction only when it is committed.
+    // An observer receives a transaction only after it is committed.
     client.sinceZxid = Math.max(this.rules.lastLogged(), lastZxid);
     client.session.establish(id, client.timeoutMs);
     if (request?.session.isNone === true) this.noteCreated(client);
   }
 
-  /** Timeout 0 tells the client that its session is gone. */
+  /** A timeout of 0 means that the session has expired. */
   refuse(client: Client): void {
     const { connection } = client.session;
     const hasReadOnly = client.connect?.hasReadOnly ?? false;
@@ -159,7 +161,7 @@ export class Handshake {
     connection.end();
   }
 
-  /** The session does not belong to this connection any more. */
+  /** Unbinds the session from this connection. */
   forget(client: Client): void {
     if (this.bySession.get(client.wanted) === client) this.bySession.delete(client.wanted);
   }
@@ -181,10 +183,10 @@ export class Handshake {
   private throttled(connection: ClientConnection): void {
     const hidden = this.bursts.open('throttled');
     if (hidden !== null) {
-      const why = 'too many connect at once; connection_throttle_tokens allows more';
+      const why = 'too many clients are connecting; raise connection_throttle_tokens to allow more';
       this.host.log.warn(`closed the connection from ${connection.remote}: ${why}`, { hidden });
     }
-    connection.close('the connection throttle has no token left', 'throttled');
+    connection.close('the connection throttle has no tokens left', 'throttled');
   }
 
   private create(client: Client): void {
@@ -201,7 +203,7 @@ export class Handshake {
     }
   }
 
-  /** A board whose clock stands still without power may start twice at the same time. */
+  /** A board without a real-time clock may start twice with the same timestamp. */
   private newId(): SessionId {
     let id = this.ids.next();
     while (this.host.replica.tree.sessions.has(id)) id = this.ids.next();
@@ -217,7 +219,7 @@ export class Handshake {
       return;
     }
     const other = this.bySession.get(session);
-    other?.session.connection.close('its session has come back on another connection');
+    other?.session.connection.close('its session was resumed on another connection');
     client.wanted = session;
     this.bySession.set(session, client);
     const isLocal = localSessions?.touch(session, client.timeoutMs) === true;
@@ -234,5 +236,42 @@ export class Handshake {
     const wallMs = host.wallMsAt(nowMs);
     connection.stats.noteReply(OpCode.createSession, 0, lastZxid, latencyMs, wallMs);
     host.noteLatency(latencyMs, host.newSessionsOf(connection) === null);
+  }
+}
+
+interface ServingState {
+  readonly tree: DataTree;
+  /** The last epoch in which this server served clients. */
+  readonly epoch: number;
+  readonly isReadOnly: boolean;
+}
+
+/**
+ * Why the client must use another server, or null. Such a connection is closed without a response,
+ * so that the client keeps its session.
+ */
+export function connectProblem(request: ConnectRequest, state: ServingState): string | null {
+  const { tree, epoch, isReadOnly } = state;
+  if (isReadOnly && !request.readOnly) {
+    return 'this server is read-only, and the client does not allow read-only mode';
+  }
+  // As in ZooKeeper: without a leader, it is unknown whether the session has moved or expired.
+  if (isReadOnly && tree.sessions.has(request.session)) {
+    return 'this server is read-only and cannot validate global sessions';
+  }
+  // A ZooKeeper leader reports (e, 0) to its clients before the first transaction of its epoch.
+  const lastZxid = Math.max(tree.lastZxid, makeZxid(epoch, 0));
+  if (request.lastZxidSeen <= lastZxid) return null;
+  const [seen, last] = [formatZxid(request.lastZxidSeen), formatZxid(lastZxid)];
+  return `the client has seen zxid ${seen}, which is ahead of this server's ${last}`;
+}
+
+/** The request, or an error message. */
+function parseConnectRequest(frame: Buffer): ConnectRequest | string {
+  try {
+    return decodeConnectRequest(frame);
+  } catch (error) {
+    if (error instanceof JuteError) return error.message;
+    throw error;
   }
 }

@@ -1,4 +1,6 @@
-/** Peers whose zoo.cfg or cluster key is not that of the others, and warnings of a lone peer. */
+/**
+ * Servers whose zoo.cfg or cluster key differs from the others', and standalone server warnings.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -54,7 +56,7 @@ async function statusAt({ clientPort }: LocalPeer): Promise<string> {
   return `${text.replace(/\s+/g, ' ')}exit ${code}`;
 }
 
-test('observers that only their own zoo.cfg names join, and make no quorum', async (t) => {
+test('observers listed only in their own zoo.cfg join, and do not count toward a quorum', async (t) => {
   const members = await claimMembers(4);
   const voters = serverLines(members.slice(1, 3));
   const [two, three] = [await start(t, 2, voters), await start(t, 3, voters)];
@@ -72,12 +74,12 @@ test('observers that only their own zoo.cfg names join, and make no quorum', asy
   assert.equal(
     await fourLetter(three.clientPort, 'srvr'),
     'This ZooKeeper instance is not currently serving requests\n' +
-      'Reason: 1 of 2 servers reachable; that is no quorum; missing: server 2 (127.0.0.1)\n',
+      'Reason: 1 of 2 servers reachable; not enough for a quorum; missing: server 2 (127.0.0.1)\n',
   );
 });
 
 for (const canAsk of [true, false]) {
-  test(`a voter that an older list lacks says so; client ports known: ${canAsk}`, async (t) => {
+  test(`a voter missing from an older server list reports that; client ports known: ${canAsk}`, async (t) => {
     const ports = await claimPorts(3);
     const members = (await claimMembers(3)).map(
       (it, i): ServerLine => ({ ...it, clientPort: ports[i] ?? 0 }),
@@ -89,15 +91,15 @@ for (const canAsk of [true, false]) {
     const newcomer = await start(t, 3, lines, undefined, ports[2]);
     await eventually('both to answer', () => newcomer.runtime.peer.members.differing.size === 2);
     const status = await statusAt(newcomer);
-    assert.match(status, /Server 3 is not serving: .* has the voters 1, 2, without server 3/);
+    assert.match(status, /Server 3 is not serving: .* lists the voters 1, 2, without server 3/);
     assert.match(status, /server 1 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
     assert.doesNotMatch(status, /earlier versions|All is well|No server leads/);
     assert.ok(status.endsWith(`exit ${canAsk ? ExitCode.impaired : ExitCode.noQuorum}`), status);
-    assert.equal(one.log.count(/warn: server 3 wants to vote, but there is no server\.3 here/), 1);
+    assert.equal(one.log.count(/warn: server 3 is trying to vote, .* has no server\.3;/), 1);
   });
 }
 
-test('a cluster key that differs or is missing is named on both sides', async (t) => {
+test('a different or missing cluster key is reported on both sides', async (t) => {
   const lines = serverLines(await claimMembers(4, 1, 2));
   const [same, leader] = [await start(t, 1, lines, 'key'), await start(t, 2, lines, 'key')];
   const [other, none] = [await start(t, 3, lines, 'other'), await start(t, 4, lines)];
@@ -111,7 +113,7 @@ test('a cluster key that differs or is missing is named on both sides', async (t
   await eventually('server 3 to be forgotten', () => String(leader.runtime.otherKeySids) === '4');
 });
 
-test('exceeded quotas and slow flushes reach the log', async (t) => {
+test('exceeded quotas and slow flushes are logged', async (t) => {
   const peer = await start(t, 1, ['fsync.warningthresholdms=0', 'enforceQuota=false']);
   const soft = ['create /a', 'setquota -n 1 /a', 'create /a/x', 'create /a/y'];
   await cli(peer, ...soft, 'create /b', 'setquota -B 2 /b', 'set /b 12345');
@@ -122,5 +124,5 @@ test('exceeded quotas and slow flushes reach the log', async (t) => {
       'warn: Quota exceeded: /b [current bytes=5, hardByteLimit=2]',
     ],
   );
-  assert.notEqual(peer.log.count(/warn: a flush of the journal took \d+ ms/), 0);
+  assert.notEqual(peer.log.count(/warn: a journal flush took \d+ ms/), 0);
 });

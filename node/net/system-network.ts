@@ -1,19 +1,27 @@
 /**
- * A bound UDP port of the operating system. Names are looked up at the start and again from time to
- * time, so that an urgent datagram does not wait for a name server. A datagram goes to each address
- * of a name, because the sender cannot know on which of them the receiver listens.
+ * The operating system's TCP and UDP behind the `Network` interface.
+ *
+ * A UDP port resolves names at startup and then periodically, so that an urgent datagram never
+ * waits for DNS. It sends to every address of a name, because the receiver may listen on any.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';
-import type { Cancel, Timers } from '../../core/clock.ts';
-import { isName } from '../listen-address.ts';
-import { LOOK_AGAIN_MS, type Names, systemNames } from '../names.ts';
-import type { DatagramPort } from '../network.ts';
-import type { HostPort } from '../sockets.ts';
-import { systemTimers } from '../system-clock.ts';
+import type { Cancel, Timers } from '../core/clock.ts';
+import { isName } from './listen-address.ts';
+import { dial, LOOK_AGAIN_MS, type Names, systemNames } from './names.ts';
+import type { DatagramPort, Network } from './network.ts';
+import type { HostPort } from './sockets.ts';
+import { systemTimers } from './system-clock.ts';
+
+export const systemNetwork: Network = {
+  ...systemNames,
+  createServer: (options, onConnection) => net.createServer(options, onConnection),
+  connect: dial,
+  bindDatagrams: (at, peers, onDatagram) => bindUdp(at, peers, onDatagram),
+};
 
 const ADDRESSES_MAX = 8;
-/** The pause before a name that has never been known is asked for again. */
+/** The retry interval for a name that has never resolved. */
 const UNKNOWN_AGAIN_MS = 1000;
 
 /** `at.host` is an address, or empty for all. Rejects when the port cannot be bound. */
@@ -24,7 +32,7 @@ export async function bindUdp(
   names: Names = systemNames,
   timers: Timers = systemTimers,
 ): Promise<DatagramPort> {
-  // A kernel without IPv6 has no socket for both families.
+  // A kernel without IPv6 has no dual-stack sockets.
   const address = at.host || ((await names.isOwn('::')) ? '::' : '0.0.0.0');
   const socket = await bind(address, at.port);
   socket.on('message', (bytes, from) => onDatagram(bytes, `${from.address}:${from.port}`));
@@ -45,15 +53,16 @@ function bind(address: string, port: number): Promise<dgram.Socket> {
     };
     socket.once('error', refuse);
     socket.bind({ port, address }, () => {
-      // The sender expects no answer, so a missing receiver is not an error.
+      // No response is expected, so a missing receiver is not an error.
       resolve(socket.off('error', refuse).on('error', () => undefined));
     });
   });
 }
 
 /**
- * Answers at once. Node's own lookup answers after the present turn, in which a peer that stops has
- * much to do: its datagrams would come later than the end of its links.
+ * Resolves synchronously. Node's lookup would defer the send past the current event-loop iteration,
+ * in which a stopping server does a lot of work, so its datagrams would arrive after its links
+ * close.
  */
 const lookup: NonNullable<dgram.SocketOptions['lookup']> = (address, _options, answer) => {
   answer(null, address, net.isIP(address));
@@ -71,7 +80,7 @@ class UdpPort implements DatagramPort {
   private readonly timers: Timers;
   private readonly routes = new Map<string, readonly Route[]>();
   private readonly lookUps = new Map<string, Cancel>();
-  /** Only sends, to the family that `socket` cannot reach. Null if the kernel lacks it. */
+  /** A send-only socket for the other address family; null if the kernel lacks that family. */
   private otherFamily: Promise<dgram.Socket | null> | undefined;
   private inFlight = 0;
   private isClosing = false;
@@ -101,7 +110,7 @@ class UdpPort implements DatagramPort {
     this.closeIfIdle();
   }
 
-  /** Keeps the addresses of a name up to date. While a look-up fails, the last ones stay. */
+  /** Keeps the addresses of a name up to date. A failed lookup keeps the previous ones. */
   async follow(name: string): Promise<void> {
     const addresses = await this.names.lookUp(name).catch(() => null);
     if (addresses !== null && !this.isClosing) await this.learn(name, addresses);
@@ -119,7 +128,7 @@ class UdpPort implements DatagramPort {
 
   private async routeTo(address: string): Promise<Route | null> {
     if (net.isIP(address) === net.isIP(this.address)) return { socket: this.socket, address };
-    // A socket for both families takes IPv4 addresses in their mapped form.
+    // A dual-stack socket needs IPv4 addresses in their mapped form.
     if (this.address === '::') return { socket: this.socket, address: `::ffff:${address}` };
     this.otherFamily ??= bind(net.isIPv6(address) ? '::' : '0.0.0.0', 0).catch(() => null);
     const socket = await this.otherFamily;
