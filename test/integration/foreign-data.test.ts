@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { epochOf } from '../../node/core/zxid.ts';
+import { serverReport } from '../helpers/admin/four-letter.ts';
 import { clientOf } from '../helpers/clients/client-tree.ts';
 import { picketStatus, statusJson } from '../helpers/commands/status-command.ts';
 import { PicketEnsemble, REPO_DIR } from '../helpers/servers/picket.ts';
@@ -21,10 +23,13 @@ function copyData(from: string, to: string): void {
   fs.cpSync(from, to, { recursive: true, filter: (file) => !file.endsWith('.sock') });
 }
 
-async function create(ensemble: PicketEnsemble, sid: number, znode: string): Promise<void> {
+/** Returns the zxid of the write. */
+async function create(ensemble: PicketEnsemble, sid: number, znode: string): Promise<number> {
   const client = await clientOf(ensemble, [sid]);
   await client.create(znode, 'value');
+  const { stat } = await client.getData(znode);
   await client.close();
+  return stat.czxid;
 }
 
 async function children(ensemble: PicketEnsemble, sid: number): Promise<string[]> {
@@ -101,14 +106,16 @@ test('the only server with lost writes exits with code 29 and can list them', as
   copyData(dataDir(ensemble, 2), copy);
   await ensemble.restart(2);
   await ensemble.serving([1]);
-  await create(ensemble, 1, '/lost');
+  const lostEpoch = epochOf(await create(ensemble, 1, '/lost'));
   await Promise.all([ensemble.kill(1), ensemble.kill(2)]);
   copyData(copy, dataDir(ensemble, 2));
-  // Twice, so that they do not write in the epoch of the lost write.
-  for (let round = 0; round < 2; round += 1) {
+  // In the epoch of the lost write they would reuse its zxid, which is divergence (exit code 27).
+  for (let epoch = 0; epoch <= lostEpoch; ) {
     for (const sid of [2, 3]) await ensemble.kill(sid);
     for (const sid of [2, 3]) await ensemble.restart(sid, false);
     await ensemble.serving([2, 3]);
+    const leader = ensemble.server((await ensemble.leader()) ?? 3);
+    epoch = epochOf((await serverReport(leader.clientPort))?.zxid ?? 0);
   }
   await create(ensemble, 2, '/new');
 
