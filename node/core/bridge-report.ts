@@ -3,20 +3,20 @@
 /** The position of a state is its value in the metric `mqtt_bridge_state`: only append. */
 export const BRIDGE_STATES = [
   'publishing',
-  /** Connected, and another server leads and publishes. */
+  /** Connected, but another server is the leader and publishes. */
   'standby',
   'resyncing',
   'connecting',
-  /** Connected, but no change is published. */
+  /** Connected, but not publishing changes. */
   'paused',
   'disconnected',
 ] as const;
 
 export interface BridgeReport {
   readonly state: (typeof BRIDGE_STATES)[number];
-  /** What an operator has to look at; empty when there is nothing. Never names a znode. */
+  /** The problem that needs an operator's attention, or empty. Never contains a znode path. */
   readonly reason: string;
-  /** Committed changes that are still kept and not yet published; null where that is unknown. */
+  /** Number of buffered committed changes not yet published; null if unknown. */
   readonly lag: number | null;
   readonly resyncs: number;
 }

@@ -1,4 +1,4 @@
-/** A correction for every connection that MQTT.js makes to a broker. */
+/** A workaround that every MQTT.js broker connection needs. */
 
 /** For `transformWsUrl`: MQTT.js builds a WebSocket URL without the brackets of an IPv6 address. */
 export function withIpv6Brackets(url: string): string {

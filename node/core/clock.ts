@@ -1,29 +1,30 @@
 /**
- * Time, as an interface: what a peer decides goes by monotonic time, which no NTP step moves. The
- * wall clock only stamps znodes and numbers sessions. A test lets a deadline pass without waiting.
+ * Clock interfaces, so that tests can advance time without waiting. All decisions use monotonic
+ * time, which NTP steps do not affect. The wall clock is only used for znode timestamps and session
+ * ids.
  */
 export type Cancel = () => void;
 
 export interface Timers {
   /** Monotonic milliseconds from an arbitrary start. */
   nowMs(): number;
-  /** Runs `action` once after `delayMs`, unless cancelled before. */
+  /** Runs `action` once after `delayMs`, unless canceled. */
   after(delayMs: number, action: () => void): Cancel;
-  /** Runs `action` when the input that has arrived by now has been read. */
+  /** Runs `action` after the event loop has read the pending input. */
   afterTurn(action: () => void): void;
 }
 
 export interface Clock extends Timers {
-  /** Milliseconds since some moment; never goes back. */
+  /** Milliseconds from an arbitrary start; never decreases. */
   monotonicMs(): number;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   wallMs(): number;
 }
 
-/** How long the difference of the two clocks is used before it is read again. */
+/** How long the offset between the two clocks is cached. */
 const READING_MS = 1000;
 
-/** The wall clock at a monotonic time, without reading a clock for every packet. */
+/** Converts monotonic time to wall-clock time without reading a clock for every packet. */
 export class WallTime {
   private readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   private aheadMs = 0;
@@ -33,7 +34,7 @@ export class WallTime {
     this.clock = clock;
   }
 
-  /** Whole milliseconds since 1970; `nowMs` is a monotonic time of this moment. */
+  /** Whole milliseconds since the Unix epoch. `nowMs` must be the current monotonic time. */
   at(nowMs: number): number {
     if (nowMs >= this.nextReadingMs) {
       this.nextReadingMs = nowMs + READING_MS;

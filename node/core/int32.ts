@@ -1,9 +1,10 @@
 /**
- * Big-endian integers in byte arrays. Every packet, record and reply is made of them, and a method
- * of Buffer takes several times as long: V8 looks it up on the prototype at each call.
+ * Big-endian integers in byte arrays. These are on the hot path of every packet, record and
+ * response. Buffer's methods are several times slower, because V8 looks them up on the prototype at
+ * each call.
  */
 
-/** Signed. The caller knows that the four bytes are there. */
+/** Signed. The caller checks the bounds. */
 export function int32At(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at] ?? 0) << 24) |
@@ -17,7 +18,7 @@ export function uint32At(bytes: Uint8Array, at: number): number {
   return int32At(bytes, at) >>> 0;
 }
 
-/** The lowest 32 bits of `value`, signed or not. */
+/** Writes the low 32 bits of `value`, signed or unsigned. */
 export function putInt32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;

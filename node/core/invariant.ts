@@ -1,8 +1,8 @@
 /**
- * Invariants: conditions that only a bug of ours, or memory that lies, can break. They stay on in
- * production. A broken invariant is never handled: it reaches the runtime, which prints the facts
- * and stops the process with its own exit code, because a peer that cannot trust its own state must
- * not go on acknowledging writes.
+ * Invariants: conditions that only a Picket bug or memory corruption can violate. The checks stay
+ * enabled in production. A violation is never handled: the runtime prints the facts and exits with
+ * a dedicated exit code, because a server that cannot trust its state must stop acknowledging
+ * writes.
  */
 
 export type Facts = Readonly<Record<string, unknown>>;
@@ -19,20 +19,20 @@ export class InvariantError extends Error {
   }
 }
 
-/** Throws InvariantError with `facts` unless `condition` holds. `name` says what must be true. */
+/** Throws InvariantError with `facts` unless `condition` holds. `name` states the invariant. */
 export function invariant(condition: boolean, name: string, facts: Facts = {}): asserts condition {
   if (!condition) throw new InvariantError(name, facts);
 }
 
 /**
- * Throws InvariantError. For a check that every transaction passes: `invariant` would need its
- * facts as texts each time, even when all is well.
+ * Throws InvariantError. Use it on hot paths, where `invariant` would format its facts on every
+ * call.
  */
 export function broken(name: string, facts: Facts): never {
   throw new InvariantError(name, facts);
 }
 
-/** The end of every switch over a closed union: does not compile while a case is missing. */
+/** Exhaustiveness check for a switch over a union: fails to compile if a case is missing. */
 export function assertNever(value: never, what: string): never {
   throw new InvariantError(`unexpected ${what}`, { value });
 }

@@ -1,70 +1,72 @@
 /**
- * The limits of what a peer holds for its clients and learners, and the relations that must hold
- * between them. What is full refuses or closes; nothing grows past its limit. Some follow from keys
- * of zoo.cfg: see `limitsFor`.
+ * Limits on what a server buffers for clients and learners, and the relations that must hold
+ * between them. At a limit the server rejects the request or closes the connection; nothing grows
+ * without bound. Some limits depend on zoo.cfg: see `limitsFor`.
  */
 import { invariant } from './invariant.ts';
 import { bufferBytes } from './memory-budget.ts';
 
 export interface Limits {
-  /** What may wait for one client to read it; beyond, its connection is closed. */
+  /** Unsent bytes for one client. Above this, its connection is closed. */
   readonly clientOutboundBytesMax: number;
-  /** The same for all clients together; beyond, the connection with the most is closed. */
+  /**
+   * Unsent bytes for all clients. Above this, the connection with the largest backlog is closed.
+   */
   readonly clientOutboundTotalBytesMax: number;
-  /** One reply; a list or a multiRead that would take more is answered with an error. */
+  /** Size of one response. A larger list or multiRead fails with an error. */
   readonly replyBytesMax: number;
-  /** Writes of this peer's clients that may be on their way; beyond, further ones wait. */
+  /** In-flight writes of this server's clients. Above this, further writes wait. */
   readonly clientRequestBytesMax: number;
-  /** Proposals that no quorum has acknowledged; beyond, a leader makes no further one. */
+  /** Proposals not yet acknowledged by a quorum. Above this, the leader stops proposing. */
   readonly proposalBytesMax: number;
-  /** What may wait at a leader to be proposed; beyond, the learner that sent most is cut off. */
+  /** Requests queued at the leader. Above this, the learner that sent the most is disconnected. */
   readonly unproposedBytesMax: number;
-  /** What may wait for one learner to read it; beyond, its link is closed. */
+  /** Unsent bytes for one learner. Above this, its link is closed. */
   readonly learnerOutboundBytesMax: number;
-  /** Learners that may be connected to a leader. */
+  /** Learners connected to one leader. */
   readonly learnersMax: number;
-  /** What a packet may hold besides a request of jute.maxbuffer: header, ids, session. */
+  /** Packet overhead on top of a request of jute.maxbuffer: header, ids, session. */
   readonly packetExtraBytes: number;
   /**
-   * One transaction. Lists of `auth` grow beyond their request; what would take more is refused.
-   * Twice jute.maxbuffer is what followers of ZooKeeper's accept, too.
+   * Size of one transaction. Expanding `auth` ACLs can make it larger than its request; above this,
+   * the request is rejected. ZooKeeper followers also accept twice jute.maxbuffer.
    */
   readonly txnBytesMax: number;
-  /** The paths in a closeSession; beyond, it lists none and each peer deletes by its own tree. */
+  /**
+   * Paths listed in a closeSession. Above this, the list is omitted and each server deletes the
+   * ephemerals that it finds in its tree.
+   */
   readonly closeSessionBytesMax: number;
   /**
-   * What a leader may send in one packet or record: its journal may hold transactions from before
-   * they had a limit, and nobody serves until a quorum has taken them.
+   * Size of one packet or record from a leader. Its journal may hold transactions that predate
+   * `txnBytesMax`, and the ensemble cannot serve until a quorum has accepted them.
    */
   readonly journaledBytesMax: number;
   /** The credentials in one auth packet. */
   readonly authBytesMax: number;
-  /** Ids of one connection: they go with each of its writes to the leader. */
+  /** Auth ids of one connection. They are forwarded to the leader with each write. */
   readonly connectionIdsMax: number;
   readonly connectionIdsBytesMax: number;
   /**
-   * Requests that one connection may have waiting; beyond, it is not read until some are done. A
-   * read counts as one more for each half kilobyte of its reply.
+   * Pending requests of one connection. Above this, the server stops reading from it until some
+   * complete. A read counts as one extra request for each half kilobyte of its response.
    */
   readonly connectionPendingMax: number;
-  /** Memory for the watches of one connection; beyond, it can set no further one. */
+  /** Memory for the watches of one connection. Above this, it cannot set more. */
   readonly connectionWatchBytesMax: number;
-  /** The same for all connections of a peer together. */
+  /** Memory for the watches of all connections. */
   readonly watchBytesMax: number;
-  /** Clients within a peer, each with its own identity; beyond, an idle one is closed. */
+  /** In-process clients, one per identity. Above this, an idle one is closed. */
   readonly innerClientsMax: number;
-  /** Ended sessions that a leader remembers, to tell late writes from those of local sessions. */
+  /** Closed sessions that a leader remembers, to distinguish late writes from local sessions. */
   readonly endedSessionsMax: number;
-  /** Znodes that a snapshot writes in one slice of the event loop. */
+  /** Znodes that a snapshot writes in one time slice. */
   readonly snapshotSliceNodes: number;
-  /**
-   * Work that is done in one turn of the event loop for clients that ask for much, in names of
-   * children: some 10 ms on a Raspberry Pi 4.
-   */
+  /** Work spent on large reads per event-loop iteration, measured in child names. */
   readonly turnUnitsMax: number;
-  /** Namespaces that are counted apart; what lies beyond is counted together. */
+  /** Namespaces with separate metrics. Any others are counted together. */
   readonly metricKeysMax: number;
-  /** Files and sockets that no client may take: journal, snapshots, the ensemble, monitoring. */
+  /** File descriptors that clients cannot use: for journal, snapshots, peers and monitoring. */
   readonly reservedFiles: number;
 }
 
@@ -97,20 +99,20 @@ export const LIMITS: Limits = {
   reservedFiles: 256,
 };
 
-/** type, zxid and lengths of a packet; session, cxid and op code of the request in it. */
+/** A packet's type, zxid and lengths, plus the session, cxid and op code of its request. */
 const PACKET_HEAD_BYTES = 64;
 
-/** The most that a packet takes, either way, but for transactions from before there was a limit. */
+/** Maximum packet size in either direction, except for transactions that predate the limit. */
 export function packetBytesMaxOf(limits: Limits, frameBytesMax: number): number {
   return Math.max(frameBytesMax + limits.packetExtraBytes, limits.txnBytesMax + PACKET_HEAD_BYTES);
 }
 
-/** The recent transactions that a learner is sent at once when it connects. */
+/** Size of the recent transactions that a learner receives in one burst when it connects. */
 const DIFF_BYTES = 4 * MIB;
 
 /**
- * The limits with room for what `jute.maxbuffer` allows one frame to be, and `watchBytesMax` for
- * the watches of all clients. Buffers shrink with `memoryBytes`, down to what the frames need.
+ * Derives the limits from `jute.maxbuffer` (`frameBytesMax`) and the total watch memory. Buffers
+ * shrink with `memoryBytes`, but never below what the largest frame needs.
  */
 export function limitsFor(
   frameBytesMax: number,
@@ -153,15 +155,15 @@ export function limitsFor(
   };
 }
 
-/** Called at start with the configured frame limit: refuses a set of limits that cannot work. */
+/** Checks at startup that the limits are consistent with the configured frame size. */
 export function checkLimits(limits: Limits, frameBytesMax: number): void {
   const packetBytesMax = packetBytesMaxOf(limits, frameBytesMax);
   invariant(
     limits.clientOutboundBytesMax > frameBytesMax,
-    'one reply of jute.maxbuffer fits into the outbound limit of a client',
+    "a response of jute.maxbuffer fits in a client's outbound limit",
     { frameBytesMax, clientOutboundBytesMax: limits.clientOutboundBytesMax },
   );
-  invariant(limits.replyBytesMax >= packetBytesMax, 'the data of any znode fit into a reply', {
+  invariant(limits.replyBytesMax >= packetBytesMax, 'the data of any znode fits in a response', {
     frameBytesMax,
     replyBytesMax: limits.replyBytesMax,
   });
@@ -172,53 +174,57 @@ export function checkLimits(limits: Limits, frameBytesMax: number): void {
   );
   invariant(
     limits.watchBytesMax >= 2 * limits.connectionWatchBytesMax,
-    'one client does not take the watches of all',
+    'one client cannot use all watch memory',
     { watchBytesMax: limits.watchBytesMax },
   );
-  // The last proposal, or request, may go beyond the limit by its own size.
+  // The last proposal or request may exceed the limit by its own size.
   invariant(
     limits.learnerOutboundBytesMax > limits.proposalBytesMax + packetBytesMax,
-    'what waits for a quorum fits into the outbound limit of each learner',
+    "uncommitted proposals fit in each learner's outbound limit",
     { frameBytesMax, learnerOutboundBytesMax: limits.learnerOutboundBytesMax },
   );
   invariant(
     limits.learnerOutboundBytesMax > limits.clientRequestBytesMax + packetBytesMax,
-    "a learner's requests fit into the outbound limit of its link to the leader",
+    "a learner's requests fit in the outbound limit of its link to the leader",
     { frameBytesMax, learnerOutboundBytesMax: limits.learnerOutboundBytesMax },
   );
   invariant(
     limits.unproposedBytesMax > limits.clientRequestBytesMax + packetBytesMax,
-    'the requests of one learner may wait at the leader',
+    "one learner's requests fit in the leader's queue",
     { frameBytesMax, unproposedBytesMax: limits.unproposedBytesMax },
   );
   checkTxnLimits(limits, frameBytesMax, packetBytesMax);
 }
 
-/** Every peer must accept each transaction and packet that another one makes. */
+/** Every server must accept any transaction or packet that another server can produce. */
 function checkTxnLimits(limits: Limits, frameBytesMax: number, packetBytesMax: number): void {
   const { txnBytesMax, closeSessionBytesMax, journaledBytesMax } = limits;
-  invariant(txnBytesMax >= frameBytesMax, 'a request without lists of `auth` has room to grow', {
+  invariant(txnBytesMax >= frameBytesMax, 'any request without `auth` ACLs fits in a transaction', {
     frameBytesMax,
     txnBytesMax,
   });
   // A closeSession cannot be refused.
   invariant(
     txnBytesMax >= closeSessionBytesMax + PACKET_HEAD_BYTES,
-    'a closeSession with its paths is a transaction',
+    'a closeSession with its paths fits in a transaction',
     { txnBytesMax, closeSessionBytesMax },
   );
-  invariant(journaledBytesMax >= packetBytesMax, 'a learner takes whatever a leader may propose', {
-    journaledBytesMax,
-    packetBytesMax,
-  });
+  invariant(
+    journaledBytesMax >= packetBytesMax,
+    'a learner accepts anything that a leader can propose',
+    {
+      journaledBytesMax,
+      packetBytesMax,
+    },
+  );
   invariant(
     limits.packetExtraBytes >= limits.connectionIdsBytesMax + PACKET_HEAD_BYTES,
-    'the ids of a connection fit into a packet with its request',
+    'a request and the ids of its connection fit in a packet',
     { packetExtraBytes: limits.packetExtraBytes, ids: limits.connectionIdsBytesMax },
   );
   invariant(
     limits.connectionIdsBytesMax >= 2 * limits.authBytesMax,
-    'one auth does not take the ids of a connection',
+    "one auth packet cannot exhaust a connection's id limit",
     { ids: limits.connectionIdsBytesMax, authBytesMax: limits.authBytesMax },
   );
 }

@@ -1,7 +1,6 @@
 /**
- * Where the parts of a peer write what an operator should know. Only an interface: the runtime
- * brings the sink, tests bring their own. A message names what happened and what to do about it;
- * values that change from line to line go into `facts`.
+ * The logging interface. The runtime and the tests supply implementations. A message states what
+ * happened and what to do about it; variable values belong in `facts`.
  */
 export interface Log {
   debug(message: string, facts?: Record<string, unknown>): void;

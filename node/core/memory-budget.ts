@@ -15,7 +15,7 @@ const BUFFER_SHARE = 0.5;
 /** Watches, replies, requests, proposals, one learner's backlog and HTTP, at their full limits. */
 const BUFFER_BYTES = (128 + 64 + (8 + 128) + 16 + 64 + 64) * MIB;
 
-/** What is left for the tree and the buffers. */
+/** Memory available for the tree and the buffers. */
 export function usableBytes(memoryBytes: number): number {
   return Math.max(USABLE_BYTES_MIN, memoryBytes - RUNTIME_BYTES);
 }
@@ -24,7 +24,7 @@ export function defaultTreeBytes(memoryBytes: number): number {
   return Math.min(TREE_BYTES_MAX, Math.floor(usableBytes(memoryBytes) * TREE_SHARE));
 }
 
-/** The limit of a buffer that may take `fullBytes` on a server with 1 GiB or more. */
+/** Scales a buffer limit to the memory. `fullBytes` is the limit with 1 GiB or more. */
 export function bufferBytes(fullBytes: number, memoryBytes: number): number {
   const scale = Math.min(1, (usableBytes(memoryBytes) * BUFFER_SHARE) / BUFFER_BYTES);
   return Math.floor(fullBytes * scale);

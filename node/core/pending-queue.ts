@@ -1,11 +1,11 @@
 /**
- * A first-in first-out queue that does not move its items at every take. A queue that empties keeps
- * its array: most queues hold a few items, again and again.
+ * A FIFO queue that does not move its items on every shift. An emptied queue keeps its array,
+ * because most queues repeatedly fill with a few items and drain.
  */
 const KEPT_MAX = 1024;
 
 export class PendingQueue<T> {
-  /** The items are those from `first` up to `end`. */
+  /** The items are at indexes [`first`, `end`). */
   private queue: (T | undefined)[] = [];
   private first = 0;
   private end = 0;

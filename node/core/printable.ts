@@ -1,9 +1,9 @@
 /**
- * Makes text from clients, files and other boards safe to show. Control characters would command a
- * terminal, end a line of a log, or turn the direction of what follows; here they become escapes.
+ * Makes untrusted text (from clients, files and other boards) safe to display. Control characters
+ * could drive a terminal, split a log line or reverse the text direction, so they are escaped.
  */
 
-/** Joiners and the marks of right-to-left scripts stay: names and emoji are written with them. */
+/** Excludes joiners and right-to-left marks, which names and emoji need. */
 const COMMANDING = /[\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e\u2066-\u2069]/gu;
 const NAMED: Readonly<Record<string, string>> = {
   '\t': '\\t',
@@ -12,12 +12,12 @@ const NAMED: Readonly<Record<string, string>> = {
   '\f': '\\f',
 };
 
-/** One line. The escapes are JSON's, so a line of JSON means the same afterwards. */
+/** Escapes text onto one line. Uses JSON escapes, so a line of JSON keeps its meaning. */
 export function printable(text: string): string {
   return text.replace(COMMANDING, escaped);
 }
 
-/** Keeps tabs and line ends, also those of Windows. A lone CR could overwrite a line. */
+/** Keeps tabs, LF and CRLF. Escapes a lone CR, which could overwrite a line. */
 export function printableLines(text: string): string {
   return text.replace(COMMANDING, (char, at: number) => {
     const isLayout = char === '\n' || char === '\t' || text.startsWith('\r\n', at);

@@ -1,7 +1,7 @@
 /**
- * A seeded pseudo-random generator (splitmix32 steps mixed into xoshiro128**, Blackman and Vigna
- * 2018). Randomness that the core or a test uses is handed in as one of these, so that a seed and
- * a commit are enough to replay a run. It is no source of secrets.
+ * A seeded pseudo-random generator (xoshiro128** seeded with splitmix32, Blackman and Vigna 2018).
+ * The core and the tests take all randomness from one of these, so a seed and a commit are enough
+ * to replay a run. Not cryptographically secure.
  */
 export class Prng {
   private readonly state = new Uint32Array(4);

@@ -1,7 +1,7 @@
 /**
- * A session id uses all 64 bits, which no JavaScript number holds. Inside it is this pair of 32-bit
- * halves (cheap to read from a frame, to compare and to write back); at the edges (logs, JSON,
- * the command line) it is a bigint or the hexadecimal text that ZooKeeper prints.
+ * A session id uses all 64 bits, so it does not fit in a JavaScript number. Internally it is a pair
+ * of 32-bit halves, which is cheap to decode, compare and encode. Logs, JSON and the CLI use a
+ * bigint or ZooKeeper's hexadecimal format.
  */
 export class SessionId {
   /** The upper half, as a signed 32-bit integer. */
@@ -37,10 +37,10 @@ export class SessionId {
   }
 }
 
-/** "No session": the owner of a znode that is not ephemeral, the id of a new client. */
+/** "No session": the owner of a non-ephemeral znode, and the id that a new client sends. */
 export const NO_SESSION = new SessionId(0, 0);
 
-/** A map keyed by session id. Iteration is in order of insertion of the upper, then lower half. */
+/** A map keyed by session id. Iterates in insertion order of the upper half, then the lower. */
 export class SessionMap<T> {
   private readonly byHi = new Map<number, Map<number, { id: SessionId; value: T }>>();
   private count = 0;

@@ -1,7 +1,7 @@
 /**
- * A map by texts of any length. The engine's own hashes a text of more than 16,383 characters by
- * its length alone, so a look-up among equally long ones would compare with each of them; here such
- * a text is looked up piece by piece.
+ * A map for string keys of any length. V8 hashes a string of more than 16,383 characters by its
+ * length alone, so equally long keys all collide in a plain Map. This map splits such keys into
+ * pieces.
  */
 
 /** V8: String::kMaxHashCalcLength. */

@@ -1,7 +1,7 @@
 /**
- * Transaction ids. A zxid is `epoch << 32 | counter`; a JavaScript number holds it exactly while
- * the epoch is below 2^21, and a peer refuses to go past that. The counter of a logged transaction
- * starts at 1: `(epoch, 0)` names the moment at which an epoch begins, never a transaction.
+ * Transaction ids. A zxid is `epoch << 32 | counter`. A JavaScript number holds it exactly while
+ * the epoch is below 2^21, and a peer refuses to exceed that. Counters of logged transactions start
+ * at 1: `(epoch, 0)` marks the start of an epoch and is never a transaction.
  */
 import { invariant } from './invariant.ts';
 
@@ -13,7 +13,7 @@ const COUNTERS = 2 ** 32;
 /** The largest epoch whose zxids are exact in a double. */
 export const EPOCH_MAX = 2 ** 21 - 1;
 
-/** The last counter a leader may assign; after it a new epoch must begin. */
+/** The last counter that a leader may assign before a new epoch must start. */
 export const COUNTER_MAX = COUNTERS - 1;
 
 export function makeZxid(epoch: number, counter: number): Zxid {

@@ -1,4 +1,4 @@
-/** What once went wrong with whole servers: boards of the simulator, with the product on them. */
+/** Regression tests for known ZooKeeper bugs that need complete servers on simulated boards. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../node/core/request/op-code.ts';
@@ -15,9 +15,9 @@ function write(client: SimClient, path: string): Operation {
   return operation;
 }
 
-test('a leader that cannot write its log goes on leading', async () => {
-  // ZOOKEEPER-2247, 3701. One thread had stopped and the others went on: its heartbeats kept the
-  // followers, and nothing was ever committed again.
+test('a leader that cannot write its journal halts and is replaced', async () => {
+  // ZOOKEEPER-2247, 3701. One thread died while the others kept running: the leader's heartbeats
+  // retained its followers, but nothing was ever committed again.
   for (const code of ['EIO', 'ENOSPC', 'EROFS']) {
     const boards = new Boards(3);
     const { ensemble } = boards;
@@ -33,13 +33,13 @@ test('a leader that cannot write its log goes on leading', async () => {
     assert.equal(leader.halted?.exitCode, ExitCode.journalIo, code);
     await boards.runFor(600);
     assert.ok(ensemble.leader !== undefined && ensemble.leader !== leader, `${code}: a new leader`);
-    assert.equal(operation.outcome.type, 'ok', 'the write went to it');
+    assert.equal(operation.outcome.type, 'ok', 'the new leader committed the write');
   }
 });
 
-test('a board that starts twice at the same time gives out a session that was there', async () => {
-  // ZOOKEEPER-1622, and its worse half: a session id begins with the time of the start, and a board
-  // without a clock may have the same time at each.
+test('a board that starts twice with the same clock reading does not reuse a session id', async () => {
+  // ZOOKEEPER-1622, in its worst case: a session id contains the start time, and a board without a
+  // real-time clock may have the same time at every start.
   const boards = new Boards(1);
   const board = boards.ensemble.board(1);
   const startMs = board.clock.wallMs();
@@ -59,7 +59,7 @@ test('a board that starts twice at the same time gives out a session that was th
   const second = boards.client(1);
   await boards.runFor(10_000);
   assert.ok(first.sessionId !== null && second.sessionId !== null && ended !== null);
-  assert.equal(first.isConnected, true, 'the first client has its session back');
+  assert.equal(first.isConnected, true, 'the first client resumed its session');
   assert.equal(first.sessionId.equals(second.sessionId), false);
-  assert.equal(ended.equals(second.sessionId), false, 'its client may come back late');
+  assert.equal(ended.equals(second.sessionId), false, 'its client may reconnect late');
 });

@@ -1,4 +1,6 @@
-/** The table of README.md: what it names is there, and no transcript is missing from it. */
+/**
+ * Checks the bug table in README.md: every test that it names exists, and no transcript is missing.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -27,7 +29,7 @@ function ticketsOf(transcript: string): string[] {
   return Array.from(list.matchAll(/\d+/g), ([number]) => number);
 }
 
-test('every test that the catalogue names exists', () => {
+test('every test named in the catalog exists', () => {
   assert.ok(rows.length > 50);
   for (const file of rows.flatMap((row) => row.files)) {
     const path = file.endsWith('.txt') ? `transcripts/${file}` : file;
@@ -35,7 +37,7 @@ test('every test that the catalogue names exists', () => {
   }
 });
 
-test('every transcript of a ticket stands in the catalogue under that ticket', () => {
+test('every transcript that cites a ticket is listed in the catalog under that ticket', () => {
   for (const transcript of readdirSync(new URL('transcripts', FOLDER))) {
     const listed = rows.filter((row) => row.files.includes(transcript));
     const numbers = listed.flatMap((row) => row.tickets.match(/\d+/g) ?? []);

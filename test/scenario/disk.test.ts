@@ -1,6 +1,6 @@
 /**
- * What once went wrong between a log and its disk, on the simulated disk: each story is told with
- * a power cut after every single operation, then the journal is recovered.
+ * Regression tests for known storage bugs, on the simulated disk. A scenario is run with a power
+ * cut after each disk operation in turn, and the journal is then recovered.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -36,8 +36,8 @@ interface Running {
 }
 
 /**
- * Tells `story` on a copy of `disk`, again and again, with the power cut after one operation more
- * each time; `check` sees what recovery finds, and how far the story had come.
+ * Runs `story` repeatedly on copies of `disk`, cutting the power one operation later each time.
+ * `check` receives the recovered state and the last step that the scenario completed.
  */
 function cutAfterEach(
   disk: SimDisk,
@@ -55,7 +55,7 @@ function cutAfterEach(
           reached = step;
         });
       } catch (error) {
-        // `appendNow` insists on an end that the power cut has prevented.
+        // `appendNow` throws if the power cut prevents the append from completing.
         if (!copy.hasCrashed) throw error;
       }
       isOver = !copy.hasCrashed;
@@ -63,7 +63,7 @@ function cutAfterEach(
       check(recover(copy, SMALL), reached);
     }
     if (isOver) {
-      assert.ok(operation > 3, 'the story has operations to be cut after');
+      assert.ok(operation > 3, 'the scenario has enough disk operations');
       return;
     }
   }
@@ -75,9 +75,10 @@ function prepared(story: (on: Running) => void): SimDisk {
   return disk;
 }
 
-test('a server does not start after a crash between its two epochs, or goes back', () => {
-  // ZOOKEEPER-1653, 2307, 2354, 4269 and ClickHouse Keeper 113654. Two files held the epochs, each
-  // replaced by a rename or deleted and written again, and a crash left them apart, or left none.
+test('a crash between the two epoch writes neither prevents a start nor lowers an epoch', () => {
+  // ZOOKEEPER-1653, 2307, 2354, 4269 and ClickHouse Keeper 113654. The epochs were stored in two
+  // files, each replaced by a rename or by delete and rewrite. A crash left them inconsistent or
+  // missing.
   const disk = prepared((on) => {
     appendNow(on, [
       { type: 'promise', epoch: 1 },
@@ -102,12 +103,13 @@ test('a server does not start after a crash between its two epochs, or goes back
   );
 });
 
-test('an interrupted truncation leaves a hole in the log', () => {
-  // Seen in ZooKeeper 3.8.0, and ClickHouse Keeper 112101: the first file was cut, the later ones
-  // were not deleted yet, and 1 to 3, 6 to 10 was loaded without a word.
+test('an interrupted truncation leaves no hole in the journal', () => {
+  // Seen in ZooKeeper 3.8.0, and ClickHouse Keeper 112101. The first file was truncated but the
+  // later ones were not yet deleted, so transactions 1 to 3 and 6 to 10 were loaded without an
+  // error.
   const disk = prepared((on) => {
     for (let i = 1; i <= 10; i += 1) appendNow(on, [txn(1, i)], at(1, Math.min(i, 3)));
-    assert.ok(segmentPaths(on.disk).length > 2, 'it lies in several files');
+    assert.ok(segmentPaths(on.disk).length > 2, 'the journal has several segments');
   });
   cutAfterEach(
     disk,
@@ -128,9 +130,9 @@ test('an interrupted truncation leaves a hole in the log', () => {
   );
 });
 
-test('what is written after a truncation lands where the log had ended before', () => {
-  // ZOOKEEPER-1489. The file was cut and the stream went on at its old place: between the two were
-  // zeros, which read as the end of the log.
+test('records written after a truncation are recovered', () => {
+  // ZOOKEEPER-1489. The file was truncated, but writing continued at the old offset. The zeros in
+  // between were read as the end of the log.
   const disk = prepared((on) => {
     appendNow(on, txns(1, 1, 5), at(1, 2));
     appendNow(on, [{ type: 'truncate', zxid: at(1, 2) }], at(1, 2));
@@ -144,9 +146,9 @@ test('what is written after a truncation lands where the log had ended before', 
   }
 });
 
-test('a snapshot of what was cut brings it back', () => {
-  // ZOOKEEPER-1549, 1558, 4837, on the disk: the snapshot of 1.5 was written, the power failed
-  // before the log knew of it, and then 1.4 and 1.5 were found never to have been.
+test('a snapshot does not restore truncated transactions', () => {
+  // ZOOKEEPER-1549, 1558, 4837, at the storage level. The snapshot of 1.5 was written, power failed
+  // before the log recorded it, and then 1.4 and 1.5 were truncated.
   const on = { disk: new SimDisk(), recovered: recover(new SimDisk()) };
   on.recovered = recover(on.disk);
   appendNow(on, txns(1, 1, 5), at(1, 2));
@@ -161,8 +163,8 @@ test('a snapshot of what was cut brings it back', () => {
   assert.deepEqual(zxidsOf(recovered), [...range(1, 3), at(2, 1)]);
 });
 
-test('a log file of no bytes, left by a crash, keeps the server from starting', () => {
-  // ZOOKEEPER-2332, 2033. Of the first file of all, and of each that follows when one is full.
+test('an empty segment left by a crash does not prevent a start', () => {
+  // ZOOKEEPER-2332, 2033. Covers the first segment and each rollover.
   cutAfterEach(
     new SimDisk(),
     (on, done) => {
@@ -173,14 +175,14 @@ test('a log file of no bytes, left by a crash, keeps the server from starting', 
     },
     (recovered, reached) => {
       const { length } = recovered.txns;
-      assert.ok(length >= reached, `${reached} were acknowledged, ${length} are there`);
+      assert.ok(length >= reached, `${reached} were acknowledged, ${length} were recovered`);
       assert.deepEqual(zxidsOf(recovered), range(1, length));
     },
   );
 });
 
-test('a quick shutdown leaves a log that cannot be read', () => {
-  // ZOOKEEPER-1069. The end comes at any moment of writes and of the files begun for them.
+test('a quick shutdown leaves a readable journal', () => {
+  // ZOOKEEPER-1069. Shuts down at every point of the writes and segment rollovers.
   for (let moment = 0; moment < 60; moment += 1) {
     const disk = new SimDisk();
     const { journal } = recover(disk, SMALL);
@@ -209,8 +211,8 @@ test('a quick shutdown leaves a log that cannot be read', () => {
   }
 });
 
-test('a full disk gets empty snapshots, and the good ones are deleted for them', () => {
-  // ZOOKEEPER-3082, 2420, 2574, 3231, 3701. Whether a snapshot is there was a matter of its name.
+test('a full disk does not replace good snapshots with empty ones', () => {
+  // ZOOKEEPER-3082, 2420, 2574, 3231, 3701. Any file with the right name counted as a snapshot.
   const shape = { segmentBytes: 2048 };
   for (let bytesLeft = 0; bytesLeft <= 300; bytesLeft += 25) {
     const capacityBytes = bytesLeft + 8000;
@@ -238,9 +240,9 @@ test('a full disk gets empty snapshots, and the good ones are deleted for them',
   }
 });
 
-test('a server whose snapshots have vanished starts with an empty tree', () => {
-  // ZOOKEEPER-2325, 3056, 3644, 3781. The log went on from a snapshot, and without it was taken for
-  // all that there is.
+test('a server with missing snapshots refuses to start with an empty tree', () => {
+  // ZOOKEEPER-2325, 3056, 3644, 3781. The log continued from a snapshot, and was treated as the
+  // whole history when that snapshot was missing.
   const disk = prepared((on) => {
     for (let i = 1; i <= 40; i += 1) {
       appendNow(on, [txn(1, i)], at(1, i - 1));

@@ -1,6 +1,6 @@
 /**
- * How long a TTL znode lives on whole servers whose date is set, whose leader changes and whose
- * power goes: as long as its client was told, and not much longer.
+ * The lifetime of a TTL znode on complete servers, across clock jumps, leader changes and power
+ * cuts. It must live for at least its TTL, and not much longer.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,10 +15,10 @@ const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 const YEAR = 365 * 24 * HOUR;
 
-/** A check each second, a proposal, and crystals that differ. */
+/** Allows for the one-second check interval, the proposal, and clock drift. */
 const LATE_MS = 3 * SECOND;
 
-/** A TTL znode at a client's server, and when it has gone from there. */
+/** A TTL znode, observed on its client's server. */
 class Lease {
   private readonly boards: Boards;
   private readonly client: SimClient;
@@ -47,15 +47,15 @@ class Lease {
     this.ask({ type: OpCode.setData, path: '/lease', data: null, version: -1 });
   }
 
-  /** Time passes until `ageMs`, and the znode is there all the while. */
+  /** Advances time to `ageMs` and asserts that the znode still exists. */
   async lastsUntil(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(this.isThere, `it is there after ${ageMs} ms`);
+    assert.ok(this.isThere, `it exists after ${ageMs} ms`);
   }
 
   async isGoneBy(ageMs: number): Promise<void> {
     await this.boards.runFor(ageMs - this.ageMs);
-    assert.ok(!this.isThere, `it has gone after ${ageMs} ms`);
+    assert.ok(!this.isThere, `it is deleted after ${ageMs} ms`);
   }
 
   private ask(request: Request): void {
@@ -71,7 +71,7 @@ async function start(count: number): Promise<{ boards: Boards; client: SimClient
   return { boards, client };
 }
 
-test('a date that is set, either way, neither ends a lease nor keeps one', async () => {
+test('a clock jump in either direction does not shorten or extend a TTL', async () => {
   const cases = [
     { count: 1, byMs: 50 * YEAR },
     { count: 1, byMs: -2 * HOUR },
@@ -91,7 +91,7 @@ test('a date that is set, either way, neither ends a lease nor keeps one', async
   }
 });
 
-test('a board that begins in 1970 and hears the date later', async () => {
+test('a TTL is unaffected when a board boots in 1970 and gets the date later', async () => {
   const boards = new Boards(1);
   const board = boards.ensemble.board(1);
   const todayMs = board.clock.wallMs();
@@ -106,7 +106,7 @@ test('a board that begins in 1970 and hears the date later', async () => {
   await lease.isGoneBy(60 * SECOND + LATE_MS);
 });
 
-test('a lease outlives no more leaders than its time allows', async () => {
+test('leader changes do not extend a TTL', async () => {
   const { boards, client } = await start(3);
   const { ensemble } = boards;
   const lease = new Lease(boards, client, 1, 120 * SECOND);
@@ -124,7 +124,7 @@ test('a lease outlives no more leaders than its time allows', async () => {
   await lease.isGoneBy(125 * SECOND);
 });
 
-test('a board that is switched off every night loses a lease that is longer than a day', async () => {
+test('a TTL longer than a day expires on a board that is switched off every night', async () => {
   const { boards, client } = await start(1);
   const board = boards.ensemble.board(1);
   const dayMs = 100 * SECOND;
@@ -139,11 +139,11 @@ test('a board that is switched off every night loses a lease that is longer than
     board.start();
   }
   await lease.lastsUntil(3.5 * dayMs + 3 * nightMs - SECOND);
-  // Each start takes a moment until the peer serves.
+  // After each start, the server needs a moment before it serves.
   await lease.isGoneBy(3.5 * dayMs + 3 * nightMs + 3 * SECOND + LATE_MS);
 });
 
-test('a power cut adds no more than the peer had served since it noted the ages', async () => {
+test('a power cut extends a TTL by at most the time served since the ages were saved', async () => {
   const { boards, client } = await start(1);
   const board = boards.ensemble.board(1);
   const lease = new Lease(boards, client, 1, 200 * SECOND);
@@ -153,6 +153,6 @@ test('a power cut adds no more than the peer had served since it noted the ages'
     board.start();
   }
   await lease.lastsUntil(199 * SECOND);
-  // Notes are taken after 10, 20 and 40 seconds.
+  // Ages are saved after 10, 20 and 40 seconds.
   await lease.isGoneBy(200 * SECOND + 2 * 25 * SECOND + LATE_MS);
 });

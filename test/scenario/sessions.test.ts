@@ -1,6 +1,6 @@
 /**
- * Sessions and ephemerals as they once went wrong, in ZooKeeper or elsewhere: told to the leader's
- * service, on virtual time. Where it takes a restart, see boards.test.ts.
+ * Regression tests for known session and ephemeral bugs in ZooKeeper and other systems, run against
+ * the leader service on virtual time. Those that need a restart are in boards.test.ts.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,9 +24,9 @@ const EPHEMERAL = createOf('/lock', CreateMode.ephemeral);
 const NEXT_EPHEMERAL = createOf('/late', CreateMode.ephemeral);
 const CLOSE_SESSION = { type: OpCode.closeSession } as const;
 
-test('an ephemeral that is created while its session closes stays for ever', () => {
-  // ZOOKEEPER-1208, 2355, 3102, 3471, 2926. The end of the session listed what it owned when it was
-  // applied or when it was asked for, and a create on its way fell between the two.
+test('an ephemeral created while its session closes does not outlive the session', () => {
+  // ZOOKEEPER-1208, 2355, 3102, 3471, 2926. closeSession listed the session's ephemerals either
+  // when it was requested or when it was applied, and missed an in-flight create between the two.
   const bench = new LeaderBench();
   bench.history(CLIENT, TIMEOUT_MS);
   bench.lead(true);
@@ -37,9 +37,9 @@ test('an ephemeral that is created while its session closes stays for ever', () 
   assert.equal(bench.forwarded(2, CLIENT, NEXT_EPHEMERAL), 'error -112');
 });
 
-test('a delayed request of the old connection still writes, or locks the new owner out', () => {
-  // ZOOKEEPER-484, 710, 907, 2886. The session has moved to server 3; what server 2 had read before
-  // comes last, and must neither be carried out nor take the session back.
+test('a delayed request from the old connection neither writes nor locks out the new owner', () => {
+  // ZOOKEEPER-484, 710, 907, 2886. The session has moved to server 3. A request that server 2 read
+  // earlier arrives last, and must neither be executed nor move the session back.
   const bench = new LeaderBench();
   bench.history(CLIENT, TIMEOUT_MS);
   bench.lead();
@@ -49,9 +49,9 @@ test('a delayed request of the old connection still writes, or locks the new own
   assert.equal(bench.forwarded(3, CLIENT, NEXT_EPHEMERAL), `type ${OpCode.create}`);
 });
 
-test('ephemerals of a session that has ended come back with a snapshot', () => {
-  // ZOOKEEPER-1367. A server was synchronised while sessions came and went, and its session table
-  // was made from another moment than its tree: ephemerals without a session stayed.
+test('a snapshot does not restore the ephemerals of a closed session', () => {
+  // ZOOKEEPER-1367. A server was synchronized while sessions opened and closed. Its session table
+  // and its tree came from different points in time, which left ephemerals without a session.
   const driver = new TreeDriver();
   for (const session of [SESSION, OTHER_SESSION]) {
     driver.write({ type: OpCode.createSession, timeoutMs: TIMEOUT_MS }, { session });
@@ -67,7 +67,7 @@ test('ephemerals of a session that has ended come back with a snapshot', () => {
   tree.apply(header(driver.tree.lastZxid), { type: OpCode.closeSession, paths: ['/ends'] });
   assert.deepEqual(tree.ephemeralsOf(SESSION), []);
   assert.equal(tree.get('/ends'), undefined);
-  // The next leader knows of the one session that is left, and of no other.
+  // The next leader tracks only the remaining session.
   const bench = new LeaderBench(false, tree);
   bench.lead();
   bench.clock.time.runFor(20_000);
@@ -75,9 +75,9 @@ test('ephemerals of a session that has ended come back with a snapshot', () => {
   assert.equal(tree.ephemeralsCount, 0);
 });
 
-test('a leader that could not run ends the sessions of clients that were heard elsewhere', () => {
-  // A slow card or a hot processor: the leader stands still for longer than a session lasts. The
-  // clients have been heard by their servers, which say so when the leader asks, and not before.
+test('a stalled leader does not expire sessions that were active on other servers', () => {
+  // A slow SD card or a throttled CPU stalls the leader for longer than the session timeout. The
+  // clients' servers did receive heartbeats, but only report them when the leader pings.
   const bench = new LeaderBench();
   bench.history(CLIENT, TIMEOUT_MS);
   bench.lead();
@@ -85,14 +85,14 @@ test('a leader that could not run ends the sessions of clients that were heard e
   bench.clock.time.nowMs += 60_000;
   bench.clock.time.runFor(1000);
   assert.deepEqual(bench.closed(), []);
-  // What was left of its time it has now.
+  // The session keeps the rest of its timeout.
   bench.clock.time.runFor(5000);
   assert.deepEqual(bench.closed(), [`${CLIENT} at 64500`]);
 });
 
-test('a leader that was stuck ends all sessions when another leads', () => {
-  // etcd 15247, 12528, 13527. A deposed leader whose disk came back revoked the leases that it had
-  // not heard of, through its successor.
+test('a deposed leader does not expire sessions', () => {
+  // etcd 15247, 12528, 13527. When a deposed leader's disk recovered, the leader revoked, through
+  // its successor, the leases whose renewals it had missed.
   const bench = new LeaderBench();
   bench.history(CLIENT, TIMEOUT_MS);
   const service = bench.lead();

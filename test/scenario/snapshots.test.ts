@@ -1,7 +1,7 @@
 /**
- * Snapshots of a tree that goes on changing. Picket's are exact: all in them is as it was at one
- * zxid. Those that an Apache leader sends are fuzzy, and all the stories here were told of them.
- * They are brought to their zxid by replaying what was committed meanwhile.
+ * Snapshots of a changing tree. Picket's snapshots are exact: they hold the state at one zxid.
+ * Those that a ZooKeeper leader sends are fuzzy, which caused all the bugs below. Picket makes them
+ * exact by replaying the transactions committed in the meantime.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -43,33 +43,33 @@ interface Story {
 
 const STORIES: readonly Story[] = [
   {
-    what: 'a multi in the middle of a snapshot is half in it (ZOOKEEPER-3127)',
+    what: 'never contains half of a multi (ZOOKEEPER-3127)',
     before: [create('/a'), create('/b'), create('/c'), create('/d')],
     meanwhile: [multi(setData('/a', '1'), setData('/d', '1'), remove('/b'), create('/d/e'))],
   },
   {
-    what: 'pzxid and cversion of a parent are counted twice (ZOOKEEPER-3125, 3249)',
+    what: 'does not count pzxid and cversion of a parent twice (ZOOKEEPER-3125, 3249)',
     before: [create('/p'), create('/p/x'), create('/q'), create('/r')],
     meanwhile: [remove('/p/x'), create('/p/x'), create('/r/n-', CreateMode.persistentSequential)],
   },
   {
-    what: 'the end of a session leaves no mark on the parents (ZOOKEEPER-3145)',
+    what: 'keeps the effect of closeSession on the parents (ZOOKEEPER-3145)',
     before: [OPEN_SESSION, create('/p'), create('/q'), create('/q/e', EPHEMERAL)],
     meanwhile: [CLOSE, create('/q/e')],
   },
   {
-    what: 'the session table is of another moment than the tree (ZOOKEEPER-3144)',
+    what: 'has a session table that matches the tree (ZOOKEEPER-3144)',
     before: [OPEN_SESSION, create('/p'), create('/e', EPHEMERAL), create('/z')],
     meanwhile: [CLOSE, OPEN_SESSION, create('/e', EPHEMERAL), create('/f', EPHEMERAL)],
   },
   {
-    what: 'a znode refers to an ACL that the snapshot lacks (ZOOKEEPER-3306, 4689)',
+    what: 'contains every ACL that its znodes refer to (ZOOKEEPER-3306, 4689)',
     before: [create('/a'), create('/b'), create('/c')],
     meanwhile: [setAcl('/c', READ_ACL_UNSAFE), create('/d', 0, READ_ACL_UNSAFE)],
   },
 ];
 
-/** A tree, and every transaction that has made it. */
+/** A tree with a record of all its transactions. */
 class Recorded {
   readonly driver = new TreeDriver();
   readonly txns: { readonly header: TxnHeader; readonly txn: Txn }[] = [];
@@ -84,7 +84,7 @@ class Recorded {
     return this.driver.tree;
   }
 
-  /** As Apache dumps its tree: each znode and the names of its children when their turn comes. */
+  /** Serializes like ZooKeeper: reads each znode and its child names when it is visited. */
   fuzzyImage(meanwhile: () => void): DataTree {
     const image = new TreeImage();
     const { lastZxid } = this.tree;
@@ -101,7 +101,7 @@ class Recorded {
     return image.finish(lastZxid);
   }
 
-  /** What a learner does with such a tree. */
+  /** Replays the transactions over a fuzzy tree, as a learner does. */
   replayOver(tree: DataTree): void {
     const replay = new FuzzyReplay(tree);
     for (const one of this.txns) replay.apply(one.header, one.txn);
@@ -123,7 +123,7 @@ describe('an exact snapshot', () => {
       for (const node of walk.next(100)) image.addNode(node);
       const tree = image.finish(walk.zxid);
       assert.deepEqual(dump(tree), then);
-      // Each later transaction is applied once, and strictly.
+      // Each later transaction is applied exactly once, with all checks.
       for (const { header: head, txn } of recorded.txns.slice(before.length)) tree.apply(head, txn);
       assert.deepEqual(dump(tree), dump(recorded.tree));
       assert.equal(tree.digest.text, recorded.tree.digest.text);
@@ -131,7 +131,7 @@ describe('an exact snapshot', () => {
   }
 });
 
-describe('a fuzzy snapshot of an Apache leader', () => {
+describe('a fuzzy snapshot from a ZooKeeper leader', () => {
   for (const { what, before, meanwhile } of STORIES) {
     it(what, () => {
       for (let moment = 0; moment <= before.length + 4; moment += 1) {
@@ -148,9 +148,9 @@ describe('a fuzzy snapshot of an Apache leader', () => {
     });
   }
 
-  it('hides a new child from a client that comes back (ZOOKEEPER-3145)', () => {
-    // The end of a session was replayed over a parent that had its next child already, and took its
-    // pzxid back to before that child: the watch of a client that had seen as much did not fire.
+  it('does not hide a new child from a reconnecting client (ZOOKEEPER-3145)', () => {
+    // A closeSession was replayed over a parent that already had a newer child, and reset its pzxid
+    // to before that child. The watch of a client that had seen that zxid did not fire.
     const recorded = new Recorded();
     for (const request of [OPEN_SESSION, create('/p'), create('/p/e', EPHEMERAL)]) {
       recorded.write(request);
@@ -168,7 +168,7 @@ describe('a fuzzy snapshot of an Apache leader', () => {
     assert.deepEqual(client.heard, ['childrenChanged /p -1']);
   });
 
-  it('ends a session whose ephemeral has become another znode, with children', () => {
+  it('closes a session whose ephemeral was replaced by a znode with children', () => {
     const recorded = new Recorded();
     for (const request of [OPEN_SESSION, create('/e', EPHEMERAL)]) recorded.write(request);
     let isOver = false;
@@ -181,7 +181,7 @@ describe('a fuzzy snapshot of an Apache leader', () => {
     assert.deepEqual(dump(tree), dump(recorded.tree));
   });
 
-  it('is brought to the tree of its leader, whatever happens meanwhile', () => {
+  it("converges to the leader's tree under random concurrent writes", () => {
     for (let seed = 1; seed <= 200; seed += 1) {
       const prng = new Prng(seed);
       const recorded = new Recorded();

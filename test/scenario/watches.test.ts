@@ -1,4 +1,4 @@
-/** Watches as they once went wrong in ZooKeeper: events that came twice, late, or not at all. */
+/** Regression tests for known ZooKeeper watch bugs: duplicate, late and missing events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateMode, WatcherType } from '../../node/core/request/requests.ts';
@@ -14,8 +14,8 @@ const NONE = {
   recursiveWatches: [],
 };
 
-test('removing the watches of one client removes those of others', () => {
-  // ZOOKEEPER-1910. And those of another kind on the same path.
+test("removing one client's watches keeps those of other clients", () => {
+  // ZOOKEEPER-1910. Watches of another kind on the same path are also kept.
   const { driver, watches, client, next } = setUp('/a');
   const other = new Recorder();
   for (const one of [client, other]) {
@@ -29,8 +29,8 @@ test('removing the watches of one client removes those of others', () => {
   assert.deepEqual(other.heard, [`dataChanged /a ${next}`, `childrenChanged /a ${next + 1}`]);
 });
 
-test('a recursive watch is told of children that changed, which it never asked for', () => {
-  // ZOOKEEPER-4475. It hears of the child itself; clients failed at the other event.
+test('a recursive watch gets no childrenChanged events', () => {
+  // ZOOKEEPER-4475. It gets the event for the child itself; the extra event broke clients.
   const { driver, watches, client, next } = setUp('/a', '/a/b');
   watches.addPersistent('/a', client, true);
   watches.addPersistent('/a/b', client, true);
@@ -39,14 +39,14 @@ test('a recursive watch is told of children that changed, which it never asked f
   assert.deepEqual(client.heard, [`created /a/b/c ${next}`, `deleted /a/b/c ${next + 1}`]);
 });
 
-test('a change of children that a client was away for is not told', () => {
-  // ZOOKEEPER-3145. The pzxid of the parent says so, whatever has come and gone again.
+test('a reconnecting client is notified of child changes that it missed', () => {
+  // ZOOKEEPER-3145. The parent's pzxid shows the change, even if the child was deleted again.
   for (const [away, name] of [
     [[create('/a/new')], 'a create'],
     [[remove('/a/old')], 'a delete'],
     [[create('/a/brief'), remove('/a/brief')], 'both'],
     [[multi(create('/a/m'), remove('/a/m'))], 'both in a multi'],
-    [[create('/a/e', CreateMode.ephemeral), CLOSE], 'the end of a session'],
+    [[create('/a/e', CreateMode.ephemeral), CLOSE], 'a closed session'],
   ] as const) {
     const { driver, watches, client } = setUp('/a', '/a/old', '/b');
     const relativeZxid = driver.tree.lastZxid;
@@ -56,8 +56,8 @@ test('a change of children that a client was away for is not told', () => {
   }
 });
 
-test('watches of connections that are gone are kept', () => {
-  // ZOOKEEPER-1382. They were kept for ever when the connection ended on its way to be closed.
+test('the watches of closed connections are removed', () => {
+  // ZOOKEEPER-1382. They leaked if the connection dropped while it was being closed.
   const { driver, watches } = setUp('/a');
   for (let i = 0; i < 100; i += 1) {
     const client = new Recorder();

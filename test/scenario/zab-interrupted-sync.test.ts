@@ -1,7 +1,7 @@
 /**
- * ZOOKEEPER-2872, 3642 and 5094: a synchronisation is cut off at every single event, the learner
- * then synchronises with another leader, and power fails with every possible part of the last write
- * on the medium. Whatever was interrupted must leave neither a hole nor a transaction too many.
+ * ZOOKEEPER-2872, 3642 and 5094. A synchronization is interrupted after each event in turn, the
+ * learner synchronizes with another leader, and power fails with every possible prefix of the last
+ * write on disk. No interruption may leave a hole or an extra transaction.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -54,7 +54,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** How many events an undisturbed start of all three takes. */
+/** The number of events in an uninterrupted start of all three peers. */
 function eventsOf({ journals }: Case): number {
   const commands = start(journals);
   let events = 0;
@@ -72,7 +72,7 @@ function start(journals: readonly string[]): LabCommands {
   return commands;
 }
 
-/** The transactions of a journal must have no hole, as the log's own recovery would see it. */
+/** Asserts that the journal's transactions have no hole, as real recovery would. */
 function checkJournal(commands: LabCommands, sid: number): void {
   let last = 0;
   for (const record of commands.lab.node(sid).durable) {
@@ -84,12 +84,12 @@ function checkJournal(commands: LabCommands, sid: number): void {
   }
 }
 
-describe('a synchronisation that is cut off after any event', () => {
+describe('a synchronization interrupted after any event', () => {
   for (const one of CASES) {
     const events = eventsOf(one);
 
-    it(`${one.name}: another leader brings the learner on, then power fails`, () => {
-      assert.ok(events > 30, 'the schedule is long enough to be worth cutting');
+    it(`${one.name}: another leader synchronizes the learner, then power fails`, () => {
+      assert.ok(events > 30, 'the schedule is long enough to be worth interrupting');
       for (let cut = 1; cut < events; cut += 1) {
         for (const kept of [0, 1, 2, 9]) {
           const commands = start(one.journals);
@@ -109,8 +109,8 @@ describe('a synchronisation that is cut off after any event', () => {
       }
     });
 
-    it(`${one.name}: all lose power, the learner with any part of its last write`, () => {
-      // With the epoch on the medium before the history, 1 would win over 2 with too little.
+    it(`${one.name}: all peers lose power, with any prefix of the learner's last write`, () => {
+      // If the epoch were durable before the history, 1 would beat 2 with an incomplete history.
       for (let cut = 1; cut < events; cut += 1) {
         for (const kept of [0, 1, 2, 9]) {
           const commands = start(one.journals);
@@ -126,7 +126,7 @@ describe('a synchronisation that is cut off after any event', () => {
       }
     });
 
-    it(`${one.name}: the learner loses power with any part of its last write`, () => {
+    it(`${one.name}: the learner loses power with any prefix of its last write`, () => {
       for (let cut = 1; cut < events; cut += 1) {
         for (const kept of [0, 1, 2, 9]) {
           const commands = start(one.journals);

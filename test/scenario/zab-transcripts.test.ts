@@ -1,4 +1,4 @@
-/** Every transcript in test/scenario/transcripts, run and compared line by line. */
+/** Runs every transcript in test/scenario/transcripts and compares it line by line. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Output } from '../../node/core/zab/outputs.ts';
@@ -10,7 +10,7 @@ import { checkTranscript, rerun, transcriptNames } from '../helpers/zab/zab-tran
 describe('transcripts', () => {
   for (const name of transcriptNames()) it(name.replace(/\.txt$/, ''), () => checkTranscript(name));
 
-  it('compare histories by place, whatever the peers begin with', () => {
+  it('compare histories by position, even if the peers start with data', () => {
     const begin =
       'ensemble 3 participants\njournal 1, 2, 3: promise 1, epoch 1 from 0.0, 1.1, known 1.1';
     const writes = 'start 1, 2, 3\nrun\nwrite 3 a\nwrite 3 b\nrun\nexpect acknowledged 2.1=a 2.2=b';
@@ -19,24 +19,24 @@ describe('transcripts', () => {
     rerun(commands.replace(/^/gm, '> '));
   });
 
-  it('fail for a rule that always holds, whatever they expect', () => {
+  it('fail on a violated durability rule, regardless of their expectations', () => {
     const node = new ClusterNode(1);
     const others = [node, new ClusterNode(2), new ClusterNode(3)];
     const isQuorum = (sids: ReadonlySet<number>): boolean => sids.size > 1;
     const zxid = parseZxid('1.1');
     const ack: Output = { type: 'send', link: 1, message: { type: 'ack', zxid } };
     const says = (output: Output) => brokenRule(node, output, others, isQuorum);
-    assert.equal(says(ack), 'ACK of 1.1, which is not on its medium');
+    assert.equal(says(ack), 'ACK of 1.1, which is not on its disk');
     node.durable.push({ type: 'txn', zxid, txn: new Uint8Array(1) });
     assert.equal(says(ack), null);
     const peer = { leading: {}, history: { acceptedEpoch: 2 } };
     Object.assign(node, { peer });
     const entries = [{ zxid, txn: new Uint8Array(1) }];
-    const commits = 'commits 1.1, which only 1 has on the medium';
+    const commits = 'commits 1.1, which only 1 has on disk';
     assert.equal(says({ type: 'apply', entries }), commits);
     const message = { type: 'ackEpoch', lastZxid: zxid, currentEpoch: 1 } as const;
     const promise: Output = { type: 'send', link: 1, message };
-    assert.equal(says(promise), 'ACKEPOCH of 2, which it may forget');
+    assert.equal(says(promise), 'ACKEPOCH of 2, which is not durable');
   });
 
   it('fail when an expectation is not met', () => {

@@ -1,6 +1,6 @@
 /**
- * Several operations as one transaction: each is validated against the effects of those before it,
- * and when one fails, none takes effect.
+ * Prepares a multi as one atomic transaction. Each operation is validated against the effects of
+ * the earlier ones; if one fails, none takes effect.
  */
 import type { ErrorTxn, MultiTxn, SingleTxn } from '../tree/txn.ts';
 import { ErrorCode } from './error-code.ts';
@@ -10,8 +10,8 @@ import { errorTxn } from './prepare-scope.ts';
 import { CreateMode, type MultiOp, type MultiRequest } from './requests.ts';
 
 /**
- * After a failure the transaction holds an error for every operation: 0 for those before the one
- * that failed, its own code for that one, and runtimeInconsistency for those after it.
+ * On failure, the transaction holds an error for every operation: 0 before the failed one, the
+ * actual code for the failed one, and runtimeInconsistency after it.
  */
 export function prepareMulti(
   request: MultiRequest,
@@ -37,10 +37,10 @@ export function prepareMulti(
 }
 
 /**
- * In a multi the mode decides the kind of create, whatever the op code, as in ZooKeeper
- * (MultiOperationRecord.java, Op.java). A create2 becomes a create: ZooKeeper's servers would skip
- * a create2 in a multi transaction. Null for a TTL mode without a TTL, which ZooKeeper cannot
- * prepare either.
+ * In a multi, the mode determines the kind of create regardless of the op code, as in ZooKeeper
+ * (MultiOperationRecord.java, Op.java). A create2 becomes a create, because ZooKeeper servers would
+ * skip a create2 in a multi transaction. Returns null for a TTL mode without a TTL, which ZooKeeper
+ * cannot prepare either.
  */
 function withTypeOfMode(op: MultiOp): MultiOp | null {
   switch (op.type) {

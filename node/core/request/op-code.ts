@@ -40,7 +40,7 @@ export const OpCode = {
 
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
-/** What a client asks for that the ensemble has to agree on. */
+/** Client operations that require consensus. */
 const WRITES = [
   OpCode.create,
   OpCode.create2,

@@ -1,7 +1,7 @@
 /**
- * The tree as it will be once everything proposed is applied: the committed tree under the changes
- * of transactions that are on their way. A leader validates against this, so that pipelined
- * requests see each other. An entry goes when its transaction is applied, unless a later one has
+ * The tree as it will be once all proposals are applied: the committed tree overlaid with the
+ * changes of in-flight transactions. The leader validates against it, so pipelined requests see
+ * each other's effects. An entry is removed when its transaction is applied, unless a later one has
  * replaced it.
  */
 import { broken, invariant } from '../invariant.ts';
@@ -11,7 +11,7 @@ import type { DataTree } from '../tree/data-tree.ts';
 import { ownerKind } from '../tree/owner.ts';
 import type { Zxid } from '../zxid.ts';
 
-/** What validation needs to know of a znode; a `Znode` is one. */
+/** The znode fields that validation needs. `Znode` implements this. */
 export interface NodeView {
   readonly version: number;
   /** As stored. */
@@ -24,7 +24,7 @@ export interface NodeView {
   readonly dataLength: number;
 }
 
-/** A copy with the fields of a view and no more; a znode has many others. */
+/** Copies only the `NodeView` fields of a znode. */
 export function viewOf(
   node: NodeView,
   version = node.version,
@@ -44,11 +44,11 @@ export function viewOf(
 interface Change {
   readonly zxid: Zxid;
   readonly path: string;
-  /** Null: deleted. */
+  /** Null if deleted. */
   readonly view: NodeView | null;
-  /** The change of this path before this one; only needed for a rollback. */
+  /** The previous change to this path, kept for rollback. */
   replaced: Change | undefined;
-  /** In place of `path`: all of these are deleted, and none had a change on its way. */
+  /** Replaces `path` for a bulk delete. None of these paths had a pending change. */
   readonly paths?: readonly string[];
 }
 
@@ -66,24 +66,24 @@ export class Overlay {
     this.tree = tree;
   }
 
-  /** Changes on their way. */
+  /** Number of pending changes. */
   get size(): number {
     return this.changes.length - this.head;
   }
 
-  /** The znode as it will be, null when it will not be there. */
+  /** The znode after all pending changes, or null if it will not exist. */
   get(path: string): NodeView | null {
     const pending = this.byPath.get(path);
     if (pending !== undefined) return pending.view;
     return this.tree.get(path) ?? null;
   }
 
-  /** Whether a change of the znode itself, or of its children, is on its way. */
+  /** Whether a change to the znode or to its list of children is pending. */
   isChanging(path: string): boolean {
     return this.byPath.has(path);
   }
 
-  /** Records that the transaction `zxid` makes the znode `view`, or deletes it (null). */
+  /** Records that transaction `zxid` sets the znode to `view`, or deletes it (null). */
   set(zxid: Zxid, path: string, view: NodeView | null): void {
     this.advance(zxid, path);
     const replaced = this.byPath.get(path);
@@ -93,8 +93,8 @@ export class Overlay {
   }
 
   /**
-   * Records that the transaction `zxid` deletes all ephemerals that `session` will own by then, and
-   * returns them. There may be a hundred thousand, so they share one change.
+   * Records that transaction `zxid` deletes all ephemerals that `session` will own by then, and
+   * returns their paths. There can be a hundred thousand, so they share one change.
    */
   deleteEphemerals(zxid: Zxid, session: SessionId): readonly string[] {
     const pending = [...(this.ephemerals.get(session) ?? [])];
@@ -113,9 +113,12 @@ export class Overlay {
     return this.changes.length;
   }
 
-  /** Takes back all changes since `mark`, newest first. */
+  /** Undoes all changes since `mark`, newest first. */
   rollback(mark: number): void {
-    invariant(mark >= this.head, 'what is rolled back is not applied', { mark, head: this.head });
+    invariant(mark >= this.head, 'a rollback does not undo applied changes', {
+      mark,
+      head: this.head,
+    });
     while (this.changes.length > mark) {
       const change = this.changes.pop();
       if (change?.paths !== undefined) this.forget(change, change.paths);
@@ -123,27 +126,27 @@ export class Overlay {
     }
   }
 
-  /** The transactions up to `zxid` are in the tree now. */
+  /** Drops the changes up to `zxid`, which the tree now contains. */
   applied(zxid: Zxid): void {
     for (;;) {
       const change = this.changes[this.head];
       if (change === undefined || change.zxid > zxid) break;
       this.head += 1;
-      // Otherwise a znode that changes all the time would keep all its earlier changes in memory.
+      // Otherwise a constantly changing znode would keep all its earlier changes in memory.
       change.replaced = undefined;
       if (change.paths !== undefined) this.forget(change, change.paths);
       else if (this.byPath.get(change.path) === change) {
         this.replace(change.path, change, undefined);
       }
     }
-    // What is cut off is at least as long as what is moved, so a change costs constant time.
+    // Compact only when at least half of the array is dropped, for amortized constant time.
     if (this.head > 0 && this.head * 2 >= this.changes.length) {
       this.changes.splice(0, this.head);
       this.head = 0;
     }
   }
 
-  /** Leadership ended: what was on its way may never happen. */
+  /** Call when leadership ends: the pending changes may never commit. */
   clear(): void {
     this.byPath.clear();
     this.ephemerals.clear();
@@ -179,7 +182,7 @@ export class Overlay {
   }
 }
 
-/** The session that owns the znode, null when none does. */
+/** The session that owns the znode, or null. */
 function ownerOf(change: Change | undefined): SessionId | null {
   const owner = change?.view?.ephemeralOwner;
   return owner !== undefined && ownerKind(owner) === 'session' ? owner : null;

@@ -1,4 +1,4 @@
-/** The four kinds of create: modes, sequence numbers and what may be a parent. */
+/** Prepares the four kinds of create: validates the mode and parent, and adds sequence numbers. */
 import { NO_SESSION, type SessionId } from '../session-id.ts';
 import { type AclList, Perms } from '../tree/acl/acl.ts';
 import { CONTAINER_OWNER, isTtl, ownerKind, ttlOwner } from '../tree/owner.ts';
@@ -38,7 +38,7 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
   const parentCversion = (parent.cversion + 1) | 0;
   overlay.set(context.zxid, parentPath, {
     ...viewOf(parent),
-    // As the tree applies it: a counter that has wrapped stays where it is.
+    // As in `DataTree`: cversion stops advancing once the counter wraps.
     cversion: Math.max(parent.cversion, parentCversion),
     numChildren: parent.numChildren + 1,
   });
@@ -55,8 +55,8 @@ export function prepareCreate(scope: PrepareScope, request: CreateRequest): Sing
 }
 
 /**
- * The suffix of a sequential znode, Java's `%010d`: ten characters with the sign of a counter that
- * has wrapped.
+ * The suffix of a sequential znode. Matches Java's `%010d`: ten characters, including the sign if
+ * the counter has wrapped.
  */
 export function sequence(cversion: number): string {
   return cversion < 0
@@ -65,8 +65,8 @@ export function sequence(cversion: number): string {
 }
 
 /**
- * A TTL needs its own operation and a legal value. ZooKeeper lets that operation pass with any
- * other mode when the TTL is negative, and then cannot apply it.
+ * A TTL mode requires createTTL and a valid TTL. ZooKeeper accepts createTTL with any other mode if
+ * the TTL is negative, and then fails to apply it.
  */
 function isModeLegal({ type, flags, ttlMs }: CreateRequest): boolean {
   const isTtlMode =
@@ -83,7 +83,7 @@ function isSequential({ flags }: CreateRequest): boolean {
   );
 }
 
-/** The operation decides: a plain create with a container's flags makes no container. */
+/** Depends on the op code too: a plain create with container flags does not create a container. */
 function isEphemeral({ type, flags }: CreateRequest): boolean {
   if (type !== OpCode.create && type !== OpCode.create2) return false;
   return isEphemeralMode(flags);

@@ -1,4 +1,4 @@
-/** What a preparation is told and what it works with. */
+/** Context, options and shared state for preparing requests. */
 
 import { invariant } from '../invariant.ts';
 import { LIMITS, type Limits } from '../limits.ts';
@@ -15,48 +15,45 @@ import type { Overlay } from './overlay.ts';
 import type { Ids } from './requests.ts';
 
 export interface PrepareContext {
-  /** Who asks: the session of the transaction's header. */
+  /** The requesting session, as in the transaction header. */
   readonly session: SessionId;
   readonly ids: Ids;
-  /** The zxid of the transaction, larger than that of any before. */
+  /** The zxid of the transaction, larger than all earlier ones. */
   readonly zxid: Zxid;
   /** The time in the transaction's header; no check depends on it. */
   readonly timeMs: number;
-  /** What the session tracker says: `ok`, `sessionExpired` or `sessionMoved`. */
+  /** The session tracker's result: `ok`, `sessionExpired` or `sessionMoved`. */
   readonly sessionError: ErrorCode;
-  /** Why the session can own no ephemeral, although it may write: it is local to some peer. */
+  /** Set for a local session, which may write but cannot own ephemerals. */
   readonly ephemeralError?: ErrorCode;
 }
 
 export type TxnSizes = Pick<Limits, 'txnBytesMax' | 'closeSessionBytesMax'>;
 
 export interface PrepareOptions {
-  /** ZooKeeper's `skipACL`: permissions are not checked; the lists still have to be valid. */
+  /** ZooKeeper's `skipACL`: permissions are not checked, but ACLs must still be valid. */
   readonly skipAcl: boolean;
-  /** ZooKeeper's `extendedTypesEnabled`, on unless said: createTTL is unimplemented without it. */
+  /** ZooKeeper's `extendedTypesEnabled`, default true. If false, createTTL is unimplemented. */
   readonly hasTtlNodes?: boolean;
-  /** ZooKeeper's `enforceQuota`, on unless said. */
+  /** ZooKeeper's `enforceQuota`, default true. */
   readonly hasQuotas?: boolean;
-  /** Hears of each exceeded quota, enforced or not. */
+  /** Called for each exceeded quota, enforced or not. */
   readonly onQuotaExcess?: (excess: QuotaExcess) => void;
-  /** True when there is no memory for more; never, unless said. */
+  /** Returns true if the tree has reached its memory limit. Default: no limit. */
   readonly isTreeFull?: (tree: DataTree) => boolean;
-  /** `LIMITS`, unless said: what bounds the size of a transaction. */
+  /** Limits on the size of a transaction. Default: `LIMITS`. */
   readonly sizes?: TxnSizes;
 }
 
-/**
- * What the functions that prepare a request work with. One object serves all requests, because a
- * leader has many.
- */
+/** State shared by the prepare functions. Reused for all requests, to avoid allocations. */
 export class PrepareScope {
   readonly overlay: Overlay;
   readonly options: PrepareOptions;
   private readonly tree: DataTree;
   private present: PrepareContext | null = null;
   /**
-   * Bytes left for all lists of a request: a multi of many small operations can hold as many large
-   * lists.
+   * Remaining byte budget for the ACLs of this request. Each small operation of a multi can expand
+   * to a large ACL.
    */
   private aclBytesLeft = 0;
 
@@ -66,28 +63,28 @@ export class PrepareScope {
     this.options = options;
   }
 
-  /** The next request is about to be prepared. */
+  /** Call before preparing each request. */
   begin(context: PrepareContext): void {
     this.present = context;
     this.aclBytesLeft = this.sizes.txnBytesMax;
   }
 
   get context(): PrepareContext {
-    invariant(this.present !== null, 'a preparation has begun');
+    invariant(this.present !== null, 'begin() was called before preparing a request');
     return this.present;
   }
 
-  /** The paths of a closeSession, in bytes; beyond, it lists none. */
+  /** Maximum size of the path list in a closeSession. A longer list is omitted. */
   get closeSessionBytesMax(): number {
     return this.sizes.closeSessionBytesMax;
   }
 
-  /** True when the caller has one of the permission bits `perm` by the list `acl`. */
+  /** Whether `acl` grants the caller any of the permission bits in `perm`. */
   may(acl: AclList, perm: number): boolean {
     return this.options.skipAcl || checkAcl(acl, perm, this.context.ids);
   }
 
-  /** The list to store for the one that was sent; an error code when it cannot be stored. */
+  /** Returns the ACL to store for the one that the client sent, or an error code. */
   fixAcl(acl: AclList | null): AclList | ErrorCode {
     const fixed = fixupAcl(acl, this.context.ids, this.aclBytesLeft);
     if (typeof fixed !== 'number') this.aclBytesLeft -= aclBytes(fixed);
@@ -95,10 +92,9 @@ export class PrepareScope {
   }
 
   /**
-   * The error that forbids this growth at `path`: a hard quota is exceeded, or the memory is full.
-   * Full memory is a SystemError because every client library knows that code: on a code that it
-   * does not know, such as QuotaExceeded, kazoo 2.8 ends its connection for good, and the program
-   * hangs.
+   * Returns an error if this growth at `path` exceeds a hard quota or the tree's memory limit. The
+   * memory limit yields SystemError, which every client library recognizes. On an unknown code such
+   * as QuotaExceeded, kazoo 2.8 closes its connection permanently and the application hangs.
    */
   growthError(path: string, bytesDiff: number, countDiff: number): ErrorCode {
     const isMore = bytesDiff > 0 || countDiff > 0;

@@ -1,11 +1,11 @@
 /**
- * From request to transaction, on the leader: takes a write request, validates it against the tree
- * as it will be when the request is applied, and yields a transaction that states the results in
- * absolute terms. A request that fails becomes an ErrorTxn, which is proposed like any other, so
- * that the answer has its place in the order. The order of the checks is ZooKeeper's
- * (PrepRequestProcessor.java), because clients see which one failed.
+ * Turns write requests into transactions on the leader. A request is validated against the tree as
+ * it will be when the request is applied, and the transaction states the results in absolute terms.
+ * A failed request becomes an ErrorTxn, which is proposed like any other transaction so that its
+ * response stays in order. The checks run in ZooKeeper's order (PrepRequestProcessor.java), because
+ * clients can see which one failed.
  *
- * Must never change the tree: what is prepared stands in the overlay until it is applied.
+ * Must never modify the tree: prepared changes stay in the overlay until they are applied.
  */
 import { assertNever, invariant } from '../invariant.ts';
 import { Perms } from '../tree/acl/acl.ts';
@@ -49,7 +49,7 @@ export class Preparer {
     return this.overlay.size;
   }
 
-  /** The transaction for `request`; its effects stand until `applied` or `reset`. */
+  /** Returns the transaction for `request`. Its effects stay pending until `applied` or `reset`. */
   prepare(request: WriteRequest, context: PrepareContext): Txn {
     const { scope } = this;
     if (scope.options.hasTtlNodes === false && request.type === OpCode.createTtl) {
@@ -60,22 +60,22 @@ export class Preparer {
     return prepareMulti(request, this.overlay, (op) => prepareOne(scope, op));
   }
 
-  /** A point to withdraw to, before the next `applied`. */
+  /** A point for `withdraw`; valid until the next `applied`. */
   mark(): number {
     return this.overlay.mark();
   }
 
-  /** What was prepared since `mark` will not be proposed. */
+  /** Discards everything prepared since `mark`. */
   withdraw(mark: number): void {
     this.overlay.rollback(mark);
   }
 
-  /** The transactions up to `zxid` are applied. Call it before anything else is prepared. */
+  /** Call after applying the transactions up to `zxid`, before preparing anything else. */
   applied(zxid: Zxid): void {
     this.overlay.applied(zxid);
   }
 
-  /** Leadership ended: forgets what was on its way. */
+  /** Discards all pending changes when leadership ends. */
   reset(): void {
     this.overlay.clear();
   }
@@ -106,7 +106,7 @@ function prepareOne(scope: PrepareScope, request: SingleRequest): SingleTxn {
     case OpCode.closeSession:
       return prepareCloseSession(scope);
     case OpCode.reconfig:
-      // The membership is what zoo.cfg says, as in a ZooKeeper with reconfigEnabled=false.
+      // Membership is static (zoo.cfg), as in ZooKeeper with reconfigEnabled=false.
       return errorTxn(ErrorCode.reconfigDisabled);
     default:
       return assertNever(request, 'write request');
@@ -117,7 +117,7 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
   const { overlay, context } = scope;
   const { path } = request;
   if (context.sessionError !== ErrorCode.ok) return errorTxn(context.sessionError);
-  // ZooKeeper does not check the path of a delete any further: what it cannot name is not there.
+  // ZooKeeper does not validate the path of a delete further: an invalid path yields NoNode.
   if (!path.includes('/') || path.includes('\0') || SPECIAL_PATHS.includes(path)) {
     return errorTxn(ErrorCode.badArguments);
   }
@@ -135,8 +135,8 @@ function prepareDelete(scope: PrepareScope, request: DeleteRequest): SingleTxn {
 }
 
 /**
- * Session and permission are not checked, because the leader itself asks, by the tree that it has
- * applied. A znode that a write on its way changes stays; the leader looks again.
+ * Skips the session and permission checks, because the leader issues this request itself, based on
+ * its applied tree. A znode with a pending write is kept; the leader checks it again later.
  */
 function prepareDeleteContainer(scope: PrepareScope, request: DeleteContainerRequest): SingleTxn {
   const { overlay, context } = scope;
@@ -181,7 +181,7 @@ function prepareSetAcl(scope: PrepareScope, request: SetAclRequest): SingleTxn {
   if (!scope.may(node.acl, Perms.admin)) return errorTxn(ErrorCode.noAuth);
   if (!isExpected(node.aversion, request.version)) return errorTxn(ErrorCode.badVersion);
   const aversion = nextVersion(node.aversion);
-  // The new list guards what is prepared from here on, not only what comes after the commit.
+  // The new ACL applies to requests prepared from now on, even before the commit.
   overlay.set(context.zxid, path, { ...viewOf(node), acl, aversion });
   return { type: OpCode.setAcl, path, acl, aversion };
 }
@@ -198,11 +198,11 @@ function prepareCheck(scope: PrepareScope, request: CheckRequest): SingleTxn {
 }
 
 /**
- * The session is not checked, because the leader itself asks for this when a session expires. The
- * transaction lists all ephemerals of the session, also those still on their way, so that none
- * outlives it. A long list is left out, as ZooKeeper
- * before 3.6 left out every list: each peer then deletes what the session owns in its tree. That is
- * the same everywhere, because the session can create nothing after this transaction.
+ * Skips the session check, because the leader issues this request itself when a session expires.
+ * The transaction lists all ephemerals of the session, including pending ones, so that none
+ * outlives it. A long list is omitted (ZooKeeper before 3.6 always omitted it), and each server
+ * then deletes the session's ephemerals that it finds in its tree. The result is the same on every
+ * server, because the session cannot create anything after this transaction.
  */
 function prepareCloseSession(scope: PrepareScope): CloseSessionTxn {
   const { overlay, context } = scope;
@@ -218,14 +218,14 @@ function prepareCloseSession(scope: PrepareScope): CloseSessionTxn {
     invariant(parent !== null, 'an ephemeral has a parent', { path });
     overlay.set(context.zxid, path, { ...viewOf(parent), numChildren: parent.numChildren - count });
   }
-  // A unit of text takes three bytes at most, and a text four for its length.
+  // A UTF-16 code unit takes at most three bytes, and the length prefix takes four.
   const bytes = paths.reduce((sum, path) => sum + 4 + 3 * path.length, 0);
   const isListed = bytes <= scope.closeSessionBytesMax;
-  // Sorted, as they reach the wire in this order.
+  // Sorted, because this order is visible on the wire.
   return { type: OpCode.closeSession, paths: isListed ? paths.toSorted() : null };
 }
 
-/** The error for a znode that is not there; only then is its path checked. */
+/** The error for a missing znode. The path is only validated in this case. */
 function missing(path: string): ErrorTxn {
   const isPath = validatePath(path, false) === null;
   return errorTxn(isPath ? ErrorCode.noNode : ErrorCode.badArguments);
@@ -235,7 +235,7 @@ function isExpected(version: number, expected: number): boolean {
   return expected === -1 || expected === version;
 }
 
-/** 32 bits, and never -1, which a client could not ask for. */
+/** Wraps at 32 bits and skips -1, which means "any version" in a request. */
 function nextVersion(version: number): number {
   const next = (version + 1) | 0;
   return next === -1 ? 0 : next;

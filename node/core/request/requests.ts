@@ -1,7 +1,6 @@
 /**
- * What a client asks for, decoded. `type` is the op code of the request header. Reads are answered
- * from the tree; writes go through `prepare` on the leader. The records are ZooKeeper's
- * (zookeeper.jute).
+ * Decoded client requests, as defined in zookeeper.jute. `type` is the op code of the request
+ * header. Reads are served from the tree; writes go through `prepare` on the leader.
  */
 import type { AclList, Id } from '../tree/acl/acl.ts';
 import type { Data } from '../tree/txn.ts';
@@ -57,17 +56,17 @@ export interface CreateSessionRequest {
 export interface CloseSessionRequest {
   readonly type: typeof OpCode.closeSession;
 }
-/** Asks for another membership; a null list asks nothing. */
+/** Requests a membership change. A null list means no change. */
 export interface ReconfigRequest {
   readonly type: typeof OpCode.reconfig;
   readonly joiningServers: string | null;
   readonly leavingServers: string | null;
   readonly newMembers: string | null;
-  /** The version of the configuration that is to be changed; -1 is any. */
+  /** The expected configuration version; -1 matches any. */
   readonly configVersion: number;
 }
 
-/** The leader's own: an empty container, or a znode whose time to live is over. */
+/** Issued by the leader to delete an empty container or an expired TTL znode. */
 export interface DeleteContainerRequest {
   readonly type: typeof OpCode.deleteContainer;
   readonly path: string;
@@ -98,7 +97,7 @@ export interface GetAclRequest {
   readonly type: typeof OpCode.getAcl;
   readonly path: string;
 }
-/** setWatches has no persistent lists: they are empty. */
+/** For setWatches, the two persistent lists are empty. */
 export interface SetWatchesRequest {
   readonly type: typeof OpCode.setWatches | typeof OpCode.setWatches2;
   readonly relativeZxid: number;
@@ -114,7 +113,7 @@ export interface AddWatchRequest {
   /** An `AddWatchMode`, not checked by the decoder. */
   readonly mode: number;
 }
-/** Asks for the removal of a watch, or whether there is one. */
+/** Removes a watch, or checks whether it exists. */
 export interface WatchKindRequest {
   readonly type: typeof OpCode.removeWatches | typeof OpCode.checkWatches;
   readonly path: string;
@@ -137,13 +136,13 @@ export interface MultiReadOp {
   readonly path: string;
   readonly watch: boolean;
 }
-/** Each operation succeeds or fails by itself. */
+/** Each operation succeeds or fails independently. */
 export interface MultiReadRequest {
   readonly type: typeof OpCode.multiRead;
   readonly ops: readonly MultiReadOp[];
 }
 
-/** Requests answered from this peer's own tree. */
+/** Requests served from the local tree. */
 export type ReadRequest =
   | PathWatchRequest
   | GetAclRequest
@@ -193,7 +192,7 @@ export function isEphemeralMode(flags: number): boolean {
 /** `mode` of an addWatch. */
 export const AddWatchMode = { persistent: 0, persistentRecursive: 1 } as const;
 
-/** Which watches a removal means. */
+/** The kind of watch to remove or check. */
 export const WatcherType = {
   children: 1,
   data: 2,
@@ -202,5 +201,5 @@ export const WatcherType = {
   persistentRecursive: 5,
 } as const;
 
-/** Who asks: the ids that a connection has proven, `ip` first. */
+/** The authenticated ids of a connection, `ip` first. */
 export type Ids = readonly Id[];

@@ -1,12 +1,11 @@
 /**
- * The replicated tree: znodes, sessions and who owns which ephemeral. It takes committed
- * transactions and yields their results, the znodes themselves, and walks over them for lists and
- * snapshots. `apply` is the one way in which it changes, for recovery, synchronisation and
- * broadcast alike.
+ * The replicated tree: znodes, sessions and ephemeral ownership. It applies committed transactions,
+ * returns their results, and provides walks for listings and snapshots. Recovery, synchronization
+ * and broadcast all modify it only through `apply`.
  *
- * Must never be given a transaction that is not committed, nor one twice or out of zxid order. A
- * transaction states results, so nothing is decided here: if it does not fit, this peer has
- * diverged from the ensemble, which is an invariant failure and never repaired.
+ * Must only receive committed transactions, each once and in zxid order. A transaction states its
+ * results, so nothing is decided here. A transaction that does not apply cleanly means that this
+ * server has diverged from the ensemble, which is an invariant violation and is never repaired.
  */
 import { assertNever, invariant } from '../invariant.ts';
 import { ErrorCode } from '../request/error-code.ts';
@@ -31,12 +30,12 @@ import { done, failed, type TxnResult } from './txn-result.ts';
 import { encodeUtf8 } from './utf8.ts';
 
 /**
- * Hears each change right after it is in the tree, in the order of the transactions and of the
- * operations in them. It must not apply transactions itself.
+ * Called right after each change, in the order of the transactions and their operations. A listener
+ * must not apply transactions.
  */
 export interface TreeListener {
   created(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
-  /** `node` is what was deleted. */
+  /** `node` is the deleted znode. */
   deleted(path: string, node: Znode, header: TxnHeader, parent: Znode): void;
   dataChanged(path: string, node: Znode, header: TxnHeader): void;
   aclChanged(path: string, node: Znode, header: TxnHeader): void;
@@ -46,7 +45,7 @@ export interface TreeListener {
 
 export class DataTree {
   listener: TreeListener | null = null;
-  /** Live sessions with their timeouts, milliseconds. */
+  /** Live sessions and their timeouts in milliseconds. */
   readonly sessions = new SessionMap<number>();
   readonly quotas: Quotas = new Quotas(this);
   readonly digest = new RunningDigest();
@@ -59,8 +58,8 @@ export class DataTree {
   private isApplying = false;
 
   /**
-   * A tree as ZooKeeper starts with it; with `isBare` an empty one, for `TreeImage` to fill. The
-   * key has to be a secret where clients choose the paths.
+   * Creates ZooKeeper's initial tree, or with `isBare` an empty one for `TreeImage` to fill. The
+   * hash key must be secret if clients choose the paths.
    */
   constructor(key: HashKey = PUBLIC_KEY, isBare = false) {
     this.table = new ZnodeTable(key);
@@ -75,7 +74,7 @@ export class DataTree {
     return this.zxid;
   }
 
-  /** As ZooKeeper counts (`znode_count`): the root is counted twice, a fresh tree has 5. */
+  /** Matches ZooKeeper's `znode_count`: the root counts twice, so a fresh tree has 5. */
   get nodeCount(): number {
     return this.table.size + 1;
   }
@@ -89,12 +88,12 @@ export class DataTree {
     return this.dataSize;
   }
 
-  /** The memory of the znodes; a peer's process takes a quarter more than that, and some 60 MB. */
+  /** Memory used by the znodes. The process needs about 25% more than this, plus about 60 MB. */
   get memoryBytes(): number {
     return this.table.memoryBytes;
   }
 
-  /** Distinct access control lists in use, without the open one. */
+  /** Number of distinct ACLs in use, excluding the open ACL. */
   get aclListCount(): number {
     return this.table.acls.size;
   }
@@ -110,8 +109,8 @@ export class DataTree {
   }
 
   /**
-   * All znodes, in arbitrary order (`startWalk` yields parents first). The tree may change
-   * meanwhile; a znode that is created then may be left out.
+   * All znodes, in arbitrary order (`startWalk` yields parents first). The tree may change during
+   * the iteration; znodes created in the meantime may be skipped.
    */
   *all(): IterableIterator<Znode> {
     const { rows } = this.table;
@@ -123,17 +122,18 @@ export class DataTree {
     return Array.from(this.owned.ephemeralsOf(session), (row) => this.table.pathOf(row));
   }
 
-  /** How many ephemerals `session` has. */
   ephemeralsCountOf(session: SessionId): number {
     return this.owned.ephemeralsOf(session).size;
   }
 
-  /** The names of the children of `node` as they are now. Close it unless it is read to its end. */
+  /**
+   * A point-in-time walk over the child names of `node`. Close it unless you read it to the end.
+   */
   listChildren(node: Znode): NameWalk {
     return this.startNames(new ChildRows(this.table, node.row), node.numChildren);
   }
 
-  /** The paths of the ephemerals of `session` as they are now; to be closed likewise. */
+  /** A point-in-time walk over the ephemeral paths of `session`. Close it likewise. */
   listEphemerals(session: SessionId): NameWalk {
     const owned = this.owned.ephemeralsOf(session);
     return this.startNames(new OwnedRows(this.table, owned), owned.size);
@@ -153,9 +153,8 @@ export class DataTree {
   }
 
   /**
-   * Writes the quorum configuration that this peer started with into the config znode. No
-   * transaction does so, and the digest leaves that znode out. `version` is the zxid of the
-   * configuration.
+   * Writes this server's startup quorum configuration to the config znode. This is not a
+   * transaction, and the digest excludes that znode. `version` is the zxid of the configuration.
    */
   setConfig(text: string, version: Zxid): void {
     const node = this.mustGet(CONFIG_PATH);
@@ -165,13 +164,13 @@ export class DataTree {
     node.version = -1;
   }
 
-  /** For `Quotas`: each peer counts for itself, so this is no transaction. */
+  /** For `Quotas`: each server tracks usage locally, so this is not a transaction. */
   replaceStats(node: Znode, data: Uint8Array): void {
     this.beforeChange(node);
     this.replaceData(node, data);
   }
 
-  /** An exact walk over the tree as it is now. Close it unless it is read to its end. */
+  /** A point-in-time walk over the tree. Close it unless you read it to the end. */
   startWalk(): TreeWalk {
     invariant(!this.isApplying, 'a walk starts between transactions');
     const sessions = Array.from(this.sessions.entries(), ([id, timeoutMs]) => ({ id, timeoutMs }));
@@ -182,7 +181,7 @@ export class DataTree {
     return walk;
   }
 
-  /** For `TreeImage`: adds a znode with all its values; null when the path is taken. */
+  /** For `TreeImage`: adds a znode with all its values. Returns null if the path exists. */
   insert(record: ZnodeRecord, parent: Znode | null): Znode | null {
     const { path, data } = record;
     const row = this.table.add(parent?.row ?? 0, record);
@@ -196,27 +195,27 @@ export class DataTree {
     return node;
   }
 
-  /** The distinct access control lists of the znodes. */
+  /** The distinct ACLs in use. */
   aclLists(): Iterable<AclList> {
     return this.table.acls.lists();
   }
 
-  /** Whether the ACL of some znode names this `user:hash`. */
+  /** Whether any znode's ACL contains this `user:hash`. */
   namesDigest(id: string): boolean {
     return this.table.acls.namesDigest(id);
   }
 
-  /** The number of such znodes. Reads every ACL in use. */
+  /** Counts the znodes whose ACL contains this `user:hash`. Scans every ACL in use. */
   usesOfDigest(id: string): number {
     return this.table.acls.usesOfDigest(id);
   }
 
-  /** For `FuzzyReplay`: one operation, whatever the tree's zxid is. */
+  /** For `FuzzyReplay`: applies one operation regardless of the tree's zxid. */
   applyPart(header: TxnHeader, txn: SingleTxn): TxnResult {
     return this.applyOne(header, txn);
   }
 
-  /** For `FuzzyReplay`: removes a znode and what is below it, as if they had never been. */
+  /** For `FuzzyReplay`: removes a znode and its descendants as if they had never existed. */
   dropSubtree(path: string): void {
     const node = this.get(path);
     if (node === undefined) return;
@@ -225,20 +224,20 @@ export class DataTree {
     this.table.release(node.row);
   }
 
-  /** For `FuzzyReplay`: a child that is gone already was deleted by `zxid`. */
+  /** For `FuzzyReplay`: records in the parent that `zxid` deleted an already missing child. */
   noteDeletion(path: string, zxid: Zxid): void {
     const parent = this.get(parentOf(path));
     if (parent !== undefined) this.childrenChanged(parent, zxid);
   }
 
-  /** For `FuzzyReplay`: the tree now stands at `zxid`. */
+  /** For `FuzzyReplay`: sets the last applied zxid. */
   advanceTo(zxid: Zxid): void {
     this.zxid = zxid;
   }
 
-  /** For `TreeImage`: the values are those at `zxid`. */
+  /** For `TreeImage`: sets the zxid of the loaded image. */
   startAt(zxid: Zxid): void {
-    invariant(this.zxid === 0, 'an image is complete once', { zxid, lastZxid: this.zxid });
+    invariant(this.zxid === 0, 'an image is completed only once', { zxid, lastZxid: this.zxid });
     this.zxid = zxid;
   }
 
@@ -293,13 +292,13 @@ export class DataTree {
     owner: SessionId,
   ): Znode {
     const parent = this.mustGet(parentOf(txn.path));
-    // A log of ZooKeeper 3.3 does not hold the parent's cversion.
+    // ZooKeeper 3.3 logs do not record the parent's cversion.
     const cversion = txn.parentCversion === -1 ? (parent.cversion + 1) | 0 : txn.parentCversion;
-    // ZooKeeper's rule, also where the 32-bit counter has wrapped: digests must stay equal.
+    // Follows ZooKeeper's rule even after the 32-bit counter wraps, so that digests match.
     if (cversion > parent.cversion) this.childrenChanged(parent, header.zxid, cversion);
     const { path } = txn;
     const node = this.insert(newRecord(header, txn, owner), parent);
-    invariant(node !== null, 'a created znode is new', { path, zxid: header.zxid });
+    invariant(node !== null, 'a created znode does not exist yet', { path, zxid: header.zxid });
     this.quotas.created(node);
     this.listener?.created(node.path, node, header, parent);
     return node;
@@ -323,17 +322,17 @@ export class DataTree {
   }
 
   private childrenChanged(parent: Znode, pzxid: Zxid, cversion = parent.cversion): void {
-    // The same transaction has deleted another child, and has changed the parent already.
+    // The same transaction already updated the parent when it deleted another child.
     if (pzxid <= parent.pzxid && cversion === parent.cversion) return;
     this.beforeChange(parent);
-    // A pzxid that is later comes from a fuzzy snapshot, and must stay: the later transaction is
-    // replayed, too, but a create that the cversion counts already does not set the pzxid again.
+    // A later pzxid comes from a fuzzy snapshot and must be kept. The later transaction is replayed
+    // too, but a create that cversion already counts does not set pzxid again.
     parent.pzxid = Math.max(parent.pzxid, pzxid);
     parent.cversion = cversion;
     this.digest.statChanged(parent);
   }
 
-  /** Takes a znode out of the tree; its values can be read until its row is released. */
+  /** Unlinks a znode from the tree. Its values stay readable until its row is released. */
   private remove(node: Znode, isOwned = true): void {
     for (const walk of this.nameWalks) walk.removing(node.row);
     this.table.remove(node.row);
@@ -369,9 +368,9 @@ export class DataTree {
   }
 
   /**
-   * Deletes what the transaction lists, then whatever else the session owns (all of it where the
-   * transaction has no list). A listed path that is gone changes the parent's pzxid and nothing
-   * else, as in ZooKeeper, whose leaders before 3.6 could list such a path.
+   * Deletes the listed paths, then any other ephemerals of the session (all of them if there is no
+   * list). A listed path that no longer exists only updates the parent's pzxid, as in ZooKeeper,
+   * whose leaders before 3.6 could list such a path.
    */
   private closeSession(header: TxnHeader, paths: readonly string[] | null): void {
     for (const path of paths ?? []) {
@@ -383,8 +382,8 @@ export class DataTree {
       const parent = this.get(parentOf(path));
       if (parent !== undefined) this.childrenChanged(parent, header.zxid);
     }
-    // There may be a hundred thousand, most of them with the same parent: looking up and disowning
-    // each by itself would take too long.
+    // There can be a hundred thousand, mostly under one parent. Looking up and disowning each one
+    // separately would be too slow.
     const owned = this.owned.takeEphemerals(header.session);
     let parent: Znode | null = null;
     for (const row of owned) {
@@ -411,7 +410,10 @@ export class DataTree {
 
   private mustGet(path: string): Znode {
     const node = this.get(path);
-    invariant(node !== undefined, 'a transaction finds its znode', { path, zxid: this.zxid });
+    invariant(node !== undefined, 'the target znode of a transaction exists', {
+      path,
+      zxid: this.zxid,
+    });
     return node;
   }
 
@@ -425,10 +427,9 @@ export class DataTree {
 }
 
 /**
- * The result of a multi in which an operation failed, null for one that holds no error. Such a
- * multi changes nothing. An Apache leader leaves the operations before the failed one in the
- * transaction as they were (their error is then 0); a Picket leader puts an ErrorTxn in place of
- * each.
+ * Returns the result of a failed multi, or null if it contains no error. A failed multi changes
+ * nothing. A ZooKeeper leader keeps the operations before the failed one in the transaction (their
+ * error is then 0); a Picket leader replaces each with an ErrorTxn.
  */
 function applyFailedMulti(multi: MultiTxn): TxnResult | null {
   if (!multi.txns.some((txn) => txn.type === OpCode.error)) return null;

@@ -1,11 +1,11 @@
 /**
- * Brings a fuzzy tree to one exact zxid. An Apache leader dumps its tree while it goes on applying,
- * so what it sends may hold effects of transactions that it then sends as well. Every transaction
- * since the dump began is replayed here, in order and to the end: a znode that is too new is taken
- * back to what the transaction says, and the transactions behind it make it new again.
+ * Brings a fuzzy snapshot to an exact zxid. A ZooKeeper leader keeps applying transactions while it
+ * serializes its tree, so the snapshot may contain effects of transactions that it sends
+ * afterwards. This class replays, in order, every transaction since the snapshot started. A znode
+ * that is too new is reset to the state in the transaction, and the later transactions bring it up
+ * to date again.
  *
- * Only for a snapshot on its way in. A tree that serves takes each transaction once
- * (DataTree.apply).
+ * Only for incoming snapshots. A serving tree applies each transaction once (DataTree.apply).
  */
 import { OpCode } from '../request/op-code.ts';
 import type { DataTree } from './data-tree.ts';
@@ -19,7 +19,7 @@ export class FuzzyReplay {
     this.tree = tree;
   }
 
-  /** Transactions must come in order; those that the tree holds for certain are passed over. */
+  /** Transactions must arrive in order. Those up to the tree's zxid are skipped. */
   apply(header: TxnHeader, txn: Txn): void {
     if (header.zxid <= this.tree.lastZxid) return;
     if (txn.type === OpCode.multi) {
@@ -35,7 +35,7 @@ export class FuzzyReplay {
       case OpCode.create2:
       case OpCode.createContainer:
       case OpCode.createTtl: {
-        // The parent is gone: a later transaction deletes it, and this znode before it.
+        // The parent is missing: later transactions delete this znode and then the parent.
         if (this.tree.get(parentOf(txn.path)) === undefined) return;
         this.tree.dropSubtree(txn.path);
         break;
@@ -51,7 +51,7 @@ export class FuzzyReplay {
         break;
       }
       case OpCode.closeSession:
-        // A later transaction may have made another znode of that name.
+        // A later transaction may have created another znode at the same path.
         for (const path of txn.paths ?? []) this.dropChildren(path);
         break;
       case OpCode.setData:

@@ -1,21 +1,20 @@
 /**
- * Names of znodes as they were at one moment, written a slice at a time while the tree goes on
- * changing: the children of a znode, or the ephemerals of a session. Before a znode whose turn is
- * still to come leaves the tree, the tree tells the walk, which puts its name aside. A znode that
- * is created later is left out.
+ * A point-in-time listing of the children of a znode or the ephemerals of a session, written in
+ * slices while the tree keeps changing. Before the tree removes a znode that the walk has not
+ * visited, it notifies the walk, which saves the name. Znodes created later are skipped.
  *
- * The walk keeps a bit for each row that is dealt with, as `TreeWalk` does.
+ * Like `TreeWalk`, it tracks the visited rows in a bitmap.
  */
 import { Field } from './table/znode-rows.ts';
 import type { NameSink, ZnodeTable } from './table/znode-table.ts';
 
-/** Where the rows come from, and what is written of each. */
+/** Supplies the rows to list and the text of each. */
 export interface RowSource {
   /** Whether the znode of this row belongs to the source. */
   has(row: number): boolean;
-  /** The next row; undefined when there is none. */
+  /** The next row, or undefined at the end. */
   next(): number | undefined;
-  /** The znode of this row is about to leave the tree. */
+  /** Called before the znode in this row is removed. */
   removing(row: number): void;
   textOf(row: number): string;
   write(row: number, sink: NameSink): void;
@@ -27,11 +26,11 @@ export class NameWalk {
   private readonly covered: Uint8Array;
   private readonly onClose: (walk: NameWalk) => void;
   private left: number;
-  /** Names of znodes that have left the tree before their turn. */
+  /** Names of znodes that were removed before the walk reached them. */
   private early: string[] = [];
   private isOpen = true;
 
-  /** `count` rows come from `source`, of a table that goes up to `endRow`. */
+  /** `count` is the number of rows in `source`; `endRow` is the current end of the table. */
   constructor(source: RowSource, count: number, endRow: number, onClose: (walk: NameWalk) => void) {
     this.source = source;
     this.left = count;
@@ -40,7 +39,7 @@ export class NameWalk {
     this.onClose = onClose;
   }
 
-  /** Names that are still to be written. */
+  /** Number of names left to write. */
   get remaining(): number {
     return this.left;
   }
@@ -64,7 +63,7 @@ export class NameWalk {
     if (this.left === 0) this.close();
   }
 
-  /** Ends the walk, and the tree forgets it. */
+  /** Stops the walk and detaches it from the tree. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -73,12 +72,12 @@ export class NameWalk {
     this.onClose(this);
   }
 
-  /** The tree has made a znode, maybe in a row that was free. */
+  /** Called after a znode is created, possibly in a reused row. */
   created(row: number): void {
     if (this.source.has(row)) this.cover(row);
   }
 
-  /** The tree is about to take the znode of `row` out. */
+  /** Called before the znode in `row` is removed. */
   removing(row: number): void {
     if (!this.source.has(row)) return;
     this.source.removing(row);
@@ -97,7 +96,7 @@ export class NameWalk {
   }
 }
 
-/** The children of `parent`, by their names, in order of creation. */
+/** The child names of `parent`, in creation order. */
 export class ChildRows implements RowSource {
   private readonly table: ZnodeTable;
   private readonly parent: number;
@@ -132,13 +131,13 @@ export class ChildRows implements RowSource {
   }
 }
 
-/** The ephemerals of a session, by their paths, oldest first. */
+/** The ephemeral paths of a session, oldest first. */
 export class OwnedRows implements RowSource {
   private readonly table: ZnodeTable;
   private readonly owned: ReadonlySet<number>;
   private readonly rows: Iterator<number>;
 
-  /** `owned` goes on changing with the tree. */
+  /** `owned` is a live set that changes with the tree. */
   constructor(table: ZnodeTable, owned: ReadonlySet<number>) {
     this.table = table;
     this.owned = owned;

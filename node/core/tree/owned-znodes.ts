@@ -1,6 +1,6 @@
 /**
- * The znodes that do not stay for ever: the ephemerals of each session, which go with it, and
- * containers and TTL znodes, which go when they are due. All are known by their rows.
+ * Indexes the non-persistent znodes by row: ephemerals, which are deleted with their session, and
+ * containers and TTL znodes, which are deleted when they expire.
  */
 import { invariant } from '../invariant.ts';
 import { type SessionId, SessionMap } from '../session-id.ts';
@@ -9,7 +9,7 @@ import { ownerKind } from './owner.ts';
 const NONE: ReadonlySet<number> = new Set();
 
 export class OwnedZnodes {
-  /** Oldest first, as are those of each session. */
+  /** Containers and TTL znodes. All sets are in creation order. */
   readonly transients = new Set<number>();
   private readonly ephemerals = new SessionMap<Set<number>>();
   private count = 0;
@@ -18,12 +18,12 @@ export class OwnedZnodes {
     return this.count;
   }
 
-  /** The set goes on changing with the tree. */
+  /** Returns a live set that changes with the tree. */
   ephemeralsOf(session: SessionId): ReadonlySet<number> {
     return this.ephemerals.get(session) ?? NONE;
   }
 
-  /** Takes note of a new znode, unless nobody owns it. */
+  /** Registers a new znode. Ignores persistent znodes. */
   add(row: number, owner: SessionId): void {
     const kind = ownerKind(owner);
     if (kind === 'none') return;
@@ -40,18 +40,17 @@ export class OwnedZnodes {
     this.count += 1;
   }
 
-  /** The znode leaves the tree. */
   remove(row: number, owner: SessionId): void {
     const kind = ownerKind(owner);
     if (kind === 'none') return;
     const owned = kind === 'session' ? this.ephemerals.get(owner) : this.transients;
-    invariant(owned?.delete(row) === true, 'an owned znode is known to its owner', { row });
+    invariant(owned?.delete(row) === true, 'an owned znode is registered with its owner', { row });
     if (kind !== 'session') return;
     if (owned.size === 0) this.ephemerals.delete(owner);
     this.count -= 1;
   }
 
-  /** Forgets the ephemerals of a session that ends, all at once, and returns them. */
+  /** Unregisters and returns all ephemerals of a closing session. */
   takeEphemerals(session: SessionId): ReadonlySet<number> {
     const owned = this.ephemeralsOf(session);
     this.ephemerals.delete(session);

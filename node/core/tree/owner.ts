@@ -1,15 +1,15 @@
 /**
- * The field `ephemeralOwner` of a znode does double duty, as in ZooKeeper (EphemeralType.java):
- * nothing, the session that owns an ephemeral znode, or a marker for the extended types. A session
- * id must therefore never look like a marker, which is why sids end at 254.
+ * As in ZooKeeper (EphemeralType.java), a znode's `ephemeralOwner` is zero, the session that owns
+ * the ephemeral, or a marker for an extended type. A session id must never look like a marker,
+ * which is why the largest sid is 254.
  */
 import { invariant } from '../invariant.ts';
 import { SessionId } from '../session-id.ts';
 
-/** Marks a container: a znode that goes away after its last child. */
+/** Marks a container: a znode that is deleted after its last child. */
 export const CONTAINER_OWNER = new SessionId(0x80000000, 0);
 
-/** The longest time to live, milliseconds (40 bits). */
+/** Maximum TTL in milliseconds (40 bits). */
 export const TTL_MAX_MS = 2 ** 40 - 1;
 
 export type OwnerKind = 'none' | 'session' | 'container' | 'ttl';
@@ -21,9 +21,9 @@ export function ownerKind(owner: SessionId): OwnerKind {
   return owner.hi >>> 8 === 0xff0000 ? 'ttl' : 'session';
 }
 
-/** The marker of a znode that lives `ttlMs` beyond its last change, 1 to TTL_MAX_MS. */
+/** The marker for a znode that expires `ttlMs` (1 to TTL_MAX_MS) after its last change. */
 export function ttlOwner(ttlMs: number): SessionId {
-  invariant(isTtl(ttlMs), 'a time to live fits in its marker', { ttlMs });
+  invariant(isTtl(ttlMs), 'a TTL fits in its marker', { ttlMs });
   return new SessionId(0xff000000 + Math.floor(ttlMs / 2 ** 32), ttlMs % 2 ** 32);
 }
 

@@ -1,12 +1,9 @@
-/**
- * Paths of znodes: what is a legal path (the rules of ZooKeeper's PathUtils, which every client
- * library checks as well) and how a path names its parent.
- */
+/** Znode path helpers. Validation follows ZooKeeper's PathUtils, as every client library does. */
 import { HASHED_LENGTH_MAX } from '../text-map.ts';
 
 /**
- * Why `path` cannot name a znode, or null when it can. With `isSequential` the rules hold for the
- * path with its suffix, so that `/queue/` is legal.
+ * Returns the reason why `path` is invalid, or null if it is valid. With `isSequential`, the path
+ * is validated with its sequence suffix, so `/queue/` is valid.
  */
 export function validatePath(path: string, isSequential: boolean): string | null {
   const whole = isSequential ? `${path}1` : path;
@@ -22,7 +19,7 @@ export function validatePath(path: string, isSequential: boolean): string | null
       if (problem !== null) return problem;
       segmentStart = i + 1;
     } else if (isForbidden(c)) {
-      return `path holds the forbidden code unit 0x${c.toString(16)} at ${i}`;
+      return `path contains the forbidden character 0x${c.toString(16)} at index ${i}`;
     }
   }
   return null;
@@ -30,8 +27,9 @@ export function validatePath(path: string, isSequential: boolean): string | null
 
 /**
  * Longer paths cannot be created or watched. ZooKeeper has no such limit. V8 does not hash longer
- * texts, so a map would compare such a path with all others of its length. Who raises this has to
- * hash the paths in request/overlay.ts and tree/watches/watch-index.ts first, as text-map.ts does.
+ * strings, so a Map would compare such a path with all others of the same length. Before raising
+ * this limit, hash the paths in request/overlay.ts and tree/watches/watch-index.ts as text-map.ts
+ * does.
  */
 export const PATH_LENGTH_MAX = HASHED_LENGTH_MAX;
 
@@ -45,12 +43,12 @@ export function childPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }
 
-/** The path that a read means: in ZooKeeper the empty path is another name of the root. */
+/** Normalizes the path of a read: ZooKeeper treats the empty path as the root. */
 export function pathToRead(path: string): string {
   return path === '' ? '/' : path;
 }
 
-/** The last segment: what a parent calls its child. */
+/** The last segment of the path. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
@@ -59,11 +57,11 @@ const SLASH = 0x2f;
 const DOT = 0x2e;
 
 function segmentProblem(path: string, start: number, end: number): string | null {
-  if (start === end) return `path holds an empty name at ${start}`;
+  if (start === end) return `path contains an empty name at index ${start}`;
   const isDots =
     path.charCodeAt(start) === DOT &&
     (end - start === 1 || (end - start === 2 && path.charCodeAt(start + 1) === DOT));
-  return isDots ? `path holds a relative name at ${start}` : null;
+  return isDots ? `path contains a relative name at index ${start}` : null;
 }
 
 /** Control characters, surrogates, the private use area and the specials block. */

@@ -1,11 +1,12 @@
 /**
- * Quotas, as ZooKeeper keeps them: `/zookeeper/quota<path>/zookeeper_limits` says how many znodes
- * and bytes may stand at and below a path, `zookeeper_stats` beside it how many there are. Every
- * peer counts for itself as it applies, so the stats cost no transaction; the digest leaves them
- * out.
+ * Quotas in ZooKeeper's format. `/zookeeper/quota<path>/zookeeper_limits` holds the number of
+ * znodes and bytes allowed at and below a path, and its sibling `zookeeper_stats` holds the current
+ * usage. Each server updates the stats locally as it applies transactions, so they need no
+ * transaction, and the digest excludes them.
  *
- * Text: `count=N,bytes=M`, and where there are hard limits `count=N,bytes=M=;byteHardLimit=B;
- * countHardLimit=C`. -1 is no limit. Only a hard limit refuses writes.
+ * The format is `count=N,bytes=M`, or with hard limits
+ * `count=N,bytes=M=;byteHardLimit=B;countHardLimit=C`. -1 means no limit. Only a hard limit rejects
+ * writes.
  */
 
 import type { Znode } from './table/znode.ts';
@@ -23,16 +24,16 @@ export interface QuotaNumbers {
   readonly byteHardLimit: number;
 }
 
-/** What the quotas need of their tree. */
+/** The part of the tree that `Quotas` uses. */
 export interface QuotaTree {
   get(path: string): Znode | undefined;
-  /** Changes the data of a stats znode, and nothing else of it. */
+  /** Replaces the data of a stats znode without changing its stat. */
   replaceStats(node: Znode, data: Uint8Array): void;
 }
 
 export type QuotaVerdict = 'within' | 'softExceeded' | 'hardExceeded';
 
-/** A write would take the subtree at `path` to `value`, which is above `limit`. */
+/** A write would raise the usage of the subtree at `path` to `value`, above `limit`. */
 export interface QuotaExcess {
   readonly path: string;
   readonly unit: 'count' | 'bytes';
@@ -74,7 +75,7 @@ export class Quotas {
     if (this.limited.size > 0 && bytesDiff !== 0) this.count(path, bytesDiff, 0);
   }
 
-  /** After a tree was loaded as a whole: finds the quotas and counts anew. */
+  /** Finds all quotas and recounts their usage. Call after loading a tree. */
   rebuild(): void {
     this.limited.clear();
     const open = [this.tree.get(QUOTA_ROOT)];
@@ -86,7 +87,7 @@ export class Quotas {
     for (const path of this.limited) this.recount(path);
   }
 
-  /** Whether the nearest quota above `path` allows so much more. */
+  /** Checks this growth against the nearest quota at or above `path`. */
   check(
     path: string,
     bytesDiff: number,
@@ -97,11 +98,11 @@ export class Quotas {
     if (prefix === null) return 'within';
     const limits = parseQuota(this.tree.get(QUOTA_ROOT + prefix + LIMITS)?.data ?? null);
     const counted = this.tree.get(QUOTA_ROOT + prefix + STATS);
-    // A quota comes as two znodes, one after the other: without the second nothing is counted yet.
+    // The two znodes of a quota are created separately. Without the second, nothing is counted.
     if (counted === undefined) return 'within';
     const stats = parseQuota(counted.data);
     const verdict = (unit: QuotaExcess['unit'], diff: number, hard: number): QuotaVerdict => {
-      // The hard limit counts where there are both.
+      // The hard limit takes precedence if both are set.
       const isHard = hard > -1;
       const limit = isHard ? hard : limits[unit];
       const value = stats[unit] + diff;
@@ -138,7 +139,7 @@ export class Quotas {
   }
 }
 
-/** The path that a znode below the root of quotas is about, or null for another znode. */
+/** The path that a limits or stats znode applies to, or null for any other znode. */
 function limitedPath(path: string, suffix: string): string | null {
   if (!path.endsWith(suffix)) return null;
   const limited = path.slice(QUOTA_ROOT.length, -suffix.length);
@@ -147,12 +148,12 @@ function limitedPath(path: string, suffix: string): string | null {
 
 const NOTHING = new Uint8Array(0);
 /**
- * Quotas that have been parsed: each change below a quota needs its limits, and a client may have
- * written a megabyte there. The data of a znode is replaced, never changed in place.
+ * Cache of parsed quotas. Every change below a quota needs its limits, and a client may have
+ * written a megabyte there. Keying by array is safe: znode data is replaced, never mutated.
  */
 const parsed = new WeakMap<Uint8Array, QuotaNumbers>();
 
-/** A number that cannot be read is no limit, as in ZooKeeper's StatsTrack. */
+/** An unparsable number means no limit, as in ZooKeeper's StatsTrack. */
 export function parseQuota(data: Uint8Array | null): QuotaNumbers {
   const key = data ?? NOTHING;
   const known = parsed.get(key);

@@ -5,7 +5,7 @@ import type { Zxid } from '../zxid.ts';
 export interface Stat {
   readonly czxid: Zxid;
   readonly mzxid: Zxid;
-  /** Milliseconds since 1970, as the leader's clock had it. */
+  /** Milliseconds since the Unix epoch, by the leader's clock. */
   readonly ctime: number;
   readonly mtime: number;
   readonly version: number;

@@ -1,7 +1,7 @@
 /**
- * Which containers and TTL znodes are due to go: a container that has had children and has none any
- * more, a TTL znode without children that was not modified for its time to live. The leader asks
- * now and then and proposes their deletion.
+ * Finds expired containers and TTL znodes. A container expires when it has had children and is now
+ * empty. A TTL znode expires when it has no children and has not been modified within its TTL. The
+ * leader scans periodically and proposes the deletions.
  */
 import type { Zxid } from '../zxid.ts';
 import type { DataTree } from './data-tree.ts';
@@ -9,14 +9,14 @@ import { ownerKind, ttlOf } from './owner.ts';
 import type { Znode } from './table/znode.ts';
 
 export interface TransientRules {
-  /** A container that never had a child goes after this long; 0 for never. */
+  /** A container that never had a child expires after this long; 0 means never. */
   readonly neverUsedMs: number;
 }
 
-/** Milliseconds since a transaction was applied; never by the wall clock, which may be set. */
+/** Milliseconds since a transaction was applied. Never uses the wall clock, which can jump. */
 export type AgeOf = (zxid: Zxid) => number;
 
-/** Looks at all containers and TTL znodes in turn, oldest first, a portion with each call. */
+/** Scans all containers and TTL znodes, oldest first, one slice per call. */
 export class TransientScan {
   private readonly tree: DataTree;
   private readonly rules: TransientRules;
@@ -27,7 +27,7 @@ export class TransientScan {
     this.rules = rules;
   }
 
-  /** The paths of those that are due, up to `dueMax`, among the next `looksMax`. */
+  /** Examines up to `looksMax` znodes and returns the paths of up to `dueMax` expired ones. */
   next(ageOf: AgeOf, dueMax: number, looksMax: number): readonly string[] {
     const due: string[] = [];
     this.rest ??= this.tree.transientNodes();
@@ -46,7 +46,7 @@ export class TransientScan {
 function isDue(node: Znode, ageOf: AgeOf, rules: TransientRules): boolean {
   const owner = node.ephemeralOwner;
   if (ownerKind(owner) === 'ttl') return ageOf(node.mzxid) > ttlOf(owner);
-  // The stored cversion counts creations: 0 is a container that was never used.
+  // The stored cversion counts creates, so 0 means that the container was never used.
   if (node.cversion > 0) return true;
   return rules.neverUsedMs > 0 && ageOf(node.czxid) > rules.neverUsedMs;
 }

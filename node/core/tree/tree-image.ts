@@ -1,7 +1,7 @@
 /**
- * Builds a tree from an image of it: a snapshot file or what a leader sent. An image comes from
- * disk or from the network, so what is wrong with it is an error to handle, not a broken
- * invariant: `BadTreeImageError` says what, and the half-built tree is dropped.
+ * Builds a tree from an image: a snapshot file or a snapshot sent by the leader. Images come from
+ * the disk or the network, so an invalid one is an error to handle, not an invariant violation:
+ * `BadTreeImageError` describes it, and the partial tree is discarded.
  */
 import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
@@ -25,22 +25,22 @@ export class TreeImage {
   private lastParent: Znode | null = null;
   private isFinished = false;
 
-  /** For the key see `DataTree`. */
+  /** See `DataTree` for the hash key. */
   constructor(key: HashKey = PUBLIC_KEY) {
     this.tree = new DataTree(key, true);
   }
 
   addSession(id: SessionId, timeoutMs: number): void {
     this.mustBeOpen();
-    if (id.isNone) throw new BadTreeImageError('a session has the id 0');
+    if (id.isNone) throw new BadTreeImageError('a session has id 0');
     if (!Number.isInteger(timeoutMs) || timeoutMs < 0) {
-      throw new BadTreeImageError(`session ${id} has the timeout ${timeoutMs} ms`);
+      throw new BadTreeImageError(`session ${id} has an invalid timeout of ${timeoutMs} ms`);
     }
-    if (this.tree.sessions.has(id)) throw new BadTreeImageError(`session ${id} comes twice`);
+    if (this.tree.sessions.has(id)) throw new BadTreeImageError(`session ${id} appears twice`);
     this.tree.sessions.set(id, timeoutMs);
   }
 
-  /** Adds a znode; its parent must have come before it, and none may come twice. */
+  /** Adds a znode. Its parent must already exist, and the path must not. */
   addNode(record: ZnodeRecord): void {
     this.mustBeOpen();
     const { path } = record;
@@ -48,20 +48,20 @@ export class TreeImage {
     if (problem !== null) throw new BadTreeImageError(`${problem}: ${JSON.stringify(path)}`);
     const parent = path === '/' ? null : this.parentFor(path);
     if (this.tree.insert(record, parent) === null) {
-      throw new BadTreeImageError(`${path} comes twice`);
+      throw new BadTreeImageError(`${path} appears twice`);
     }
   }
 
   /**
-   * The tree of the image, whose last transaction was `zxid`. Znodes under /zookeeper that the
-   * image lacks (older ZooKeepers had no config znode) are as in a fresh tree.
+   * Returns the finished tree, whose last transaction is `zxid`. Adds any special znodes that the
+   * image lacks (older ZooKeeper versions had no config znode).
    */
   finish(zxid: Zxid): DataTree {
     this.mustBeOpen();
     if (!Number.isSafeInteger(zxid) || zxid < 0) {
-      throw new BadTreeImageError(`its zxid is ${zxid}`);
+      throw new BadTreeImageError(`invalid zxid ${zxid}`);
     }
-    if (this.tree.get('/') === undefined) throw new BadTreeImageError('it holds no znode /');
+    if (this.tree.get('/') === undefined) throw new BadTreeImageError('the root znode is missing');
     for (const path of SPECIAL_PATHS) {
       if (this.tree.get(path) === undefined) this.addNode(freshRecord(path));
     }
@@ -72,21 +72,21 @@ export class TreeImage {
   }
 
   private parentFor(path: string): Znode {
-    // Siblings mostly come together.
+    // Siblings are usually adjacent.
     if (this.lastParent !== null && isChildOf(path, this.lastParent.path)) return this.lastParent;
     const parent = this.tree.get(parentOf(path));
-    if (parent === undefined) throw new BadTreeImageError(`${path} comes before its parent`);
+    if (parent === undefined) throw new BadTreeImageError(`${path} appears before its parent`);
     if (parent.isEphemeral) throw new BadTreeImageError(`${path} is the child of an ephemeral`);
     this.lastParent = parent;
     return parent;
   }
 
   private mustBeOpen(): void {
-    if (this.isFinished) throw new BadTreeImageError('it is finished');
+    if (this.isFinished) throw new BadTreeImageError('the image is already finished');
   }
 }
 
-/** Of a path that is valid; cheaper than making that of its parent. */
+/** Requires a valid path. Cheaper than computing its parent. */
 function isChildOf(path: string, parentPath: string): boolean {
   const slash = parentPath.length === 1 ? 0 : parentPath.length;
   if (path.charCodeAt(slash) !== SLASH || path.indexOf('/', slash + 1) !== -1) return false;

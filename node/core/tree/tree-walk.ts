@@ -1,11 +1,10 @@
 /**
- * An exact walk over a tree that goes on changing: it yields every znode as it was at one zxid, so
- * a snapshot made from it needs no idempotent replay, as a fuzzy
- * snapshot does.
+ * A point-in-time walk over a changing tree. It yields every znode as it was at one zxid, so the
+ * resulting snapshot is exact and, unlike a fuzzy snapshot, needs no idempotent replay.
  *
- * The walk goes through the rows of the table and keeps a bit for each that is dealt with. Before
- * the tree changes a znode whose turn is still to come, it tells the walk, which puts the old
- * values of the znode in line at once. Parents go first, wherever their rows are.
+ * The walk scans the table's rows and tracks the visited ones in a bitmap. Before the tree modifies
+ * an unvisited znode, it notifies the walk, which queues the old values (copy-on-write). Parents
+ * are always yielded before their children, regardless of row order.
  */
 import { invariant } from '../invariant.ts';
 import type { SessionId } from '../session-id.ts';
@@ -21,7 +20,7 @@ export interface WalkedSession {
   readonly timeoutMs: number;
 }
 
-/** A slice of large znodes ends early, so that whoever holds it holds little. */
+/** Limits the memory of a slice of large znodes. */
 const SLICE_BYTES = 1024 * 1024;
 
 export class TreeWalk {
@@ -32,7 +31,7 @@ export class TreeWalk {
   private readonly endRow: number;
   private cursor = 0;
   private isOpen = true;
-  /** A bit for each row that was yielded, is in line, or is younger than the walk. */
+  /** One bit per row, set if the row was yielded, is queued, or was created after the start. */
   private readonly covered: Uint8Array;
   private line: ZnodeRecord[] = [];
   private lineBytes = 0;
@@ -51,19 +50,19 @@ export class TreeWalk {
     this.covered = new Uint8Array((this.endRow + 7) >> 3);
   }
 
-  /** Znodes that had to be put in line because they were about to change. */
+  /** Number of znodes queued because they were about to change. */
   get backlog(): number {
     return this.line.length;
   }
 
-  /** About how much memory those take. */
+  /** Approximate memory used by the queued znodes. */
   get backlogBytes(): number {
     return this.lineBytes;
   }
 
-  /** Up to `limit` znodes, parents always before their children; empty when there are no more. */
+  /** Returns up to `limit` znodes, parents before their children; empty at the end. */
   next(limit: number): readonly WalkedNode[] {
-    invariant(limit > 0, 'a walk is asked for at least one znode', { limit });
+    invariant(limit > 0, 'a slice of a walk has a positive limit', { limit });
     if (!this.isOpen) return [];
     const { rows } = this.table;
     while (this.line.length < limit && this.lineBytes < SLICE_BYTES && this.cursor < this.endRow) {
@@ -84,7 +83,7 @@ export class TreeWalk {
     return out;
   }
 
-  /** Ends the walk early; the tree forgets it. */
+  /** Stops the walk and detaches it from the tree. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -93,17 +92,17 @@ export class TreeWalk {
     this.onClose(this);
   }
 
-  /** The tree has made a znode, maybe in a row that was free. */
+  /** Called after a znode is created, possibly in a reused row. */
   created(row: number): void {
     this.cover(row);
   }
 
-  /** The tree is about to change the znode of `row` (its fields, its data or its being there). */
+  /** Called before the znode in `row` is modified or deleted. */
   beforeChange(row: number): void {
     if (this.isCovered(row)) return;
     const { rows } = this.table;
     const images = [row];
-    // An ancestor that is covered has its own ancestors covered too.
+    // If an ancestor is covered, so are all of its ancestors.
     for (let at = row; at !== 0; ) {
       at = rows.get(at, Field.parent);
       if (this.isCovered(at)) break;
@@ -127,7 +126,7 @@ export class TreeWalk {
   }
 }
 
-/** The object of a record with its numbers, and the heads of its path and data. */
+/** Overhead of a record: the object, its numbers, and the headers of its path and data. */
 const RECORD_BYTES = 350;
 
 function bytesOf({ path, data }: ZnodeRecord): number {

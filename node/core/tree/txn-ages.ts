@@ -1,17 +1,17 @@
 /**
- * When transactions were applied, on a clock that its owner chooses: points of a zxid and the time
- * by which it, and all before it, had been applied. The age of a znode follows from the zxid of its
- * last change, so no znode needs a time of its own, and a wall clock that is set changes no age.
+ * Records when transactions were applied, on a clock that the caller chooses. Each point holds a
+ * zxid and the time by which it and all earlier ones had been applied. A znode's age follows from
+ * the zxid of its last change, so znodes need no timestamp and wall-clock jumps do not affect ages.
  *
- * No age is ever too high. It may be too low by a tenth of a second or by 1 %, whichever is more:
- * old points are thinned out, so that decades fit into POINTS_MAX of them.
+ * An age is never overestimated. It may be underestimated by 100 ms or 1%, whichever is more,
+ * because old points are thinned out so that decades fit in POINTS_MAX points.
  */
 import { invariant } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 
-/** Transactions that are applied within this time share a point. */
+/** Transactions applied within this interval share a point. */
 const SPAN_MS = 100;
-/** The largest error of an age, as a part of that age. */
+/** Maximum relative error of an age. */
 const ERROR_MAX = 0.01;
 export const POINTS_MAX = 4096;
 
@@ -23,10 +23,10 @@ export interface AgePoint {
 export class TxnAges {
   private zxids: number[] = [];
   private timesMs: number[] = [];
-  /** When the last point was begun. */
+  /** Start of the last point's interval. */
   private spanFromMs = Number.NEGATIVE_INFINITY;
 
-  /** `points` in ascending order, as an earlier run of the peer had them. */
+  /** `points` are those of an earlier incarnation, in ascending order. */
   constructor(points: Iterable<AgePoint> = []) {
     for (const { zxid, atMs } of points) {
       this.zxids.push(zxid);
@@ -38,12 +38,12 @@ export class TxnAges {
     return this.zxids.map((zxid, at) => ({ zxid, atMs: this.timesMs[at] ?? 0 }));
   }
 
-  /** The transactions up to `zxid` have been applied. */
+  /** Records that the transactions up to `zxid` have been applied. */
   applied(zxid: Zxid, nowMs: number): void {
     const last = this.zxids.length - 1;
     if (zxid <= (this.zxids[last] ?? 0)) return;
     const lastMs = this.timesMs[last] ?? Number.NEGATIVE_INFINITY;
-    invariant(nowMs >= lastMs, 'the clock of ages never goes back', { nowMs, lastMs });
+    invariant(nowMs >= lastMs, 'the age clock never decreases', { nowMs, lastMs });
     if (nowMs - this.spanFromMs < SPAN_MS) {
       this.zxids[last] = zxid;
       this.timesMs[last] = nowMs;
@@ -55,12 +55,12 @@ export class TxnAges {
     if (this.zxids.length > POINTS_MAX) this.thinOut(nowMs);
   }
 
-  /** 0 for a transaction that is not known. */
+  /** 0 for an unknown transaction. */
   ageOf(zxid: Zxid, nowMs: number): number {
     return nowMs - (this.timesMs[this.firstFrom(zxid)] ?? nowMs);
   }
 
-  /** Forgets all transactions beyond `zxid`; with 0, all that there are. */
+  /** Discards all transactions after `zxid`; 0 discards everything. */
   cut(zxid: Zxid): void {
     const at = this.firstFrom(zxid);
     if (at === this.zxids.length) return;
@@ -71,7 +71,7 @@ export class TxnAges {
     this.spanFromMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The place of the first point that covers `zxid`; behind the last one when none does. */
+  /** The index of the first point that covers `zxid`, or the number of points if none does. */
   private firstFrom(zxid: Zxid): number {
     let low = 0;
     let high = this.zxids.length;
@@ -84,8 +84,8 @@ export class TxnAges {
   }
 
   /**
-   * Drops each point whose transactions may take the time of the next one: they came after the
-   * point before, so they seem younger by no more than what lies between those two.
+   * Merges each point into the next one if the error allows. Its transactions were applied after
+   * the previous point, so their age shrinks by at most the interval between its two neighbors.
    */
   private thinOut(nowMs: number): void {
     const { zxids, timesMs } = this;

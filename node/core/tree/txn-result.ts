@@ -1,6 +1,6 @@
 /**
- * What applying a transaction yields: the part of the client's answer that only the tree knows.
- * Every peer computes it; only the peer that holds the client's connection turns it into a reply.
+ * The result of applying a transaction: the part of the response that depends on the tree. Every
+ * server computes it, but only the one with the client's connection sends a response.
  */
 import { ErrorCode } from '../request/error-code.ts';
 import { OpCode } from '../request/op-code.ts';
@@ -19,7 +19,7 @@ export interface TxnResult {
   readonly results: readonly TxnResult[] | null;
 }
 
-/** `path` for a create; `stat` where the answer carries one. */
+/** `path` is set for a create, and `stat` if the response includes one. */
 export function done(type: number, path: string | null, stat: Stat | null): TxnResult {
   return { type, err: ErrorCode.ok, path, stat, results: null };
 }

@@ -1,7 +1,7 @@
 /**
- * Transactions: what the log holds and every peer applies. A transaction states absolute results
- * (the new version, the final path), so applying it needs no decision. The records are ZooKeeper's
- * (zookeeper.jute); `type` is the op code that stands in the transaction header.
+ * Transactions, as stored in the journal and applied by every server. A transaction states absolute
+ * results (the new version, the final path), so applying it involves no decisions. The records are
+ * ZooKeeper's (zookeeper.jute); `type` is the op code in the transaction header.
  */
 import type { OpCode } from '../request/op-code.ts';
 import type { SessionId } from '../session-id.ts';
@@ -9,15 +9,15 @@ import type { Zxid } from '../zxid.ts';
 import type { AclList } from './acl/acl.ts';
 
 export interface TxnHeader {
-  /** The session that asked for it. */
+  /** The requesting session. */
   readonly session: SessionId;
   readonly cxid: number;
   readonly zxid: Zxid;
-  /** The leader's wall clock, milliseconds since 1970. */
+  /** The leader's wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
 }
 
-/** Null data is distinct from empty data, and both are kept as they came. */
+/** Null data is distinct from empty data, and the difference is preserved. */
 export type Data = Uint8Array | null;
 
 export interface CreateTxn {
@@ -26,7 +26,7 @@ export interface CreateTxn {
   readonly data: Data;
   readonly acl: AclList;
   readonly ephemeral: boolean;
-  /** The parent's stored cversion after this create; -1 in a log of ZooKeeper 3.3. */
+  /** The parent's stored cversion after this create; -1 in ZooKeeper 3.3 logs. */
   readonly parentCversion: number;
 }
 export interface CreateContainerTxn {
@@ -73,14 +73,14 @@ export interface CreateSessionTxn {
 }
 export interface CloseSessionTxn {
   readonly type: typeof OpCode.closeSession;
-  /** The ephemerals that go with it; null in a transaction that has no body (before 3.6). */
+  /** The ephemerals to delete; null if the transaction has no body (before 3.6). */
   readonly paths: readonly string[] | null;
 }
 export interface ErrorTxn {
   readonly type: typeof OpCode.error;
   readonly err: number;
 }
-/** All or nothing. When one operation failed, `txns` holds an ErrorTxn for each. */
+/** Atomic. If an operation failed, `txns` holds an ErrorTxn for every operation. */
 export interface MultiTxn {
   readonly type: typeof OpCode.multi;
   readonly txns: readonly SingleTxn[];

@@ -1,28 +1,31 @@
 /**
- * Amnesia: a peer whose medium is new, was exchanged, or has lost what it had flushed, knows less
- * than the peer once promised and acknowledged. Zab rests on any two quorums having a member in
- * common that remembers. So such a peer has no vote: it is not elected, its promises and its ACK of
- * NEWLEADER are not counted, and it acknowledges no proposal. It is synchronised like any other.
+ * Amnesia: a peer whose disk is new, was replaced, or has lost flushed data no longer has
+ * everything that it once promised and acknowledged. Zab requires any two quorums to share a member
+ * that remembers. An amnesiac peer therefore has no vote: it cannot be elected, its promises and
+ * its ACK of NEWLEADER are not counted, and it acknowledges no proposals. It is synchronized like
+ * any other learner.
  *
- * THE RULE: the peer gets its vote back when a transaction t that was proposed after its UPTODATE
- * is committed. The peer acknowledges nothing until then, so a quorum Q without it has committed t.
- * Why that is enough:
+ * THE RULE: the peer regains its vote when a transaction t that was proposed after its UPTODATE is
+ * committed. The peer acknowledges nothing until then, so t was committed by a quorum Q that does
+ * not include it. This is sufficient:
  *
- * - What the peer had acknowledged, it holds again: its leader was established without counting it,
- *   so the leader has all that is committed, and has sent it; t stands behind that on this medium.
- * - What the peer had promised does no harm. Say that a candidate C for a later epoch still counts
- *   the forgotten promise. C's quorum has a member m in common with Q, and m is not the forgetful
- *   peer. Had m promised C its epoch before t, m would not have acknowledged t. So m promised after
- *   t and shows C a history with t, and C gives up unless it has t itself. But if C has t, it
- *   became a candidate after t, when the run that was forgotten had ended: that run cannot have
- *   promised C anything. (In a hand-over, followers go on acknowledging after they have promised;
- *   but there the leader of t has told the successor that it lacks nothing: see hand-over.ts.)
+ * - The peer again holds everything that it had acknowledged. Its leader was established without
+ *   counting the peer, so the leader has every committed transaction and has sent them all. On the
+ *   peer's disk, t comes after them.
+ * - Its forgotten promises are harmless. Suppose that a candidate C for a later epoch still counts
+ *   such a promise. C's quorum shares a member m with Q, and m is not the amnesiac peer. If m had
+ *   promised C's epoch before t, m would not have acknowledged t. So m promised after t and reports
+ *   a history that contains t, and C gives up unless it has t itself. But if C has t, it became a
+ *   candidate after t, when the incarnation that lost its data had already exited. That incarnation
+ *   cannot have promised C anything. (In a leadership transfer, followers keep acknowledging after
+ *   they have promised. In that case, however, the leader of t has confirmed to the successor that
+ *   it lacks nothing: see hand-over.ts.)
  *
- * All this needs no message that Apache ZooKeeper does not know, so it also holds under an Apache
- * leader. But while such a leader establishes itself, it counts every peer's ACK of NEWLEADER.
+ * The rule uses only standard ZooKeeper messages, so it also holds under a ZooKeeper leader.
+ * However, such a leader counts every peer's ACK of NEWLEADER while it establishes its epoch.
  *
- * THE FIRST START: where every participant is there and none has a transaction, there is nothing to
- * remember. An empty peer takes this for the first start until another peer shows a transaction.
+ * THE FIRST START: if every participant is present and none has a transaction, there is nothing to
+ * remember. An empty peer assumes a first start until another peer reports a transaction.
  */
 import { counterOf, epochOf, formatZxid, makeZxid, type Zxid } from '../zxid.ts';
 import type { ZabContext } from './context.ts';
@@ -30,16 +33,17 @@ import type { Notification } from './election/vote.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { VoterList } from './voter-list.ts';
 
-/** The zxid in the notification of a peer without a vote: all others ignore it. */
+/** The zxid in the notifications of a peer without a vote. All other peers ignore them. */
 export const FORGETFUL_ZXID = -1;
 
 export const WITHOUT_VOTE =
-  'this peer has no vote: its medium is new, or has lost what was acknowledged. The vote ' +
-  'comes back once the others work without it. If they cannot: docs/failures.md, "Replacing a disk"';
+  'this server has no vote: its disk is new or has lost acknowledged data. It regains its vote ' +
+  'once the others commit a write without it. If they cannot, see docs/failures.md, "Replacing ' +
+  'a disk"';
 
 export const AWAITS_ALL = 'a new ensemble waits for all its servers';
 
-/** Who takes part in founding an epoch, and whether that is enough. */
+/** Tracks the peers that take part in establishing an epoch, and whether they are a quorum. */
 export class Attendance {
   private readonly ctx: ZabContext;
   private readonly present = new Set<number>();
@@ -51,7 +55,7 @@ export class Attendance {
     this.add(ctx.config.sid, ctx.history.hasVote);
   }
 
-  /** `lists`: those of voters that it remembers (see membership-memory.ts). */
+  /** `lists` are the voter lists that the peer remembers (see membership-memory.ts). */
   add(sid: number, hasVote: boolean, lists: readonly VoterList[] = []): void {
     this.present.add(sid);
     this.lists.set(sid, lists);
@@ -61,7 +65,7 @@ export class Attendance {
   get isEnough(): boolean {
     const { history, members } = this.ctx;
     if (members.isQuorum(this.remembering, this.lists)) return true;
-    // A first start: a peer that had any transaction would not follow this one.
+    // First start: a peer with any transaction would not follow this one.
     return history.last === 0 && this.missing.length === 0;
   }
 
@@ -70,12 +74,12 @@ export class Attendance {
   }
 }
 
-/** The sender, or the peer it votes for, has transactions: this is no first start. */
+/** Whether the sender or its candidate has transactions, which rules out a first start. */
 export function showsMemory(notification: Notification): boolean {
   return notification.zxid > 0;
 }
 
-/** On the first start, the record that gives an empty peer its vote as it joins an epoch. */
+/** On a first start, returns the record that gives an empty peer its vote as it joins an epoch. */
 export function recordsOfFirstStart(ctx: ZabContext): readonly JournalRecord[] {
   const { history } = ctx;
   const isFirst = ctx.believesNew && history.last === 0;
@@ -85,7 +89,7 @@ export function recordsOfFirstStart(ctx: ZabContext): readonly JournalRecord[] {
   return [{ type: 'vote', hasVote: true }];
 }
 
-/** A learner of `epoch` leaves: what it has acknowledged, it must still have when it comes back. */
+/** Records what a departing learner of `epoch` acknowledged. It must still have that later. */
 export function noteAcknowledged(
   { acknowledged, history }: ZabContext,
   { sid, ackedZxid }: { readonly sid: number; readonly ackedZxid: Zxid },
@@ -96,8 +100,8 @@ export function noteAcknowledged(
 }
 
 /**
- * Whether this peer, a voter, lacks what it has acknowledged to its leader: its medium has lost
- * what was flushed, or was replaced by an older copy.
+ * Whether this voter lacks something that it acknowledged to its leader, because its disk lost
+ * flushed data or was restored from an older copy.
  */
 export function hasLost(ctx: ZabContext, acknowledged: Zxid): boolean {
   const { history } = ctx;
@@ -107,11 +111,12 @@ export function hasLost(ctx: ZabContext, acknowledged: Zxid): boolean {
 }
 
 /**
- * This peer has lost what it acknowledged to `leader`, so it gives up its vote. Returns why it
- * leaves that leader.
+ * Gives up this peer's vote because it lost data that it had acknowledged to `leader`. Returns the
+ * reason for leaving that leader.
  *
- * The exception is a peer with the file `initialize` that the leader needs for its quorum. Without
- * its vote the ensemble could never go on, so it waits for the leader to restart and forget.
+ * The exception is a peer that has the file `initialize` and that the leader needs for its quorum.
+ * Without its vote the ensemble could never make progress, so it waits for the leader to restart,
+ * which clears the leader's record of its acknowledgments.
  */
 export function answerLoss(
   ctx: ZabContext,
@@ -120,13 +125,15 @@ export function answerLoss(
   isNeeded: boolean,
 ): string {
   if (ctx.isBootstrapping && isNeeded) {
-    const problem = `server ${leader} remembers data that this server had before it was emptied`;
+    const problem = `server ${leader} remembers data that this server had before it was wiped`;
     ctx.refusal = `${problem}; restart server ${leader} for the file "initialize" to take effect`;
     return ctx.refusal;
   }
   const facts = { acknowledged: formatZxid(acknowledged), found: formatZxid(ctx.history.last) };
-  const text = 'this medium has lost what was acknowledged: replace it; the vote is given up';
+  const text =
+    "this server's disk has lost acknowledged data, so the server gives up its vote; replace " +
+    'the disk';
   if (!ctx.isBootstrapping) ctx.log('error', text, facts);
   ctx.giveUpVote();
-  return 'this peer has given up the vote with which it introduced itself';
+  return 'this server gave up its vote after connecting as a voter';
 }

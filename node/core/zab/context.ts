@@ -1,6 +1,6 @@
 /**
- * What the roles of a peer share: its configuration, its history, the present time and the list
- * that collects the outputs of the step in progress.
+ * State shared by all roles of a peer: configuration, history, the current time, and the outputs of
+ * the step in progress.
  */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
@@ -32,27 +32,27 @@ export interface ZabConfig {
   readonly notificationMinMs: number;
   readonly notificationMaxMs: number;
   readonly finalizeWaitMs: number;
-  /** The interval of a leader's pings to Picket learners; 0: twice a tick, as ZooKeeper does. */
+  /** Interval of a leader's pings to Picket learners. 0 means twice per tick, as in ZooKeeper. */
   readonly heartbeatMs: number;
-  /** How long leader and learner may be silent where they exchange heartbeats. */
+  /** Timeout between a leader and a learner that exchange heartbeats. */
   readonly heartbeatLimitMs: number;
-  /** A leader gives up when its journal has not answered for so long; 0: it never does. */
+  /** A leader steps down when a journal write has stalled for this long. 0 disables this. */
   readonly stallLimitMs: number;
-  /** A random name for this run of the peer; empty: the peer will not announce its end. */
+  /** A random id for this incarnation. If it is empty, the peer sends no dying gasp. */
   readonly boot: string;
-  /** Committed transactions kept for learners; a learner further behind gets a snapshot. */
+  /** Committed transactions kept for learners. A learner that is further behind gets a snapshot. */
   readonly historyWindow: WindowLimits;
   /** An empty peer may take part in the first start of an ensemble. */
   readonly mayStartEmpty: boolean;
-  /** The peer is alone by its configuration: it needs nobody, whomever it remembers. */
+  /** The peer is configured as standalone, so it ignores any remembered voter lists. */
   readonly isStandalone: boolean;
-  /** The random id to propose if the ensemble has none; absent: this peer does not use ids. */
+  /** The random id to propose if the ensemble has none. If absent, this peer does not use ids. */
   readonly newEnsembleId?: string;
 }
 
-/** What a peer finds in its data directory beside the journal. */
+/** State loaded from the data directory in addition to the journal. */
 export interface StoredState {
-  /** The tree is suspect; the history is not. */
+  /** The tree may be corrupt; the history is intact. */
   readonly mustResync?: boolean;
   /** The lists of the last `keepLists`. */
   readonly remembered?: readonly VoterList[];
@@ -62,9 +62,9 @@ export interface StoredState {
   readonly isBootstrapping?: boolean;
 }
 
-/** The version that learners and leaders state since ZooKeeper 3.4. */
+/** The protocol version that learners and leaders send since ZooKeeper 3.4. */
 export const PROTOCOL_VERSION = 0x10000;
-/** The version in which digests are compared. */
+/** The version of the digest comparison protocol. */
 export const DIGESTS_VERSION = 1;
 
 /** The fields that a Picket peer adds to FOLLOWERINFO and LEADERINFO. */
@@ -81,7 +81,7 @@ export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
   };
 }
 
-/** How a learner introduces itself to `leader`. */
+/** The FOLLOWERINFO or OBSERVERINFO to send to `leader`. */
 export function learnerInfoOf(ctx: ZabContext, leader: number): LearnerInfoMessage {
   const { config, history, members, identity } = ctx;
   const { currentEpoch, last: lastZxid, confirmed: committed } = history;
@@ -101,7 +101,7 @@ export function learnerInfoOf(ctx: ZabContext, leader: number): LearnerInfoMessa
   };
 }
 
-/** LEADERINFO; `acknowledged`: the last zxid that the learner must still have. */
+/** Builds LEADERINFO. `acknowledged` is the last zxid that the learner must still have. */
 export function leaderInfoOf(
   config: ZabConfig,
   epoch: number,
@@ -112,12 +112,12 @@ export function leaderInfoOf(
   return { type: 'leaderInfo', epoch, protocolVersion, ...trailerOf(config), ...memory };
 }
 
-/** Whether this peer is the only participant, so that nobody else can lead. */
+/** Whether this peer is the only participant, so no other peer can lead. */
 export function isAlone({ config }: ZabContext): boolean {
   return config.verifier.participants.size === 1;
 }
 
-/** Short against the time after which a journal counts as stalled. */
+/** Small compared with the journal's stall limit. */
 const TOGETHER_MS = 5;
 
 export class ZabContext {
@@ -129,28 +129,30 @@ export class ZabContext {
   private outputs: Output[] = [];
   private lastToken = 0;
   private lastAttempt = 0;
-  /** The last successor that a leader has named and that this peer has promised an epoch. */
+  /** The last successor that a leader named and to which this peer promised an epoch. */
   successor: Successor | null = null;
-  /** While leadership is handed over: the link to the next leader. */
+  /** The link to the successor during a leadership transfer. */
   ahead: LinkAhead | null = null;
-  /** The tree is suspect: a leader's tree replaces it before this peer serves or leads. */
+  /**
+   * The tree may be corrupt. A leader's snapshot must replace it before this peer serves or leads.
+   */
   mustResync: boolean;
-  /** Which servers this peer has to ask before it follows or leads. */
+  /** The voter lists whose majorities this peer needs before it follows or leads. */
   readonly members: MembershipMemory;
   readonly identity: Identity;
   readonly affiliations = new Affiliations(this);
   readonly aheadOfLeader = new AheadOfLeader(this);
   /** See StoredState; false once this peer has served. */
   isBootstrapping: boolean;
-  /** Why the last leader did not take this peer, if an operator has to act; null otherwise. */
+  /** Why the last leader rejected this peer, if an operator must act; otherwise null. */
   refusal: string | null = null;
-  /** This peer has no transactions and has met no peer that has some: see amnesia.ts. */
+  /** This peer has no transactions and has not seen a peer that has any: see amnesia.ts. */
   believesNew: boolean;
-  /** By sid: the last committed zxid that a voter has acknowledged to this peer as its leader. */
+  /** For each voter, the last committed zxid that it acknowledged while this peer was leader. */
   readonly acknowledged = new Map<number, Zxid>();
   /** Appends that are not durable yet, oldest first. */
   private readonly appends: { token: number; readonly sinceMs: number }[] = [];
-  /** What the present role does when an append is durable, oldest first. */
+  /** The current role's callbacks for appends that are not durable yet, oldest first. */
   private readonly awaited: { readonly token: number; readonly onDurable: () => void }[] = [];
 
   constructor(config: ZabConfig, history: History, stored: StoredState) {
@@ -192,13 +194,13 @@ export class ZabContext {
   }
 
   /**
-   * Appends to the journal; the token comes back with `durable`. `onDurable` is called then, unless
-   * this peer has left its role by that time.
+   * Appends to the journal. The `durable` input later returns the token and triggers `onDurable`,
+   * unless this peer has left its role by then.
    */
   append(records: readonly JournalRecord[], onDurable?: () => void): number {
     this.lastToken += 1;
     const token = this.lastToken;
-    // Appends that begin to wait at about the same time share an entry.
+    // Appends issued at about the same time share an entry.
     const newest = this.appends[this.appends.length - 1];
     if (newest !== undefined && this.nowMs - newest.sinceMs < TOGETHER_MS) newest.token = token;
     else this.appends.push({ token, sinceMs: this.nowMs });
@@ -207,7 +209,7 @@ export class ZabContext {
     return token;
   }
 
-  /** The append with this token, and all before it, are on the medium. */
+  /** The append with this token and all earlier ones are durable. */
   durable(token: number): void {
     let count = 0;
     while ((this.appends[count]?.token ?? Number.POSITIVE_INFINITY) <= token) count += 1;
@@ -219,26 +221,26 @@ export class ZabContext {
     }
   }
 
-  /** What only holds until a peer serves is over. */
+  /** Resets the state that only applies until a peer first serves. */
   hasServed(): void {
     this.isBootstrapping = false;
     this.refusal = null;
     this.affiliations.served();
   }
 
-  /** This peer leaves its role: what the role was to do after a write is void. */
+  /** Cancels the current role's pending callbacks. */
   leaveRole(): void {
     this.awaited.length = 0;
     this.members.leaveRole();
     this.identity.leaveRole();
   }
 
-  /** Since when the oldest append waits for the medium; null when none does. */
+  /** When the oldest pending append was issued, or null if there is none. */
   get waitsSinceMs(): number | null {
     return this.appends[0]?.sinceMs ?? null;
   }
 
-  /** When the journal will have kept an append waiting too long; Infinity when none waits. */
+  /** When the journal will count as stalled; Infinity if no append is pending. */
   get stalledAtMs(): number {
     const { stallLimitMs } = this.config;
     const oldest = this.appends[0];
@@ -247,13 +249,13 @@ export class ZabContext {
     return oldest.sinceMs + stallLimitMs;
   }
 
-  /** Numbers a dial, so that an answer to an earlier dial is recognised as late. */
+  /** Numbers a dial attempt, so that the result of an earlier one can be recognized as stale. */
   nextAttempt(): number {
     this.lastAttempt += 1;
     return this.lastAttempt;
   }
 
-  /** Gives up the link to the next leader. */
+  /** Closes the link to the successor. */
   dropAhead(reason: string): void {
     this.ahead?.close(reason);
     this.ahead = null;
@@ -264,13 +266,13 @@ export class ZabContext {
     return this.lastToken;
   }
 
-  /** Records the promise to follow no leader of an epoch before `epoch`. */
+  /** Records the promise not to follow a leader of an epoch before `epoch`. */
   promise(epoch: number, onDurable: () => void): void {
     this.history.acceptedEpoch = Math.max(this.history.acceptedEpoch, epoch);
     this.append([{ type: 'promise', epoch }], onDurable);
   }
 
-  /** This peer has no vote until it has been synchronised: see amnesia.ts. */
+  /** This peer has no vote until it has been synchronized: see amnesia.ts. */
   giveUpVote(): void {
     this.history.hasVote = false;
     this.append([{ type: 'vote', hasVote: false }]);

@@ -1,21 +1,21 @@
 /**
- * The pause before a peer dials a leader that it has just failed to follow. Votes are answered at
- * once, so the next election finds the same leader at once; without a pause, longer each time, the
- * two would keep each other busy.
+ * Exponential backoff before redialing a leader that this peer just failed to follow. Votes are
+ * answered immediately, so the next election finds the same leader right away. Without a backoff
+ * the two peers would retry in a busy loop.
  */
 const MIN_MS = 100;
 
 export class DialPause {
   private readonly maxMs: number;
   private leader = -1;
-  /** How often in a row this peer has failed to follow `leader`. */
+  /** Consecutive failures to follow `leader`. */
   private times = 0;
 
   constructor(maxMs: number) {
     this.maxMs = maxMs;
   }
 
-  /** This peer no longer follows `leader`; `isInVain`: it was never synchronised by it. */
+  /** Call on leaving `leader`. `isInVain` means that synchronization never completed. */
   left(leader: number, isInVain: boolean): void {
     if (leader !== this.leader) this.times = 0;
     this.leader = leader;

@@ -1,10 +1,10 @@
 /**
- * Compares the digests that peers report of one zxid. Once a quorum has the same digest, every peer
- * with another one has diverged, this peer included. When no digest can reach a quorum any more, or
- * the case is dropped for a newer one, nobody can tell who is right, and the ruling is `undecided`.
+ * Compares the digests that peers report for a zxid. Once a quorum reports the same digest, any
+ * peer with a different one has diverged, possibly this peer. If no digest can reach a quorum any
+ * more, or a disputed comparison is evicted by a newer one, the verdict is `undecided`.
  *
- * Observers do not count towards the quorum, but are judged like voters. Peers that report nothing
- * (those of Apache ZooKeeper) neither support a digest nor contradict it.
+ * Observers do not count toward the quorum, but are checked like voters. Peers that report nothing
+ * (ZooKeeper servers) neither support nor contradict a digest.
  */
 import type { Zxid } from '../zxid.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
@@ -13,25 +13,25 @@ export type Ruling =
   | {
       readonly type: 'diverged';
       readonly zxid: Zxid;
-      /** The digest that a quorum has. */
+      /** The quorum's digest. */
       readonly digest: string;
       readonly sids: readonly number[];
     }
   | {
       readonly type: 'undecided';
       readonly zxid: Zxid;
-      /** The digest of each peer that has reported one. */
+      /** The reported digests by sid. */
       readonly digests: ReadonlyMap<number, string>;
     };
 
 interface Case {
   readonly digests: Map<number, string>;
-  /** The digest that a quorum has; null while there is none. */
+  /** The quorum's digest, or null if there is none yet. */
   verdict: string | null;
   isSaidUndecided: boolean;
 }
 
-/** Reports for one zxid arrive within a round trip of each other: old cases get no more. */
+/** Reports for one zxid arrive within a round trip, so old comparisons can be evicted. */
 const CASES_MAX = 64;
 
 export class DigestJury {
@@ -43,7 +43,7 @@ export class DigestJury {
     this.verifier = verifier;
   }
 
-  /** The rulings that follow from this report. */
+  /** Records a report and returns the resulting verdicts. */
   report(sid: number, zxid: Zxid, digest: string): readonly Ruling[] {
     const rulings: Ruling[] = [];
     const { open, dropped } = this.caseOf(zxid);
@@ -88,7 +88,9 @@ export class DigestJury {
     return new Set(sids.filter((sid) => this.verifier.isParticipant(sid)));
   }
 
-  /** Whether one of the digests may still get a quorum from voters not heard yet. */
+  /**
+   * Whether any reported digest can still reach a quorum with the voters that have not reported.
+   */
   private canBeDecided(open: Case): boolean {
     const silent = [...this.verifier.participants].filter((sid) => !open.digests.has(sid));
     return [...new Set(open.digests.values())].some((digest) =>

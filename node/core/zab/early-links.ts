@@ -1,4 +1,4 @@
-/** The first packets of learners that dial before this peer knows that it leads. */
+/** Buffers the first packets of learners that connect before this peer knows that it leads. */
 import type { ZabMessage } from './messages.ts';
 
 interface EarlyLink {
@@ -11,7 +11,7 @@ const LINKS_MAX = 64;
 export class EarlyLinks {
   private links: EarlyLink[] = [];
 
-  /** False when too many links wait already. */
+  /** Returns false if too many links are already waiting. */
   add(link: number): boolean {
     if (this.links.length >= LINKS_MAX) return false;
     this.links.push({ link, messages: [] });
@@ -22,15 +22,15 @@ export class EarlyLinks {
     this.links = this.links.filter((early) => early.link !== link);
   }
 
-  /** Keeps a message that came over a waiting link; false when `link` is none. */
+  /** Buffers a message from a waiting link. Returns false if `link` is not one. */
   message(link: number, message: ZabMessage): boolean {
     const early = this.links.find((candidate) => candidate.link === link);
-    // A learner sends a single packet before the leader has answered.
+    // A learner sends only one packet before the leader responds.
     if (early?.messages.length === 0) early.messages.push(message);
     return early !== undefined;
   }
 
-  /** Hands out all links with their messages, and forgets them. */
+  /** Removes and returns all links with their messages. */
   take(): readonly EarlyLink[] {
     const taken = this.links;
     this.links = [];

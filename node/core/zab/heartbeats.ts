@@ -1,16 +1,16 @@
 /**
- * Which peers send heartbeats from the election on, and how long they may be silent. A vote states
- * its sender's interval. Apache servers and earlier versions state none, and keep initLimit.
+ * Tracks which peers send heartbeats from the election onward, and their timeouts. A vote carries
+ * its sender's interval. ZooKeeper servers and earlier Picket versions send none and get initLimit.
  */
 import type { ZabConfig } from './context.ts';
 import type { Notification } from './election/vote.ts';
 
 type Limits = Pick<ZabConfig, 'heartbeatLimitMs' | 'syncLimitTicks' | 'tickTimeMs'>;
 
-/** So many heartbeats may be missing, whatever the configured limit. */
+/** A peer may always miss this many heartbeats, regardless of the configured timeout. */
 const MISSED_HEARTBEATS_MAX = 4;
 
-/** How long a peer that sends a heartbeat every `intervalMs` may be silent. */
+/** The timeout for a peer that sends a heartbeat every `intervalMs`. */
 export function silenceLimitMs(config: Limits, intervalMs: number): number {
   return Math.min(
     config.syncLimitTicks * config.tickTimeMs,
@@ -33,8 +33,8 @@ export class Heartbeats {
   }
 
   /**
-   * 0: no heartbeats before that peer serves. A candidate known only from the votes of others is
-   * assumed to send them, because it may be dead.
+   * 0 if that peer sends no heartbeats before it serves. A candidate known only from the votes of
+   * others is assumed to send them, because it may be dead.
    */
   intervalOf(sid: number): number {
     const { heartbeatMs } = this.config;
@@ -42,8 +42,8 @@ export class Heartbeats {
   }
 
   /**
-   * How long `leader` may be silent while this peer joins it. The limit doubles with each timeout,
-   * so that a leader that stalls at the same step of every synchronisation is joined in the end.
+   * The timeout for `leader` while this peer joins it. It doubles after each timeout, so a join
+   * eventually succeeds even if the leader stalls at the same step of every synchronization.
    */
   joinLimitMs(leader: number, intervalMs: number): number {
     const initLimitMs = this.config.initLimitTicks * this.config.tickTimeMs;

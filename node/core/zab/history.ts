@@ -1,9 +1,10 @@
 /**
- * A peer's history and epochs: what its journal holds or is about to hold. Appends in flight count,
- * because the journal keeps their order; only a promise has to wait for the `durable` input.
+ * A peer's history and epochs: what its journal holds or is about to hold. In-flight appends are
+ * included, because the journal preserves their order; only a promise must wait for the `durable`
+ * input.
  *
- * The newest transactions are kept in memory, so that a learner that is a little behind gets a
- * DIFF; what lies before the window is in the snapshot only. Entries above `committed` always stay.
+ * The newest transactions are kept in memory, so that a slightly lagging learner gets a DIFF.
+ * Anything before this window is only in the snapshot. Entries above `committed` are never evicted.
  */
 import { broken, invariant } from '../invariant.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../zxid.ts';
@@ -16,7 +17,7 @@ export interface HistoryEntry {
 
 export interface Ancestor {
   readonly epoch: number;
-  /** The last zxid of the history that the leader of `epoch` began with. */
+  /** The last zxid in the initial history of the leader of `epoch`. */
   readonly base: Zxid;
 }
 
@@ -27,12 +28,12 @@ export interface HistoryState {
   readonly ancestry: readonly Ancestor[];
   /** Everything up to here is in the tree, or in the snapshot it was loaded from. */
   readonly committed: Zxid;
-  /** Everything up to here was known to be committed by an established leader. */
+  /** Everything up to here is confirmed as committed by an established leader. */
   readonly confirmed: Zxid;
   /** The zxid just before the first entry. */
   readonly base: Zxid;
   readonly entries: readonly HistoryEntry[];
-  /** Whether what this peer says may be counted in a quorum: see amnesia.ts. */
+  /** Whether this peer counts in quorums: see amnesia.ts. */
   readonly hasVote: boolean;
 }
 
@@ -41,10 +42,10 @@ export interface WindowLimits {
   readonly bytesMax: number;
 }
 
-/** ZooKeeper keeps 500 committed transactions; a board has room for more, within 4 MiB. */
+/** ZooKeeper keeps 500 committed transactions. A board can afford more, up to 4 MiB. */
 export const WINDOW: WindowLimits = { entriesMax: 20_000, bytesMax: 4 * 1024 * 1024 };
 
-/** The ancestry never grows past this; the oldest epochs go first. */
+/** Above this, the oldest epochs are dropped. */
 const ANCESTORS_MAX = 1000;
 
 export class History {
@@ -80,19 +81,19 @@ export class History {
   }
 
   /**
-   * Like `committed`, but a snapshot from a leader counts only from UPTODATE on: before, that
-   * leader may fail, and what it sent may never have been committed.
+   * Like `committed`, but a snapshot from a leader only counts after UPTODATE. Until then the
+   * leader may fail, and its snapshot may contain transactions that were never committed.
    */
   get confirmed(): Zxid {
     return this.confirmedZxid;
   }
 
-  /** An established leader has confirmed that what is in the tree is committed. */
+  /** Call when an established leader has confirmed that the contents of the tree are committed. */
   confirm(): void {
     this.confirmedZxid = Math.max(this.confirmedZxid, this.committedZxid);
   }
 
-  /** The zxid of the last transaction, or of the snapshot that the history begins with. */
+  /** The zxid of the last transaction, or of the base snapshot if there is none. */
   get last(): Zxid {
     return this.pending[this.pending.length - 1]?.zxid ?? this.window.last ?? this.base;
   }
@@ -120,12 +121,12 @@ export class History {
     this.pendingBytes += entry.txn.length;
   }
 
-  /** True when `zxid` is a transaction of the window, or the point before its first one. */
+  /** Whether `zxid` is a transaction in the window, or the window's base. */
   contains(zxid: Zxid): boolean {
     return this.floor(zxid) === zxid;
   }
 
-  /** The newest zxid at or below `zxid`, or null when that lies before the window. */
+  /** The newest zxid at or below `zxid`, or null if that is before the window. */
   floor(zxid: Zxid): Zxid | null {
     if (zxid < this.base) return null;
     const pending = this.pending[this.indexAfter(zxid) - 1];
@@ -133,7 +134,7 @@ export class History {
   }
 
   entriesAfter(zxid: Zxid): HistoryEntry[] {
-    invariant(zxid >= this.base, 'entries are asked for inside the window', {
+    invariant(zxid >= this.base, 'requested entries are inside the window', {
       zxid: formatZxid(zxid),
       base: formatZxid(this.base),
     });
@@ -145,7 +146,9 @@ export class History {
     return this.pending[0];
   }
 
-  /** Whether a COMMIT fits: it names the next transaction or, with `isWithOthers`, a later one. */
+  /**
+   * Whether a COMMIT is valid: it names the next transaction or, if `isWithOthers`, a later one.
+   */
   canCommit(zxid: Zxid, isWithOthers: boolean): boolean {
     if (this.nextUncommitted?.zxid === zxid) return true;
     return isWithOthers && this.pending[this.indexAfter(zxid) - 1]?.zxid === zxid;
@@ -163,7 +166,7 @@ export class History {
 
   /** Drops everything above `zxid`, none of which may have been committed. */
   truncateTo(zxid: Zxid): void {
-    invariant(zxid >= this.committedZxid, 'only what is not committed is truncated', {
+    invariant(zxid >= this.committedZxid, 'only uncommitted transactions are truncated', {
       zxid: formatZxid(zxid),
       committed: formatZxid(this.committedZxid),
     });
@@ -173,7 +176,7 @@ export class History {
     while ((this.ancestry.at(-1)?.base ?? 0) > zxid) this.ancestry.pop();
   }
 
-  /** The whole history is replaced by a snapshot of `zxid`. */
+  /** Replaces the whole history with a snapshot at `zxid`. */
   reset(zxid: Zxid): void {
     this.window.clear();
     this.pending = [];
@@ -184,7 +187,7 @@ export class History {
   }
 
   joinEpoch(epoch: number, base: Zxid): void {
-    invariant(epoch > this.currentEpoch, 'currentEpoch never goes back', {
+    invariant(epoch > this.currentEpoch, 'currentEpoch never decreases', {
       epoch,
       currentEpoch: this.currentEpoch,
     });
@@ -198,7 +201,7 @@ export class History {
     return this.ancestry;
   }
 
-  /** Where the history of `epoch` began, if this peer has joined that epoch. */
+  /** The zxid at which `epoch` started, if this peer joined that epoch. */
   baseOfEpoch(epoch: number): Zxid | undefined {
     return this.ancestry.find((ancestor) => ancestor.epoch === epoch)?.base;
   }
@@ -233,7 +236,7 @@ export class History {
   }
 }
 
-/** Inside an epoch counters have no gap; a later epoch starts at 1. */
+/** Whether `next` directly follows `last`: counters have no gaps, and a new epoch starts at 1. */
 export function isNext(last: Zxid, next: Zxid): boolean {
   if (epochOf(next) === epochOf(last)) return next === last + 1;
   return epochOf(next) > epochOf(last) && counterOf(next) === 1;

@@ -1,10 +1,10 @@
 /**
- * The ensemble id: which ensemble a server's data belongs to. Epochs and zxids of two ensembles
- * look alike, so without it the data with the higher epoch would replace the other.
+ * The ensemble id identifies the ensemble that a server's data belongs to. Epochs and zxids of two
+ * ensembles look alike, so without an id the data with the higher epoch would replace the other.
  *
- * The id is provisional until a quorum has stored it, and settled from then on. A provisional id
- * gives way to the leader's. Only a settled id excludes other servers, and it never changes.
- * leader/id-agreement.ts explains why all members settle on the same one.
+ * The id is provisional until a quorum has stored it, and settled from then on. A provisional id is
+ * replaced by the leader's. Only a settled id excludes other servers, and it never changes.
+ * leader/id-agreement.ts explains why all members settle on the same id.
  */
 import type { ZabContext } from './context.ts';
 
@@ -53,7 +53,7 @@ export class Identity {
     return this.value?.isSettled === true && this.value.id === other?.id;
   }
 
-  /** Replaces a provisional id. A settled one stays. */
+  /** Replaces a provisional id. Does nothing if the id is settled. */
   adopt(ensemble: EnsembleId): void {
     if (this.value?.isSettled === true) return;
     this.value = ensemble;

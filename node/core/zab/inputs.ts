@@ -1,6 +1,6 @@
 /**
- * Everything that can happen to a Zab peer. The runtime and the simulator turn sockets, timers and
- * disk completions into inputs; only `ZabPeer.step` takes them.
+ * All inputs to a Zab peer. The runtime and the simulator convert socket events, timers and disk
+ * completions into inputs and pass them to `ZabPeer.step`.
  */
 import type { Zxid } from '../zxid.ts';
 import type { Notification } from './election/vote.ts';
@@ -8,36 +8,36 @@ import type { TxnRecord } from './journal-record.ts';
 import type { ZabMessage } from './messages.ts';
 
 export type Input =
-  /** Recovery is over: begin to look for a leader. */
+  /** Recovery is complete: start an election. */
   | { readonly type: 'start' }
-  /** In place of `start`, which follows later: only find out whether the others have a leader. */
+  /** Only probe whether the others have a leader. `start` follows later. */
   | { readonly type: 'lookOn' }
   /** Time has passed; sent when `deadlineMs` is reached. */
   | { readonly type: 'tick' }
   /** From the election port. */
   | { readonly type: 'notification'; readonly from: number; readonly notification: Notification }
-  /** The connection to a peer's election port is up, or lost: it has ended or is cut off. */
+  /** The connection to a peer's election port is up, or is closed or unreachable. */
   | { readonly type: 'electionLink'; readonly sid: number; readonly isUp: boolean }
-  /** A learner has dialled this peer's quorum port. */
+  /** A learner connected to this peer's quorum port. */
   | { readonly type: 'linkAccepted'; readonly link: number }
-  /** The dial of attempt `attempt` succeeded. */
+  /** Dial number `attempt` succeeded. */
   | { readonly type: 'linkUp'; readonly attempt: number; readonly link: number }
   | { readonly type: 'dialFailed'; readonly attempt: number; readonly reason: string }
   | { readonly type: 'linkDown'; readonly link: number; readonly reason: string }
   /** Bytes of a large message (a snapshot) are arriving: the other side is alive. */
   | { readonly type: 'linkActive'; readonly link: number }
   | { readonly type: 'message'; readonly link: number; readonly message: ZabMessage }
-  /** The append with this token, and all before it, are on the medium. */
+  /** The append with this token and all earlier ones are durable. */
   | { readonly type: 'durable'; readonly token: number }
-  /** The lists of `keepLists` with this token, or later ones, are on the medium. */
+  /** The lists of the `keepLists` with this token, or later ones, are durable. */
   | { readonly type: 'kept'; readonly token: number }
   /** The id of `storeId` with this token is durable. */
   | { readonly type: 'idStored'; readonly token: number }
-  /** The snapshot of `installSnapshot` is on the medium. */
+  /** The snapshot of `installSnapshot` is durable. */
   | { readonly type: 'snapshotInstalled'; readonly token: number }
   /**
-   * Leader only: the next transaction, encoded. `zxid` must be `nextZxid()`. Where further
-   * transactions are proposed with it, `run` holds all of them, this one first.
+   * Leader only: the next encoded transaction. `zxid` must be `nextZxid()`. For a batch, `run`
+   * holds all of its transactions, starting with this one.
    */
   | {
       readonly type: 'propose';
@@ -45,15 +45,15 @@ export type Input =
       readonly txn: Uint8Array;
       readonly run?: readonly TxnRecord[];
     }
-  /** Leader only: asks for a `syncDone` once all that is proposed so far has been applied. */
+  /** Leader only: requests a `syncDone` once everything proposed so far is applied. */
   | { readonly type: 'sync'; readonly token: number }
   /** Learner only: a message for the leader (request, revalidate). */
   | { readonly type: 'toLeader'; readonly message: ZabMessage }
-  /** Leader or learner: give up the role and look for a leader. */
+  /** Leader or learner: give up the role and start an election. */
   | { readonly type: 'resign'; readonly reason: string }
   /**
-   * Let another peer lead, and do not lead again before `untilMs`. Of several peers that could, one
-   * with the lowest of `ranks` is to lead; a peer without a rank has 0.
+   * Transfer leadership, and do not lead again before `untilMs`. The eligible peer with the lowest
+   * value in `ranks` is preferred; the default rank is 0.
    */
   | {
       readonly type: 'handOver';
@@ -61,14 +61,14 @@ export type Input =
       readonly untilMs: number;
       readonly ranks?: ReadonlyMap<number, number>;
     }
-  /** While this board is degraded, the peer leads only where nobody else can. */
+  /** While this board is degraded, the peer leads only if no other peer can. */
   | { readonly type: 'boardDegraded'; readonly isDegraded: boolean }
-  /** The run `boot` of the peer has announced, with the cluster's key, that it stops for good. */
+  /** Incarnation `boot` of peer `sid` sent a dying gasp, authenticated with the cluster key. */
   | {
       readonly type: 'failStop';
       readonly sid: number;
       readonly boot: string;
       readonly reason: string;
     }
-  /** Stop taking part: close everything and say nothing more. */
+  /** Shut down: close all links and send nothing more. */
   | { readonly type: 'stop' };

@@ -1,7 +1,6 @@
 /**
- * The records of a peer's journal, as the protocol sees them. They stand in one append-only log in
- * the order in which the protocol needs them durable, so a cut tail takes away a suffix of the
- * protocol and nothing else.
+ * The journal records that the protocol uses. They are appended to a single log in the order in
+ * which they must become durable, so losing the tail only loses a suffix of the protocol's steps.
  */
 import type { Zxid } from '../zxid.ts';
 
@@ -11,12 +10,12 @@ export interface TxnRecord {
   /** The bytes of the PROPOSAL. */
   readonly txn: Uint8Array;
 }
-/** The record of a transaction that came in a PROPOSAL or an INFORM. */
+/** The record for the transaction in a PROPOSAL or INFORM. */
 export function txnOf({ zxid, txn }: Omit<TxnRecord, 'type'>): TxnRecord {
   return { type: 'txn', zxid, txn };
 }
 
-/** acceptedEpoch: this peer follows no leader of an earlier epoch any more. */
+/** acceptedEpoch: this peer no longer follows a leader of an earlier epoch. */
 export interface PromiseRecord {
   readonly type: 'promise';
   readonly epoch: number;
@@ -27,7 +26,7 @@ export interface EpochRecord {
   readonly epoch: number;
   readonly base: Zxid;
 }
-/** Transactions above `zxid` are void; the records that follow take their place. */
+/** Transactions above `zxid` are discarded; the records that follow replace them. */
 export interface TruncateRecord {
   readonly type: 'truncate';
   readonly zxid: Zxid;
@@ -42,7 +41,7 @@ export interface SnapshotRecord {
   readonly isReset: boolean;
 }
 
-/** Whether this peer has a vote from here on: see amnesia.ts. */
+/** Whether this peer has a vote from this point on: see amnesia.ts. */
 export interface VoteRecord {
   readonly type: 'vote';
   readonly hasVote: boolean;

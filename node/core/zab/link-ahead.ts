@@ -1,11 +1,11 @@
 /**
- * The link to the next leader, made while the present one still leads. Messages of the successor
- * wait here until this peer follows it: this peer may hear of the change a moment later.
+ * The link to the successor, opened while the old leader still leads. It buffers the successor's
+ * messages, because this peer may learn that the transfer is complete a moment later.
  */
 import { learnerInfoOf, type ZabContext } from './context.ts';
 import type { ZabMessage } from './messages.ts';
 
-/** Limit for the messages that wait, and the estimated size of one without its transaction. */
+/** The buffer limit, and the estimated size of a message without its transaction. */
 const BYTES_MAX = 1024 * 1024;
 const MESSAGE_BYTES = 100;
 
@@ -19,7 +19,7 @@ export class LinkAhead {
 
   private readonly onTried: () => void;
 
-  /** `onTried` is called when the link is up or cannot be had. */
+  /** `onTried` is called when the dial succeeds or fails. */
   constructor(ctx: ZabContext, leader: number, onTried: () => void) {
     this.onTried = onTried;
     this.ctx = ctx;
@@ -28,7 +28,7 @@ export class LinkAhead {
     ctx.put({ type: 'dial', sid: leader, attempt: this.attempt });
   }
 
-  /** False when `attempt` is another dial. */
+  /** Returns false if `attempt` is a different dial. */
   linkUp(attempt: number, link: number): boolean {
     if (attempt !== this.attempt) return false;
     this.link = link;
@@ -45,12 +45,13 @@ export class LinkAhead {
     if (link === this.link) this.link = -1;
   }
 
-  /** Keeps a message of the successor; false when it came over another link. */
+  /** Buffers a message from the successor. Returns false if it arrived on another link. */
   message(link: number, message: ZabMessage): boolean {
     if (link !== this.link) return false;
     this.messages.push(message);
     this.bytes += bytesOf(message);
-    if (this.bytes > BYTES_MAX) this.close('too much was said ahead of time');
+    if (this.bytes > BYTES_MAX)
+      this.close('the successor sent too much data before the transfer completed');
     return true;
   }
 

@@ -1,25 +1,25 @@
 /**
- * Detects a server that holds acknowledged writes which its ensemble lacks. That happens when a
- * quorum goes on from old copies of its data, or when data without an ensemble id comes from
- * another ensemble. The server may be the only holder, so it halts instead of being synchronised.
+ * Detects a server that holds acknowledged writes that its ensemble lacks. This happens when a
+ * quorum continues from old copies of its data, or when data without an ensemble id comes from
+ * another ensemble. The server may have the only copy, so it halts instead of being synchronized.
  */
 import { counterOf, epochOf, formatZxid, type Zxid } from '../zxid.ts';
 import type { ZabContext } from './context.ts';
 import type { History } from './history.ts';
 
-/** A leader that has just lost its quorum may call a member ahead, but not this often. */
+/** A leader that just lost its quorum may wrongly reject a member as ahead, but not this often. */
 const REFUSALS_MIN = 3;
 
 /**
- * Leader: if its history provably lacks `committed`, the last zxid before it that the history has.
- * Null if it has `committed`, or cannot tell.
+ * Leader: if the history provably lacks `committed`, returns the last zxid before it that the
+ * history has. Returns null if the history has `committed`, or if that is unknown.
  */
 export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
   if (counterOf(committed) === 0) return null;
   const floor = history.floor(committed);
   if (floor !== null) return floor === committed ? null : floor;
   // An epoch that failed before its first transaction proves nothing: a later leader may have
-  // committed what that epoch began without.
+  // committed transactions that were missing from that epoch's initial history.
   const { ancestors } = history;
   const skipping = ancestors.find(({ epoch, base }, index) => {
     const next = ancestors[index + 1];
@@ -29,14 +29,14 @@ export function lastBeforeLoss(history: History, committed: Zxid): Zxid | null {
   return skipping?.base ?? null;
 }
 
-/** What the other servers report of a server whose writes from `after` to `last` are lost. */
+/** The message that other servers report about a server with lost writes after `after`. */
 export function lostWritesText(after: Zxid, last: Zxid): string {
   const list = `picket log dump DATADIR --after ${formatZxid(after)} (its log has the paths)`;
   const held = `it holds acknowledged writes that the ensemble has lost, up to ${formatZxid(last)}`;
   return `${held}; list them on that board with: ${list}`;
 }
 
-/** Learner: halts, and returns true, if the leader would cut off what is known to be committed. */
+/** Learner: halts and returns true if the leader would truncate confirmed transactions. */
 export function haltsAtCut(ctx: ZabContext, zxid: Zxid): boolean {
   const { confirmed } = ctx.history;
   if (zxid >= confirmed) return false;
@@ -44,7 +44,7 @@ export function haltsAtCut(ctx: ZabContext, zxid: Zxid): boolean {
   return true;
 }
 
-/** Learner: counts how often one leader has refused it for a history that is ahead. */
+/** Learner: counts how often one leader has rejected this peer because its history is ahead. */
 export class AheadOfLeader {
   private readonly ctx: ZabContext;
   private refusals: { epoch: number; sinceMs: number; times: number } | null = null;
@@ -53,7 +53,7 @@ export class AheadOfLeader {
     this.ctx = ctx;
   }
 
-  /** Halts once the leader has outlasted the time in which it would notice a lost quorum. */
+  /** Halts once the leader has lasted longer than it would take to notice a lost quorum. */
   refused(epoch: number, after: Zxid): void {
     const { nowMs, syncLimitMs } = this.ctx;
     if (this.refusals?.epoch !== epoch) this.refusals = { epoch, sinceMs: nowMs, times: 0 };

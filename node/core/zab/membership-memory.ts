@@ -1,26 +1,27 @@
 /**
- * Why two lists of servers cannot make two ensembles. A board that was away during a change comes
- * back with its old `zoo.cfg`. With others like it, it could be a majority of the old list, while
- * the rest is a majority of the new one: both sides would acknowledge writes.
+ * Prevents split brain when servers have different voter lists. A board that was offline during a
+ * membership change returns with its old `zoo.cfg`. Together with others like it, it could form a
+ * majority of the old list while the rest form a majority of the new one, and both sides would
+ * acknowledge writes.
  *
- * THE RULE: a peer remembers the list of its last leader. Whoever founds an epoch needs a majority
- * of its own list, of each list that it remembers, and of each list that those remember who count
- * in that majority. A peer writes the new leader's list beside the old one before it acknowledges
- * NEWLEADER, and forgets the old one at UPTODATE.
+ * THE RULE: a peer remembers the voter list of its last leader. To establish an epoch, a leader
+ * needs a majority of its own list, of each list that it remembers, and of each list remembered by
+ * a peer that counts in that majority. A peer stores the new leader's list in addition to the old
+ * one before it acknowledges NEWLEADER, and drops the old one at UPTODATE.
  *
- * Why that is enough: say that list N was established after list O. Those who acknowledged
- * NEWLEADER then were a majority of both, and each had N on its medium. Any later majority of O has
- * a member in common with them, which asks for a majority of N, too; and any two majorities of N
- * have a member in common. So whatever was committed under N is seen.
+ * This is sufficient. Suppose that list N was established after list O. The peers that acknowledged
+ * NEWLEADER at that time were a majority of both lists, and each had N on disk. Any later majority
+ * of O includes one of them, which also requires a majority of N; and any two majorities of N share
+ * a member. So every transaction committed under N is seen.
  *
- * Apache servers, and earlier versions of Picket, neither remember nor say anything: they count,
- * and protect nobody. A new board remembers nothing either, but has no vote of its own
- * (amnesia.ts).
+ * ZooKeeper servers and earlier Picket versions neither remember nor report lists: they count
+ * toward majorities but provide no protection. A new board remembers nothing either, but it has no
+ * vote (amnesia.ts).
  */
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { type VoterList, verifierOf, versionIn, voterListIn, voterListOf } from './voter-list.ts';
 
-/** What peers remember, by sid. */
+/** The lists that each peer remembers, by sid. */
 export type ListsBySid = ReadonlyMap<number, readonly VoterList[]>;
 
 const NOBODY: ListsBySid = new Map();
@@ -32,19 +33,19 @@ export class MembershipMemory {
   private readonly sid: number;
   private lists: readonly VoterList[];
   private readonly keep: ((lists: readonly VoterList[]) => number) | null;
-  /** The write of a list that `joins` has added; null once that is on the medium. */
+  /** The token of the write for a list that `joins` added; null once that write is durable. */
   private addingToken: number | null = null;
   private onKept: (() => void) | null = null;
   private obstacle: VoterList | null = null;
   private readonly verifiers = new Map<VoterList, QuorumVerifier | null>();
-  /** What others have last said to be their list. */
+  /** The list that each other peer last reported. */
   private readonly heard = new Map<number, VoterList>();
-  /** The version of the configuration that each of them has. */
+  /** The configuration version that each other peer last reported. */
   private readonly versions = new Map<number, number>();
 
   /**
-   * `keep` has the lists written to the medium, and returns the token that says when. Null for a
-   * peer that is alone by its configuration, and neither asks others nor remembers them.
+   * `keep` starts writing the lists to disk and returns the completion token. It is null for a
+   * standalone peer, which neither checks nor remembers lists.
    */
   constructor(
     sid: number,
@@ -60,14 +61,14 @@ export class MembershipMemory {
   }
 
   /**
-   * The rule by which this peer elects: a quorum is one of each remembered list, too. An observer
-   * that was a voter until now still votes, and can lead, as long as its list is remembered.
+   * The quorum rule for elections: a quorum must also be a quorum of each remembered list. An
+   * observer that used to be a voter can still vote and lead while its old list is remembered.
    */
   get verifier(): QuorumVerifier {
     const { configured, former } = this;
     const participants = new Set([...configured.participants, ...former.keys()]);
-    // While the lists change, a leader may lack just this peer for its majorities. An observer
-    // counts on the other former voters as well, or each would wait for the other to join first.
+    // During a change of lists, a leader may need only this peer to complete its majorities. An
+    // observer also counts the other former voters, or each would wait for the others to join.
     const isChanging = this.lists.some((list) => list !== this.own);
     const others = configured.isParticipant(this.sid) ? [] : former.keys();
     const changing = isChanging ? [this.sid, ...others] : [];
@@ -84,7 +85,7 @@ export class MembershipMemory {
     };
   }
 
-  /** Observers of the configuration that a remembered list has as voters, with their weight. */
+  /** Configured observers that are voters in a remembered list, with their weights. */
   private get former(): ReadonlyMap<number, number> {
     const former = new Map<number, number>();
     for (const list of this.lists) {
@@ -95,18 +96,18 @@ export class MembershipMemory {
     return former;
   }
 
-  /** Whether the server counts in a remembered list, though it is an observer by now. */
+  /** Whether the server is now an observer but still a voter in a remembered list. */
   wasVoter(sid: number): boolean {
     return this.former.has(sid);
   }
 
-  /** This peer votes by its own file, but not by the list with which it last served. */
+  /** This peer is a voter in its zoo.cfg, but not in the list with which it last served. */
   get isNewVoter(): boolean {
     const [served = this.own] = this.lists;
     return this.configured.isParticipant(this.sid) && this.leavesThisPeerOut(served);
   }
 
-  /** Whether a quorum, without the `lost` servers, is known to have this peer as a voter. */
+  /** Whether a quorum, excluding the `lost` servers, is known to list this peer as a voter. */
   isElectable(lost: ReadonlySet<number>): boolean {
     const willing = new Set([this.sid]);
     for (const [sid, list] of this.heard) {
@@ -123,7 +124,7 @@ export class MembershipMemory {
   isQuorum(sids: ReadonlySet<number>, others: ListsBySid = NOBODY): boolean {
     if (!this.configured.containsQuorum(sids)) return false;
     const counted = new Set(sids);
-    // Whoever does not find its majority does not count, and then others may not find theirs.
+    // A peer without a majority of its lists is not counted, which may cost others their majority.
     for (let before = 0; before !== counted.size; ) {
       before = counted.size;
       for (const sid of [...counted]) {
@@ -142,8 +143,8 @@ export class MembershipMemory {
   }
 
   /**
-   * The remembered list that last kept servers from deciding that are a majority of this peer's own
-   * list; null where none has since this was last asked.
+   * Returns and clears the remembered list that last blocked a majority of this peer's own list
+   * from forming a quorum, or null if there was none.
    */
   takeObstacle(): VoterList | null {
     const { obstacle } = this;
@@ -151,18 +152,20 @@ export class MembershipMemory {
     return obstacle;
   }
 
-  /** A leader with this list founds an epoch; `onKept` runs once the list is on the medium. */
+  /**
+   * Remembers the list of a leader that is establishing an epoch; `onKept` runs once it is durable.
+   */
   joins(list: VoterList, onKept: () => void): void {
     if (this.keep !== null && !this.lists.includes(list)) {
       this.lists = [...this.lists, list];
       this.addingToken = this.keep(this.lists);
     }
-    // The list may also be on its way from an earlier leader, which was lost meanwhile.
+    // The list may also still be in flight from an earlier leader that has since failed.
     if (this.addingToken === null) onKept();
     else this.onKept = onKept;
   }
 
-  /** A leader with this list serves, and a quorum remembers it. */
+  /** Forgets all other lists: a leader with this list is serving, and a quorum remembers it. */
   serves(list: VoterList): void {
     if (this.keep === null || (this.lists.length === 1 && this.lists[0] === list)) return;
     this.lists = [list];
@@ -177,12 +180,12 @@ export class MembershipMemory {
     onKept?.();
   }
 
-  /** This peer leaves its role: what was to follow is void. */
+  /** Cancels the current role's pending callback. */
   leaveRole(): void {
     this.onKept = null;
   }
 
-  /** The list in the text that `from` has sent, if it is news that it differs from this peer's. */
+  /** Records the list that `from` sent. Returns it if it is new and differs from this peer's. */
   hears(from: number, configText: string): VoterList | null {
     const list = voterListIn(configText);
     if (list === null) return null;
@@ -198,15 +201,15 @@ export class MembershipMemory {
   }
 
   /**
-   * The version of this peer's configuration, as stated to a leader. A leader may refuse a higher
-   * version than its own, but Apache servers raise theirs without any change of members.
+   * The configuration version to send to a leader. A leader may reject a version higher than its
+   * own, but ZooKeeper servers raise theirs even if the members are unchanged.
    */
   versionFor(leader: number): number {
     const { version } = this.configured;
     return this.hasOwnList(leader) ? Math.min(version, this.versions.get(leader) ?? 0) : version;
   }
 
-  /** By sid, the lists of those that have another one than this peer. */
+  /** The lists that differ from this peer's, by sid. */
   get differing(): ReadonlyMap<number, VoterList> {
     return new Map([...this.heard].filter(([, list]) => list !== this.own));
   }

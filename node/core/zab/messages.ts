@@ -1,7 +1,7 @@
 /**
- * The messages of the quorum port (2888), decoded: what a leader and its learners say to each
- * other over one FIFO connection. The codec in `jute/` turns each into a QuorumPacket and back;
- * the numbers are ZooKeeper's (Leader.java).
+ * Decoded messages of the quorum port (2888), exchanged between a leader and a learner over one
+ * FIFO connection. The codec in `jute/` converts them to and from QuorumPackets. The packet numbers
+ * are ZooKeeper's (Leader.java).
  */
 import type { BoardNews, BoardReport } from '../boards/board-report.ts';
 import type { SessionId } from '../session-id.ts';
@@ -32,17 +32,17 @@ export const PacketType = {
   leaderInfo: 17,
   ackEpoch: 18,
   informAndActivate: 19,
-  /** Packets of Picket only, sent to peers that have said that they compare digests. */
+  /** Picket only: sent to peers that announced digest comparison. */
   digest: 0x5001,
   diverged: 0x5002,
-  /** Packets of Picket only, sent to learners that have said that they follow a successor. */
+  /** Picket only: sent to learners that announced support for leadership transfer. */
   successor: 0x5003,
   succeed: 0x5004,
-  /** Packets of Picket only: `board` to leaders that have said that they hear of boards. */
+  /** Picket only: sent to leaders that announced support for board reports. */
   board: 0x5005,
-  /** To learners that have sent `board`. */
+  /** Picket only: sent to learners that have sent `board`. */
   boards: 0x5006,
-  /** Between a leader and a learner that has named its ensemble id, or its lack of one. */
+  /** Picket only: exchanged with a learner that reported an ensemble id, or that it has none. */
   ensemble: 0x5010,
 } as const;
 
@@ -51,41 +51,39 @@ export interface SessionTouch {
   readonly timeoutMs: number;
 }
 
-/** What Picket peers say behind the fields of FOLLOWERINFO and LEADERINFO. */
+/** Extra fields that Picket peers append to FOLLOWERINFO and LEADERINFO. */
 export interface Trailer {
   /** From a learner: derived from its cluster key, empty without one (runtime/key-check.ts). */
   readonly keyProof?: string;
   /** From a leader: the learner's `keyProof` does not match its own key. */
   readonly keyDiffers?: boolean;
-  /** The peer takes part in heartbeats of this interval. */
+  /** The peer supports heartbeats, at this interval. */
   readonly heartbeatMs?: number;
-  /** It does so in discovery and synchronisation too. */
+  /** The peer also sends heartbeats during discovery and synchronization. */
   readonly earlyHeartbeats?: boolean;
-  /** The name of the peer's present run; its announcement that it stops has the same name. */
+  /** The peer's incarnation id. Its dying gasp carries the same id. */
   readonly boot?: string;
-  /** The version in which the peer compares digests of its tree. */
+  /** The peer's version of the digest comparison protocol. */
   readonly digests?: number;
-  /** An ACK or a COMMIT stands for all transactions before it, too. */
+  /** The peer supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
   readonly isCumulative?: boolean;
-  /** Of a learner: whether it has a vote (see amnesia.ts); true when absent. */
+  /** From a learner: whether it has a vote (see amnesia.ts). Default: true. */
   readonly hasVote?: boolean;
-  /** Of a leader: the last zxid that this learner has acknowledged to it and that is committed. */
+  /** From a leader: the last committed zxid that this learner has acknowledged to it. */
   readonly acknowledged?: Zxid;
-  /** The learner follows the successor that its leader names. */
+  /** The learner supports leadership transfer. */
   readonly followsSuccessor?: boolean;
-  /** The peer understands what others say of their boards. */
+  /** The peer supports board health reports. */
   readonly hearsOfBoards?: boolean;
-  /** Of a learner: the voters in its own configuration. */
+  /** From a learner: the voters in its configuration. */
   readonly voters?: VoterList;
-  /** Of a learner: the lists that it remembers (see membership-memory.ts). */
+  /** From a learner: the voter lists that it remembers (see membership-memory.ts). */
   readonly remembers?: readonly VoterList[];
-  /** Of a learner: its ensemble id; null if it has none yet; absent if it does not know of ids. */
+  /** From a learner: its ensemble id; null if it has none yet; absent if ids are unsupported. */
   readonly ensemble?: EnsembleId | null;
-  /** Of a learner: how far its history goes, and the last zxid that it knows to be committed. */
+  /** From a learner: the end of its history, and its last committed zxid. */
   readonly history?: HistorySummary & { readonly committed: Zxid };
-  /**
-   * Of a leader: the learner's history is ahead of the leader's, whose epoch began at this zxid.
-   */
+  /** From a leader: the learner is ahead of the leader, whose epoch started at this zxid. */
   readonly aheadOf?: Zxid;
 }
 
@@ -107,7 +105,7 @@ export interface LeaderInfoMessage extends Trailer {
 export interface AckEpochMessage {
   readonly type: 'ackEpoch';
   readonly lastZxid: Zxid;
-  /** -1 when the learner had accepted this epoch before: it may sync but makes no promise. */
+  /** -1 if the learner had already accepted this epoch: it may synchronize but makes no promise. */
   readonly currentEpoch: number;
 }
 export interface DiffMessage {
@@ -119,8 +117,8 @@ export interface TruncMessage {
   readonly zxid: Zxid;
 }
 /**
- * SNAP with the tree that followed it on the stream. The image is the transport's: the core only
- * hands it on to be installed.
+ * SNAP and the tree that follows it on the stream. The image is opaque to the core, which only
+ * passes it on for installation.
  */
 export interface SnapMessage {
   readonly type: 'snap';
@@ -129,9 +127,9 @@ export interface SnapMessage {
 }
 export interface Proposal {
   readonly zxid: Zxid;
-  /** TxnHeader, txn record and, from some peers, a TxnDigest: the bytes every log holds. */
+  /** The bytes that every log stores: TxnHeader, txn record and, from some peers, a TxnDigest. */
   readonly txn: Uint8Array;
-  /** All proposals that follow directly, this one first; each is a packet of its own. */
+  /** A batch of consecutive proposals, starting with this one. Each is a separate packet. */
   readonly run?: readonly TxnRecord[];
 }
 export interface ProposalMessage extends Proposal {
@@ -154,7 +152,7 @@ export interface InformMessage {
 export interface NewLeaderMessage {
   readonly type: 'newLeader';
   readonly epoch: number;
-  /** The leader's quorum configuration, empty where it sent none. */
+  /** The leader's quorum configuration, or empty if it sent none. */
   readonly config: string;
 }
 export interface UpToDateMessage {
@@ -166,7 +164,7 @@ export interface PingMessage {
   readonly zxid: Zxid;
   readonly sessions: readonly SessionTouch[];
 }
-/** A learner asks whether a session is alive and takes it over. */
+/** A learner's request to validate a session and become its owner. */
 export interface RevalidateMessage {
   readonly type: 'revalidate';
   readonly session: SessionId;
@@ -176,10 +174,10 @@ export interface RevalidatedMessage {
   readonly type: 'revalidated';
   readonly session: SessionId;
   readonly isValid: boolean;
-  /** The last transaction that the leader has proposed; an Apache leader does not say. */
+  /** The leader's last proposed zxid. A ZooKeeper leader does not send it. */
   readonly lastZxid?: Zxid;
 }
-/** A client's request on its way to the leader; `body` is the request record as it came. */
+/** A client request forwarded to the leader. `body` is the unmodified request record. */
 export interface RequestMessage {
   readonly type: 'request';
   readonly session: SessionId;
@@ -188,7 +186,7 @@ export interface RequestMessage {
   readonly body: Uint8Array;
   readonly ids: readonly Id[];
 }
-/** The answer to a forwarded sync; answers come in the order of the requests. */
+/** The response to a forwarded sync. Responses arrive in request order. */
 export interface SyncMessage {
   readonly type: 'sync';
 }
@@ -207,7 +205,7 @@ export interface DigestMessage {
   readonly zxid: Zxid;
   readonly digest: string;
 }
-/** The leader's verdict: a quorum has `digest` at `zxid`, and the learner has another digest. */
+/** The leader's verdict: a quorum has `digest` at `zxid`, and the learner's digest differs. */
 export interface DivergedMessage {
   readonly type: 'diverged';
   readonly zxid: Zxid;
@@ -220,28 +218,30 @@ export interface SuccessorMessage {
   readonly sid: number;
   readonly epoch: number;
 }
-/** The leader has stepped down; all that it ever proposed, up to `zxid`, is committed. */
+/** The leader has stepped down. All of its proposals, up to `zxid`, are committed. */
 export interface SucceedMessage {
   readonly type: 'succeed';
   readonly zxid: Zxid;
 }
 
-/** A learner tells how its board is. */
+/** A learner's report on the health of its board. */
 export interface BoardMessage {
   readonly type: 'board';
   readonly report: BoardReport;
 }
-/** The leader's picture of all boards. */
+/** The leader's view of all boards. */
 export interface BoardsMessage {
   readonly type: 'boards';
   readonly news: readonly BoardNews[];
-  /** How many more boards may fail, whichever they are. */
+  /** How many more board failures the ensemble tolerates in the worst case. */
   readonly mayFail: number;
-  /** The boards that may stop, as they have asked. */
+  /** The boards whose request to halt is granted. */
   readonly mayGo: readonly number[];
 }
 
-/** From the leader: the id to store. From a learner: it has stored this provisional id. */
+/**
+ * From the leader: the id to store. From a learner: confirms that it stored this provisional id.
+ */
 export interface EnsembleMessage {
   readonly type: 'ensemble';
   readonly ensemble: EnsembleId;

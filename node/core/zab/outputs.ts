@@ -1,7 +1,7 @@
 /**
- * Everything a Zab peer asks of the world, as plain data in the order in which it must be carried
- * out. A promise (an ACK, an ACKEPOCH) is put out only after the input that says the write behind
- * it is durable, so the runtime need not delay any output for a write.
+ * All outputs of a Zab peer, as plain data. The runtime must execute them in order. A promise (an
+ * ACK or ACKEPOCH) is only output after the input that reports its write as durable, so the runtime
+ * never has to delay an output for a write.
  */
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
@@ -14,21 +14,21 @@ import type { VoterList } from './voter-list.ts';
 
 export type Role = 'looking' | 'leading' | 'following' | 'observing';
 
-/** Why a peer must stop; runtime/halt.ts has the exit codes. */
+/** Why a peer must halt. The exit codes are in runtime/halt.ts. */
 export type HaltCause = 'unmatchedCommit' | 'lostWrites' | 'epochExhausted';
 
 export type Output =
-  /** To the peer's election port. A newer notification to the same peer replaces an older one. */
+  /** Send to the peer's election port. A newer notification replaces an unsent older one. */
   | { readonly type: 'notify'; readonly to: number; readonly notification: Notification }
   /** Dial the quorum port of `sid`; answered by `linkUp` or `dialFailed` with `attempt`. */
   | { readonly type: 'dial'; readonly sid: number; readonly attempt: number }
   | { readonly type: 'send'; readonly link: number; readonly message: ZabMessage }
-  /** SNAP: the tree exactly as all `apply` outputs so far have made it. */
+  /** Send SNAP with the tree exactly as of the `apply` outputs so far. */
   | { readonly type: 'sendSnapshot'; readonly link: number }
   | { readonly type: 'close'; readonly link: number; readonly reason: string }
   /**
-   * Answered by `durable` with `token`. `committed`, the last zxid known to be committed, is to be
-   * stored with the records.
+   * Answered by `durable` with `token`. `committed` is the last zxid known to be committed, and
+   * must be stored with the records.
    */
   | {
       readonly type: 'append';
@@ -37,16 +37,15 @@ export type Output =
       readonly token: number;
     }
   /**
-   * Keep these lists of voters in the place of earlier ones, for the next run of this peer.
-   * Answered by `kept` with `token`.
+   * Replace the stored voter lists, for this peer's next incarnation. Answered by `kept` with
+   * `token`.
    */
   | { readonly type: 'keepLists'; readonly lists: readonly VoterList[]; readonly token: number }
   /** Replace the stored ensemble id. Answered by `idStored` with `token`. */
   | { readonly type: 'storeId'; readonly ensemble: EnsembleId; readonly token: number }
   /**
-   * Build a tree from the leader's image, apply `replay` to it, write it as the snapshot of `zxid`.
-   * The image may already hold effects of `replay` (a leader may dump its tree while it changes).
-   * Answered by `snapshotInstalled`.
+   * Build a tree from the leader's image, apply `replay` to it, and write it as the snapshot of
+   * `zxid`. A fuzzy image may already contain effects of `replay`. Answered by `snapshotInstalled`.
    */
   | {
       readonly type: 'installSnapshot';
@@ -56,11 +55,11 @@ export type Output =
       readonly zxid: Zxid;
       readonly token: number;
     }
-  /** The tree that `installSnapshot` with this token has built is now this peer's tree. */
+  /** Replace this peer's tree with the one built by the `installSnapshot` with this token. */
   | { readonly type: 'adoptSnapshot'; readonly token: number; readonly zxid: Zxid }
-  /** Committed, in order: apply to the tree. */
+  /** Apply these committed transactions to the tree, in order. */
   | { readonly type: 'apply'; readonly entries: readonly HistoryEntry[] }
-  /** Serving begins (leading, following, observing) or ends (looking). */
+  /** The peer starts serving (leading, following, observing) or stops serving (looking). */
   | {
       readonly type: 'role';
       readonly role: Role;
@@ -75,15 +74,15 @@ export type Output =
       readonly sid: number;
       readonly message: ZabMessage;
     }
-  /** Leader: this learner cannot join, for a reason that an operator has to resolve. */
+  /** Leader: this learner cannot join until an operator resolves the problem. */
   | { readonly type: 'learnerRefused'; readonly sid: number; readonly reason: string }
-  /** Learner: an answer from the leader (revalidated, sync). */
+  /** Learner: a response from the leader (revalidated, sync). */
   | { readonly type: 'fromLeader'; readonly message: ZabMessage }
   /** Learner: answer this ping with the sessions touched since the last one. */
   | { readonly type: 'answerPing'; readonly link: number; readonly zxid: Zxid }
-  /** Leader: another peer is about to lead; what is proposed from here on is lost. */
+  /** Leader: another peer is about to take over; further proposals are dropped. */
   | { readonly type: 'lastProposal' }
-  /** Leader: all that was proposed before the `sync` with this token has been applied. */
+  /** Leader: everything proposed before the `sync` with this token has been applied. */
   | { readonly type: 'syncDone'; readonly token: number }
   | {
       readonly type: 'log';

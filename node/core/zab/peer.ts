@@ -1,12 +1,11 @@
 /**
- * The Zab protocol: one member of an ensemble as a deterministic state machine. `step` takes an
- * `Input` with the present time and returns `Output`s, to be carried out in order. It hands each
- * input to the role that this peer plays (LOOKING, LEADING, FOLLOWING or OBSERVING) and changes
- * roles; the protocol itself is in `election/`, `leader/` and `learner/`.
+ * The Zab protocol: one ensemble member as a deterministic state machine. `step` takes an `Input`
+ * and the current time, and returns `Output`s that must be executed in order. This class routes
+ * each input to the current role (LOOKING, LEADING, FOLLOWING or OBSERVING) and switches roles. The
+ * protocol itself is in `election/`, `leader/` and `learner/`.
  *
- * Must never read a clock, draw a random number or do I/O, nor put out a promise (an ACK, an
- * ACKEPOCH) before the write behind it is durable. After `halt` or `stop` it answers every input
- * with nothing.
+ * Must never read a clock, use randomness or do I/O. Must never output a promise (an ACK or
+ * ACKEPOCH) before its write is durable. After `halt` or `stop`, it ignores all inputs.
  */
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
@@ -40,7 +39,7 @@ import type { QuorumVerifier } from './quorum-verifier.ts';
 import { Runs } from './runs.ts';
 import { listed, type VoterList } from './voter-list.ts';
 
-/** An election usually ends before that, and then nothing has to be said. */
+/** Delay before warning that a remembered list blocks the election. Most finish sooner. */
 const OBSTACLE_AFTER_MS = 3000;
 
 export class ZabPeer {
@@ -57,15 +56,15 @@ export class ZabPeer {
   private readonly dialPause: DialPause;
   private readonly earlyVotes: EarlyVotes;
   private readonly earlyLinks = new EarlyLinks();
-  /** Peers whose election connection was lost and that have not been heard of since. */
+  /** Peers whose election connection was lost and that have sent nothing since. */
   private readonly lost = new Set<number>();
   private readonly candidacy: Candidacy;
   private readonly runs: Runs;
-  /** Peers that have said in this election that they have no vote. */
+  /** Peers that reported in this election that they have no vote. */
   private readonly forgetful = new Set<number>();
-  /** Remembered lists that have been told to hold elections up. */
+  /** Remembered lists that have already been logged as blocking an election. */
   private readonly obstacles = new Set<VoterList>();
-  /** Or when it was started, if it has not served since. */
+  /** The start time, if this peer has not served yet. */
   private lastServedMs = 0;
   private isStopped = false;
 
@@ -79,7 +78,7 @@ export class ZabPeer {
     this.dialPause = new DialPause(config.tickTimeMs);
   }
 
-  /** Whom to follow is decided by all lists that this peer remembers. */
+  /** Elections take all remembered voter lists into account. */
   private get electionConfig(): ElectionConfig {
     const { config, members, affiliations } = this.ctx;
     return { ...config, verifier: members.verifier, mayElect: (sid) => affiliations.mayElect(sid) };
@@ -106,17 +105,17 @@ export class ZabPeer {
     return this.ctx.affiliations.foreign;
   }
 
-  /** The ensemble around this peer is not the one that its data belongs to. */
+  /** The other servers form an ensemble that this peer's data does not belong to. */
   get isOutvoted(): boolean {
     return this.ctx.affiliations.isOutvoted;
   }
 
-  /** Why the last leader did not take this peer, if an operator has to act; null otherwise. */
+  /** Why the last leader rejected this peer, if an operator must act; otherwise null. */
   get refusal(): string | null {
     return this.ctx.refusal;
   }
 
-  /** This peer is empty, and knows of no other that is not: see amnesia.ts. */
+  /** This peer is empty and has not seen a peer with data: see amnesia.ts. */
   get believesNew(): boolean {
     return this.ctx.believesNew;
   }
@@ -131,7 +130,7 @@ export class ZabPeer {
     return this.ctx.config.isObserver ? PeerState.observing : PeerState.following;
   }
 
-  /** Clients may be served: a leader with its quorum, a learner after UPTODATE. */
+  /** True for a leader with a quorum, and for a learner after UPTODATE. */
   get isServing(): boolean {
     return this.leader?.isServing ?? this.learner?.isServing ?? false;
   }
@@ -140,30 +139,31 @@ export class ZabPeer {
     return this.leader;
   }
 
-  /** This peer leads, and another participant can lead after it. */
+  /** This peer is the leader, and there is another participant to transfer leadership to. */
   get canHandOver(): boolean {
     return this.leader?.isServing === true && !isAlone(this.ctx);
   }
 
-  /** Since when the journal waits for its medium; null when it does not. */
+  /** When the oldest pending journal write was issued, or null if there is none. */
   get journalWaitsSinceMs(): number | null {
     return this.ctx.waitsSinceMs;
   }
 
-  /** While this peer only looks on: whether the others have a leader; null: not known yet. */
+  /** The leader probe's result: whether the others have a leader, or null if not known yet. */
   get othersLead(): boolean | null {
     return this.onlooker?.othersLead(this.ctx.nowMs) ?? null;
   }
 
-  /** The sid of the leader this peer follows or is; -1 while looking. */
+  /** The leader's sid, possibly this peer's own; -1 while looking. */
   get leaderSid(): number {
     if (this.leader !== null) return this.ctx.config.sid;
     return this.learner?.leader ?? -1;
   }
 
   /**
-   * Whether all that this learner sent over an earlier link is void by now. A Picket leader closes
-   * that link before it synchronises the learner again; an Apache leader may still read from it.
+   * Whether the leader has discarded everything that this learner sent on an earlier link. A Picket
+   * leader closes the old link before it synchronizes the learner again; a ZooKeeper leader may
+   * still read from it.
    */
   get isOldLinkClosed(): boolean {
     return this.learner?.watch.hasPromised ?? false;
@@ -173,7 +173,7 @@ export class ZabPeer {
     return this.leader?.establishedEpoch ?? this.learner?.establishedEpoch ?? 0;
   }
 
-  /** When `tick` is due, in the same milliseconds as `nowMs`; Infinity when nothing waits. */
+  /** When `tick` is next due, on the clock of `nowMs`; Infinity if no timer is pending. */
   get deadlineMs(): number {
     if (this.isStopped) return Number.POSITIVE_INFINITY;
     const role = this.leader ?? this.learner ?? this.election ?? this.onlooker;
@@ -182,12 +182,12 @@ export class ZabPeer {
     return Math.min(roleMs, candidatesMs, this.candidacy.dueMs);
   }
 
-  /** The tree is suspect, and no leader's tree has replaced it yet. */
+  /** The tree may be corrupt and has not yet been replaced by a leader's snapshot. */
   get mustResync(): boolean {
     return this.ctx.mustResync;
   }
 
-  /** Leader only: the zxid of the next proposal; null when this epoch has none left. */
+  /** Leader only: the zxid of the next proposal, or null if the epoch is exhausted. */
   nextZxid(): Zxid | null {
     return this.leader?.nextZxid() ?? null;
   }
@@ -227,7 +227,7 @@ export class ZabPeer {
       case 'linkUp':
         if (this.ctx.ahead?.linkUp(input.attempt, input.link) === true) return;
         if (this.learner !== null) this.learner.linkUp(input.attempt, input.link);
-        else this.ctx.close(input.link, 'the dial was given up');
+        else this.ctx.close(input.link, 'the connection attempt was abandoned');
         return;
       case 'dialFailed':
         this.ctx.ahead?.dialFailed(input.attempt);
@@ -304,28 +304,28 @@ export class ZabPeer {
     this.ctx.affiliations.disconnected(sid);
   }
 
-  /** Who may be elected, or who can be reached, may have changed. */
+  /** Call when the set of eligible or reachable peers may have changed. */
   private reviewCandidates(): void {
     const { election, ctx } = this;
     if (election === null) return;
     if (ctx.affiliations.mayElect(election.candidate)) this.settle(election.reconsider(ctx.nowMs));
-    else this.look(`peer ${election.candidate} does not have the id of this ensemble`);
+    else this.look(`server ${election.candidate} does not have this ensemble's id`);
   }
 
   /**
-   * A peer has announced that it stops, so elections do not wait for it, and its followers look for
-   * another leader. Only an announcement of the last known run counts: one of an earlier run may
-   * have been recorded and sent again.
+   * Handles a dying gasp: elections stop waiting for the sender, and its followers start an
+   * election. Only a gasp from the sender's last known incarnation counts, because an older one
+   * could be a replay.
    */
   private failStop(sid: number, boot: string, reason: string): void {
     if (!this.runs.end(sid, boot)) {
-      this.ctx.log('debug', `peer ${sid} announces the end of a run that is not known here`);
+      this.ctx.log('debug', `ignoring a dying gasp from an unknown incarnation of server ${sid}`);
       return;
     }
     this.lose(sid);
-    if (this.learner?.leader === sid) return this.look(`leader ${sid} stops: ${reason}`);
-    this.ctx.log('info', `peer ${sid} stops: ${reason}`);
-    this.leader?.failStop(sid, `it stops: ${reason}`);
+    if (this.learner?.leader === sid) return this.look(`leader ${sid} is stopping: ${reason}`);
+    this.ctx.log('info', `server ${sid} is stopping: ${reason}`);
+    this.leader?.failStop(sid, `it is stopping: ${reason}`);
     this.reviewCandidates();
   }
 
@@ -337,8 +337,8 @@ export class ZabPeer {
     this.reviewCandidates();
     this.noteMemory(from, notification);
     this.noteList(from, notification);
-    // A vote for this peer from before it lost its vote, or before its tree was suspect: it must
-    // not lead.
+    // Ignore a stale vote for this peer if it has since lost its vote or its tree may be corrupt:
+    // it must not lead.
     const mayLead = this.ctx.mayVote && !this.ctx.mustResync;
     if (!mayLead && notification.leader === this.ctx.config.sid) return;
     if (this.election !== null) {
@@ -348,26 +348,28 @@ export class ZabPeer {
       if (this.election?.hasNoVote === true) this.candidacy.needed();
       return this.mayLeadAgain();
     }
-    // A peer that leads or follows tells a looking peer who the leader is. An observer does not:
-    // its answer counts nowhere, and the two would answer each other for ever (see election.ts).
+    // A leader or follower responds to a LOOKING peer with the current leader. An observer does
+    // not: its response is never counted, and the exchange would never stop (see election.ts).
     const { config } = this.ctx;
     if (notification.state !== PeerState.looking) return;
     this.earlyVotes.heard(from, notification, this.ctx.nowMs);
     const { leader, learner, vote, voteRound } = this;
     const isElected = notification.zxid === vote.zxid && notification.electionEpoch === voteRound;
     if (learner?.leader === from && !learner.isServing && !isElected) {
-      return this.look(`peer ${from}, which was to lead, looks for a leader`);
+      return this.look(`the elected leader, server ${from}, is looking for a leader`);
     }
     const mayServe = leader === null || leader.isServing;
     if (!mayServe && this.supporters?.mayBeQuorum(from, notification, leader.learners) === false) {
-      return this.look(`peer ${from} looks for another leader`);
+      return this.look(`server ${from} is looking for another leader`);
     }
     if (!mayServe) leader.pulse.noteLooking(from, notification);
     if (!config.verifier.isParticipant(config.sid)) return;
     this.notify(from, this.settledNotification());
   }
 
-  /** The answer only shows this peer's ensemble id. It is not LOOKING, so it gets no answer. */
+  /**
+   * Responds only to report this peer's ensemble id. The response is not LOOKING, so it ends there.
+   */
   private foreign(from: number, { state }: Notification): void {
     this.lost.add(from);
     this.reviewCandidates();
@@ -387,42 +389,41 @@ export class ZabPeer {
     if (!ctx.config.verifier.isParticipant(from)) return;
     if (ctx.believesNew && showsMemory(notification)) {
       ctx.believesNew = false;
-      if (!this.isServing) this.look(`peer ${from} has transactions, and this peer has none`);
+      if (!this.isServing) this.look(`server ${from} has transactions, and this server has none`);
     }
     if (this.election === null || notification.zxid !== FORGETFUL_ZXID || forgetful.has(from))
       return;
     forgetful.add(from);
-    ctx.log('warn', `peer ${from} has no vote: it has forgotten what it acknowledged`);
+    ctx.log('warn', `server ${from} has no vote: it may have lost data that it acknowledged`);
   }
 
   private noteList(from: number, { config }: Notification): void {
     const { ctx } = this;
     const list = ctx.members.hears(from, config);
     if (list === null) return;
-    const text = `peer ${from} has another list of voters in its zoo.cfg: ${listed(list)}`;
-    ctx.log('warn', `${text}; here it is ${listed(ctx.members.own)}`);
+    const text = `server ${from} has different voters in its zoo.cfg: ${listed(list)}`;
+    ctx.log('warn', `${text}; this server has ${listed(ctx.members.own)}`);
   }
 
-  /** Says once what holds an election up that would have ended without this peer's memory. */
+  /** Warns once for each remembered list that blocks an election that would otherwise finish. */
   private noteObstacle(): void {
     const { members } = this.ctx;
     const list = members.takeObstacle();
     const isEarly = this.ctx.nowMs - this.lastServedMs < OBSTACLE_AFTER_MS;
     if (list === null || isEarly || this.obstacles.has(list)) return;
     this.obstacles.add(list);
-    const last = `this peer last served in an ensemble of the voters ${listed(list)}`;
-    const now = `its zoo.cfg names ${listed(members.own)}`;
-    const remedy = 'correct the zoo.cfg if it is an old one, or start more of the others';
+    const last = `this server last served in an ensemble with voters ${listed(list)}`;
+    const now = `its zoo.cfg lists ${listed(members.own)}`;
+    const remedy = 'update zoo.cfg if it is outdated, or start more of the other servers';
     const page = 'docs/failures.md, "Permanent loss of quorum"';
-    this.ctx.log('warn', `${last}, and ${now}: it waits for a majority of both`);
-    this.ctx.log('warn', `${remedy}; if they are lost: ${page}`);
+    this.ctx.log('warn', `${last}, but ${now}: waiting for a majority of both`);
+    this.ctx.log('warn', `${remedy}; if they are lost, see ${page}`);
   }
 
   private settledNotification(): Notification {
     return {
       ...this.vote,
-      // The established epoch, which is the same for every member; the epochs of their votes may
-      // differ.
+      // Send the established epoch, which all members share; the epochs in their votes may differ.
       peerEpoch: this.isServing ? this.epoch : this.vote.peerEpoch,
       state: this.state,
       electionEpoch: this.voteRound,
@@ -436,7 +437,7 @@ export class ZabPeer {
     const isCandidate = this.learner === null && this.onlooker === null;
     const mayLead = isCandidate || this.learner?.succession.isOwn === true;
     if (mayLead && this.earlyLinks.add(link)) return;
-    this.ctx.close(link, 'this peer does not lead');
+    this.ctx.close(link, 'this server is not the leader');
   }
 
   private message(link: number, message: ZabMessage): void {
@@ -455,7 +456,7 @@ export class ZabPeer {
     this.round = Math.max(this.round, elected.electionEpoch);
     this.election = null;
     const isLeader = elected.vote.leader === config.sid;
-    this.ctx.log('info', isLeader ? 'elected leader' : `following peer ${elected.vote.leader}`, {
+    this.ctx.log('info', isLeader ? 'elected leader' : `following server ${elected.vote.leader}`, {
       electionEpoch: elected.electionEpoch,
     });
     this.supporters = new Supporters(this.electionConfig, elected);
@@ -464,10 +465,10 @@ export class ZabPeer {
     else this.follow(elected.vote.leader, !config.verifier.containsQuorum(others));
   }
 
-  /** The leader has handed over to the successor it had named, so no election is needed. */
+  /** Completes a leadership transfer to the named successor, without an election. */
   private succeed({ sid, epoch }: Successor, reason: string): void {
     const { config, history } = this.ctx;
-    this.ctx.log('info', `peer ${sid} leads from here on: ${reason}`, { epoch });
+    this.ctx.log('info', `server ${sid} is now the leader: ${reason}`, { epoch });
     this.leaveRole(reason);
     this.ctx.put({ type: 'role', role: 'looking', leader: -1, epoch: 0 });
     this.vote = { leader: sid, zxid: history.last, peerEpoch: epoch };
@@ -475,7 +476,9 @@ export class ZabPeer {
     else this.follow(sid);
   }
 
-  /** `epoch`: after a hand-over, the epoch that a quorum has promised to this peer already. */
+  /**
+   * After a leadership transfer, `epoch` is the epoch that a quorum already promised to this peer.
+   */
   private lead(epoch: number | null = null): void {
     this.leader = new Leader(this.ctx);
     if (epoch !== null) this.leader.succeed(epoch);
@@ -488,7 +491,8 @@ export class ZabPeer {
   }
 
   private follow(leader: number, isNeeded = false): void {
-    for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'this peer does not lead');
+    for (const { link } of this.earlyLinks.take())
+      this.ctx.close(link, 'this server is not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
     this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
     const { ahead } = this.ctx;
@@ -502,7 +506,7 @@ export class ZabPeer {
     this.onlooker.tick(this.ctx.nowMs);
   }
 
-  /** Leaves whatever role there is and looks for a leader. */
+  /** Leaves the current role and starts an election. */
   private look(reason: string): void {
     this.ctx.log('info', `looking for a leader: ${reason}`);
     this.leaveRole(reason);
@@ -531,15 +535,16 @@ export class ZabPeer {
     }
     this.leader?.close(reason);
     if (this.learner !== null) {
-      // A silent peer does not vote, so the election does not wait for it until it is heard again.
+      // A leader that timed out will not vote, so do not wait for it until it responds again.
       if (this.learner.watch.foundSilent) this.lose(this.learner.leader);
       this.learner.close(reason);
       this.wantsSnapshot = this.learner.wantsSnapshot;
       const { leader, isServing, hasTried } = this.learner;
-      // The peer that was elected did not come to lead, perhaps because it lacks transactions that
-      // this peer has. So this peer stands again, even if it has just handed leadership over.
+      // The elected peer failed to lead, perhaps because it lacks transactions that this peer has.
+      // This peer therefore becomes a candidate again, even right after a leadership transfer.
       if (!isServing) this.candidacy.needed();
-      // A leader that gave up during the pause would do so every time if the pause grew.
+      // If the leader gave up during the backoff, a longer backoff would make it give up every
+      // time.
       this.dialPause.left(leader, !isServing && hasTried);
     }
     this.ctx.leaveRole();
@@ -549,13 +554,14 @@ export class ZabPeer {
   }
 
   private mayLeadAgain(): void {
-    if (this.election !== null && this.candidacy.isWanted) this.look('this peer may lead again');
+    if (this.election !== null && this.candidacy.isWanted)
+      this.look('this server is eligible to lead again');
   }
 
   private stop(): void {
-    this.leaveRole('this peer stops');
-    this.ctx.dropAhead('this peer stops');
-    for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'this peer stops');
+    this.leaveRole('this server is stopping');
+    this.ctx.dropAhead('this server is stopping');
+    for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'this server is stopping');
     this.isStopped = true;
   }
 

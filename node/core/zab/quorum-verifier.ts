@@ -1,8 +1,8 @@
 /**
- * Which sets of servers are a quorum: plain majority, or ZooKeeper's hierarchical quorums (a strict
- * majority of the weight in a strict majority of the groups that have any). Everything Zab promises
- * rests on any two quorums having a member in common; `findDisjointQuorums` checks exactly that.
- * Sids of servers that are no participants are ignored.
+ * Decides which sets of servers are a quorum: a simple majority, or ZooKeeper's hierarchical
+ * quorums (a strict majority of the weight in a strict majority of the groups with nonzero weight).
+ * All of Zab's guarantees depend on any two quorums intersecting, which `findDisjointQuorums`
+ * checks. Sids of non-participants are ignored.
  */
 import { invariant } from '../invariant.ts';
 
@@ -11,12 +11,12 @@ export interface QuorumVerifier {
   readonly version: number;
   /** The sids that vote. */
   readonly participants: ReadonlySet<number>;
-  /** The sids that only learn. */
+  /** The sids that replicate without voting. */
   readonly observers: ReadonlySet<number>;
-  /** A quorum has a majority of the weight in a majority of these: one for plain majorities. */
+  /** A quorum has most of the weight in most of these groups. A simple majority has one group. */
   readonly groups: readonly QuorumGroup[];
   containsQuorum(sids: ReadonlySet<number>): boolean;
-  /** 0 for a server that cannot be elected: an observer, a stranger, a participant of weight 0. */
+  /** 0 for a server that cannot be elected: an observer, an unknown sid, or a zero-weight voter. */
   weightOf(sid: number): number;
   isParticipant(sid: number): boolean;
 }
@@ -26,7 +26,7 @@ export interface QuorumGroup {
   readonly weight: number;
 }
 
-/** What a verifier is made from. `groups` is empty for plain majorities. */
+/** The inputs of a verifier. `groups` is empty for a simple majority. */
 export interface QuorumLayout {
   readonly version: number;
   readonly participants: Iterable<number>;
@@ -73,7 +73,7 @@ export class HierarchicalVerifier implements QuorumVerifier {
   readonly participants: ReadonlySet<number>;
   readonly observers: ReadonlySet<number>;
   readonly #weights: ReadonlyMap<number, number>;
-  /** Without the groups of weight 0, which have no say in a quorum. */
+  /** Excludes groups of weight 0, which do not affect quorums. */
   readonly groups: readonly QuorumGroup[];
 
   constructor(layout: QuorumLayout) {
@@ -85,7 +85,7 @@ export class HierarchicalVerifier implements QuorumVerifier {
     const weights = new Map<number, number>();
     for (const sid of this.participants) {
       const weight = layout.weights.get(sid) ?? 1;
-      invariant(Number.isSafeInteger(weight) && weight >= 0, 'a weight is 0 or more', {
+      invariant(Number.isSafeInteger(weight) && weight >= 0, 'a weight is a non-negative integer', {
         sid,
         weight,
       });
@@ -95,7 +95,7 @@ export class HierarchicalVerifier implements QuorumVerifier {
     this.groups = [...layout.groups.values()]
       .map((members) => ({ members, weight: this.#weightIn(members, this.participants) }))
       .filter((group) => group.weight > 0);
-    invariant(this.groups.length > 0, 'some group has weight', {});
+    invariant(this.groups.length > 0, 'at least one group has a nonzero weight', {});
   }
 
   containsQuorum(sids: ReadonlySet<number>): boolean {
@@ -119,13 +119,13 @@ export class HierarchicalVerifier implements QuorumVerifier {
   }
 }
 
-/** With more participants there are too many subsets to look through. */
+/** With more participants, there are too many subsets to enumerate. */
 export const EXHAUSTIVE_PARTICIPANTS_MAX = 12;
 
 /**
- * A set of participants that is a quorum while the rest is one too, or undefined when there is
- * none. If two quorums were disjoint, the complement of one would contain the other, and so would
- * be a quorum: looking at complements is enough.
+ * Returns a quorum whose complement is also a quorum, or undefined if there is none. Checking
+ * complements is sufficient: if two quorums were disjoint, the complement of one would contain the
+ * other, and so would be a quorum.
  */
 export function findDisjointQuorums(verifier: QuorumVerifier): ReadonlySet<number> | undefined {
   const sids = [...verifier.participants];

@@ -1,6 +1,6 @@
 /**
- * The present run of each peer that has had a link with this one. An announcement of an earlier run
- * does not count: it may have been recorded and sent again.
+ * Tracks the current incarnation of each peer that has had a link to this one. A dying gasp from an
+ * earlier incarnation is ignored, because it could be a replay.
  */
 import type { ZabConfig } from './context.ts';
 import type { ZabMessage } from './messages.ts';
@@ -13,9 +13,7 @@ export class Runs {
     this.config = config;
   }
 
-  /**
-   * Each Picket peer names its run in its first packet; `leader` is the one that this peer follows.
-   */
+  /** Records the incarnation in a peer's first packet. `leader` is the sender of a LEADERINFO. */
   note(message: ZabMessage, leader: number | undefined): void {
     if (message.type === 'leaderInfo' && leader !== undefined) {
       if (message.boot !== undefined) this.bySid.set(leader, message.boot);
@@ -27,7 +25,7 @@ export class Runs {
     }
   }
 
-  /** Ends the run `boot` of a peer; false when it is not the last run known of that peer. */
+  /** Forgets incarnation `boot` of a peer. Returns false if it is not the last known one. */
   end(sid: number, boot: string): boolean {
     return this.bySid.get(sid) === boot && this.bySid.delete(sid);
   }

@@ -1,7 +1,7 @@
 /**
- * The newest committed transactions, packed: what a learner that is a little behind gets as a DIFF.
- * They are bytes in blocks, not objects: an object for each transaction would live just long enough
- * for several garbage collections to copy it, which cost more than all other work on it.
+ * The newest committed transactions, from which a slightly lagging learner gets its DIFF. They are
+ * packed into blocks. An object per transaction would live just long enough to be copied by several
+ * garbage collections, which cost more than all other work on the transaction.
  */
 import type { Zxid } from '../zxid.ts';
 import type { HistoryEntry, WindowLimits } from './history.ts';
@@ -22,12 +22,12 @@ interface Block {
 export class TxnWindow {
   private blocks: Block[] = [];
   private spare: Block | null = null;
-  /** How many transactions there are. */
+  /** Number of transactions. */
   length = 0;
-  /** The size of all transactions. */
+  /** Total size of the transactions. */
   bytes = 0;
 
-  /** `zxid` must be above all in the window; `txn` is copied. */
+  /** `zxid` must be greater than every zxid in the window. `txn` is copied. */
   push(zxid: Zxid, txn: Uint8Array): void {
     let block = this.blocks.at(-1);
     let start = block === undefined ? 0 : endOf(block);
@@ -44,9 +44,7 @@ export class TxnWindow {
     this.bytes += txn.length;
   }
 
-  /**
-   * Drops the oldest until the rest keeps to the limits; returns the last zxid dropped, or null.
-   */
+  /** Drops the oldest entries until the limits are met. Returns the last dropped zxid, or null. */
   trim({ entriesMax, bytesMax }: WindowLimits): Zxid | null {
     let last: Zxid | null = null;
     while (this.length > 0 && (this.length > entriesMax || this.bytes > bytesMax)) {

@@ -1,6 +1,6 @@
 /**
- * Transactions that a role has appended to this peer's journal and that are not durable yet, oldest
- * first. They are plain numbers, not objects, because every write passes here on every peer.
+ * Transactions that the current role has appended to the journal and that are not durable yet,
+ * oldest first. Uses plain numbers instead of objects, because this is on the path of every write.
  */
 import type { Zxid } from '../zxid.ts';
 
@@ -13,7 +13,7 @@ export class TxnsInFlight {
     this.zxids.push(zxid);
   }
 
-  /** Takes out what is durable with the append `token`, in order. */
+  /** Removes and returns, in order, the zxids that are durable as of append `token`. */
   takeDurable(token: number): readonly Zxid[] {
     let count = 0;
     while ((this.tokens[count] ?? Number.POSITIVE_INFINITY) <= token) count += 1;

@@ -1,7 +1,7 @@
 /**
- * A list of voters as text, which peers compare, keep and send: `1:2:3` for a plain majority,
- * `1:2:3|4:5:6*2` for groups, where server 6 has weight 2. Servers count by sid, not by address,
- * and whoever has no say in a quorum (an observer, a weight of 0) does not appear.
+ * A voter list in the text form that peers compare, store and send: `1:2:3` for a simple majority,
+ * or `1:2:3|4:5:6*2` for groups, where server 6 has weight 2. Servers are identified by sid, not by
+ * address. Observers and zero-weight voters are omitted.
  */
 import { createQuorumVerifier, type QuorumLayout, type QuorumVerifier } from './quorum-verifier.ts';
 
@@ -13,7 +13,7 @@ const GROUP_LINE = /^group\.(\d+)=(.*)$/;
 const WEIGHT_LINE = /^weight\.(\d+)=(\d+)$/;
 const VERSION_LINE = /^version=([0-9a-f]{1,13})$/m;
 
-/** As people read it. */
+/** Formats a list for messages. */
 export function listed(list: VoterList): string {
   return list.replaceAll(':', ', ').replaceAll('|', ' | ');
 }
@@ -32,7 +32,7 @@ export function voterListOf(verifier: QuorumVerifier): VoterList {
   return groups.sort().join('|');
 }
 
-/** The rule that the list stands for; null for a text that is none. */
+/** The quorum rule of a list, or null if the text is invalid. */
 export function verifierOf(list: VoterList): QuorumVerifier | null {
   if (!LIST.test(list)) return null;
   const groups = new Map<number, number[]>();
@@ -48,7 +48,7 @@ export function verifierOf(list: VoterList): QuorumVerifier | null {
   return verifierFrom({ groups, weights, participants: weights.keys() });
 }
 
-/** The voters of a configuration as servers tell it to each other; null where it names none. */
+/** The voters in a configuration that a peer sent, or null if it has none. */
 export function voterListIn(configText: string): VoterList | null {
   const participants = new Set<number>();
   const groups = new Map<number, number[]>();
@@ -73,7 +73,7 @@ export function withVersion(configText: string, version: number): string {
   return configText.replace(VERSION_LINE, `version=${version.toString(16)}`);
 }
 
-/** Null for what is no ensemble: the text may come from anybody. */
+/** Returns null for an invalid layout, because the input is untrusted. */
 function verifierFrom(
   layout: Pick<QuorumLayout, 'participants' | 'groups' | 'weights'>,
 ): QuorumVerifier | null {

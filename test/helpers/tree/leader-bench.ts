@@ -1,6 +1,6 @@
 /**
- * A leader's service without an ensemble: what it proposes is committed at once, or on request, and
- * its sessions live on virtual time.
+ * A leader service without an ensemble. Its proposals commit immediately or on demand, and its
+ * sessions run on virtual time.
  */
 import assert from 'node:assert/strict';
 import { LIMITS } from '../../../node/core/limits.ts';
@@ -42,20 +42,20 @@ export class LeaderBench {
     this.tree = tree;
   }
 
-  /** A transaction of an earlier epoch. */
+  /** Applies a createSession from an earlier epoch. */
   history(session: SessionId, timeoutMs: number): void {
     this.zxid += 1;
     const header = { session, cxid: 0, zxid: this.zxid, timeMs: 0 };
     this.tree.apply(header, { type: OpCode.createSession, timeoutMs });
   }
 
-  /** Commits a proposal of a leader that is stuck, the last one unless said. */
+  /** Commits a proposal of a stuck leader, by default the last one. */
   commit({ header, txn } = this.last()): void {
     this.tree.apply(header, txn);
     this.service?.applied(header, txn);
   }
 
-  /** This peer leads from now on; what it proposes is committed at once, unless `isStuck`. */
+  /** Starts leading. Proposals commit immediately, unless `isStuck`. */
   lead(isStuck = false): LeaderService {
     const { clock } = this;
     const local = new LocalSessions({ tickTimeMs: TICK_MS, clock, onExpired: () => undefined });
@@ -99,7 +99,7 @@ export class LeaderBench {
     return service;
   }
 
-  /** The transaction that a learner's request becomes: its type, or the error. */
+  /** Forwards a learner's request. Returns the resulting transaction's type or error. */
   forwarded(sid: number, session: SessionId, request: Request): string {
     const writer = new JuteWriter();
     encodeRequest(writer, request);
@@ -110,7 +110,7 @@ export class LeaderBench {
     return txn?.type === OpCode.error ? `error ${txn.err}` : `type ${txn?.type}`;
   }
 
-  /** Whether a session may go on at the learner `sid`. */
+  /** Whether a session can be resumed on learner `sid`. */
   revalidates(sid: number, session: SessionId, timeoutMs: number): boolean {
     this.service?.fromLearner(sid, sid, { type: 'revalidate', session, timeoutMs });
     const answer = this.sent.at(-1);
@@ -123,7 +123,7 @@ export class LeaderBench {
     return last;
   }
 
-  /** The sessions that were closed, with the time. */
+  /** The closed sessions and when they were closed. */
   closed(): string[] {
     const closing = this.proposed.filter(({ txn }) => txn.type === OpCode.closeSession);
     return closing.map(({ header }) => `${header.session} at ${header.timeMs - 1_000_000}`);

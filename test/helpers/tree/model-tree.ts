@@ -1,6 +1,6 @@
 /**
- * A tree for comparison, as simple as it can be: it carries requests out at once, copies everything
- * before a multi, and looks for children by their paths.
+ * A minimal reference model of the tree. It executes requests immediately, copies everything before
+ * a multi, and finds children by scanning paths.
  */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { MultiOp, WriteRequest } from '../../../node/core/request/requests.ts';
@@ -48,7 +48,7 @@ export class ModelTree {
       return 0;
     }
     if (request.type === OpCode.multi || request.type === OpCode.createSession) return 0;
-    // The leader's own, and one that is always refused; the driver never asks for them.
+    // The driver never sends these: only the leader issues one, and the other is always rejected.
     if (request.type === OpCode.deleteContainer || request.type === OpCode.reconfig) return 0;
     const node = this.nodes.get(request.path);
     const parent = this.nodes.get(above(request.path));

@@ -1,4 +1,4 @@
-/** Random write requests over a few paths and sessions, so that they meet each other often. */
+/** Random write requests over a few paths and sessions, so that they conflict often. */
 import type { Prng } from '../../../node/core/prng.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { MultiOp, WriteRequest } from '../../../node/core/request/requests.ts';
@@ -30,7 +30,7 @@ export function randomRequest(prng: Prng): RandomRequest {
 function randomWrite(prng: Prng): WriteRequest {
   if (prng.oneIn(20)) return CLOSE;
   if (prng.oneIn(20)) {
-    // Mostly open again, so that the tree stays alive.
+    // Usually restore the open ACL, so that the tree stays writable.
     const acl = prng.oneIn(3) ? READ_ACL_UNSAFE : OPEN_ACL_UNSAFE;
     return setAcl(randomPath(prng), acl, prng.oneIn(2) ? -1 : prng.below(3));
   }
@@ -64,6 +64,6 @@ function randomOp(prng: Prng): MultiOp {
 function randomPath(prng: Prng): string {
   let path = '';
   for (let depth = 1 + prng.below(3); depth > 0; depth -= 1) path += `/${prng.pick(NAMES)}`;
-  // Now and then the name that a sequential create has chosen.
+  // Occasionally use a name that a sequential create generates.
   return prng.oneIn(6) ? `${path}000000000${prng.below(10)}` : path;
 }

@@ -1,6 +1,6 @@
 /**
- * Drives a tree in tests: short names for transactions and requests, and a driver that prepares and
- * applies as a leader without peers would.
+ * Shorthands for transactions and requests, and a driver that prepares and applies them like a
+ * leader without peers.
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -80,7 +80,7 @@ export class TreeDriver {
     this.preparer = new Preparer(tree, { skipAcl });
   }
 
-  /** Prepares and leaves it on its way. */
+  /** Prepares a request and leaves it pending. */
   propose(request: WriteRequest, caller: Caller = {}): Txn {
     this.zxid += 1;
     const head = header(this.zxid, caller.session);
@@ -96,16 +96,16 @@ export class TreeDriver {
     return txn;
   }
 
-  /** Applies the oldest transaction that is on its way. */
+  /** Applies the oldest pending transaction. */
   commit(): TxnResult {
     const next = this.waiting.shift();
-    if (next === undefined) throw new Error('nothing is on its way');
+    if (next === undefined) throw new Error('no transaction is pending');
     const result = this.tree.apply(next.header, next.txn);
     this.preparer.applied(next.header.zxid);
     return result;
   }
 
-  /** Commits all that is on its way, then prepares and applies `request`. */
+  /** Commits all pending transactions, then prepares and applies `request`. */
   write(request: WriteRequest, caller: Caller = {}): TxnResult {
     while (this.waiting.length > 0) this.commit();
     this.propose(request, caller);
@@ -122,7 +122,6 @@ export function errOf(txn: Txn): number {
   return txn.type === OpCode.error ? txn.err : 0;
 }
 
-/** A second tree with the values of the first. */
 export function copyOf(tree: DataTree): DataTree {
   const image = new TreeImage();
   const walk = tree.startWalk();

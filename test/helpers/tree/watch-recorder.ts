@@ -1,4 +1,4 @@
-/** A tree with watches, and connections that write down what they hear of it. */
+/** A tree with watches, and watchers that record their events. */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import {
   WatchEventType,
@@ -11,10 +11,9 @@ export const NAME_OF = Object.fromEntries(
   Object.entries(WatchEventType).map(([name, type]) => [type, name]),
 );
 
-/** A connection that writes down what it hears. */
 export class Recorder implements Watcher {
   readonly heard: string[] = [];
-  /** The lists that guarded what it heard of. */
+  /** The ACL passed with each event. */
   readonly lists: (AclList | null)[] = [];
 
   deliver(type: WatchEventType, path: string, zxid: number, acl: AclList | null): void {

@@ -1,11 +1,11 @@
-/** Ensembles drawn from a seed: majorities and hierarchies, with weights, observers and all. */
+/** Seeded random quorum configurations: majorities and hierarchies, with weights and observers. */
 import type { Prng } from '../../../node/core/prng.ts';
 import {
   createQuorumVerifier,
   type QuorumVerifier,
 } from '../../../node/core/zab/quorum-verifier.ts';
 
-/** Voters have the sids from 1 on; 90 and 91 observe. */
+/** Voter sids start at 1; 90 and 91 are observers. */
 export function randomQuorum(random: Prng, votersMax: number): QuorumVerifier {
   const participants = Array.from({ length: 1 + random.below(votersMax) }, (_, i) => i + 1);
   const groups = new Map<number, number[]>();

@@ -1,7 +1,7 @@
 /**
- * The network of a simulated ensemble: links that keep the order of their packets, each with a
- * random delay; partitions between pairs; dials that fail when the other side is away. A broken
- * link loses what was on the way, and each end hears of it in its own time.
+ * The network of a simulated ensemble: FIFO links with random delays, pairwise partitions, and
+ * dials that fail if the target is down. A broken link loses its in-flight packets, and each end is
+ * notified after a separate delay.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import type { Notification } from '../../../node/core/zab/election/vote.ts';
@@ -15,7 +15,7 @@ interface Link {
   readonly dialler: number;
   readonly acceptor: number;
   isOpen: boolean;
-  /** No packet may overtake another: the time of the last delivery in each direction. */
+  /** The time of the last delivery in each direction, to keep packets in order. */
   readonly lastAtMs: { toAcceptor: number; toDialler: number };
 }
 

@@ -1,6 +1,6 @@
 /**
- * One board of a simulated ensemble: its peer while it runs, and what stays when it loses power:
- * the journal and the snapshots on its medium. Recovery folds the journal as the real log does.
+ * One board of a simulated ensemble: its running peer, and the journal and snapshots that survive a
+ * power loss. Recovery replays the journal as the real log does.
  */
 import assert from 'node:assert/strict';
 import type { HistoryEntry, HistoryState } from '../../../node/core/zab/history.ts';
@@ -23,7 +23,7 @@ export class ClusterNode {
   incarnation = 0;
   role: Role = 'looking';
   leader = -1;
-  /** What is on the medium. */
+  /** The records on disk. */
   durable: JournalRecord[] = [];
   confirmedOnDisk: Zxid = 0;
   readonly snapshots = new Map<Zxid, HistoryEntry[]>();
@@ -31,16 +31,16 @@ export class ClusterNode {
   isFlushing = false;
   /** The tree: everything applied, in order. */
   tree: HistoryEntry[] = [];
-  /** The lists of voters on its medium. */
+  /** The voter lists on disk. */
   remembered: readonly VoterList[] = [];
-  /** False: it runs a version that knows nothing of ensemble ids, and leaves `ensemble` alone. */
+  /** If false, the node runs a version without ensemble ids and never touches `ensemble`. */
   usesIds = false;
   ensemble: EnsembleId | null = null;
   /** The id that is being written. */
   storing: EnsembleId | null = null;
-  /** The voters in its configuration; null: as the cluster's options say. */
+  /** The voters in its configuration; null to use the cluster's options. */
   voters: readonly number[] | null = null;
-  /** Its configuration has no line for servers with a higher sid; null: all are there. */
+  /** Its configuration omits servers with a higher sid; null if it lists all servers. */
   lastKnown: number | null = null;
   staged: { token: number; tree: HistoryEntry[] } | null = null;
   halted: string | null = null;
@@ -59,7 +59,7 @@ export class ClusterNode {
     return batches.map(({ token }) => token);
   }
 
-  /** Power is gone; of what was in flight the first `kept` records had reached the medium. */
+  /** Cuts the power. The first `kept` in-flight records reach the disk. */
   losePower(kept: number): void {
     const records = this.inFlight.flatMap((batch) => batch.records);
     this.durable.push(...records.slice(0, kept));
@@ -71,7 +71,7 @@ export class ClusterNode {
     this.storing = null;
   }
 
-  /** What a restart finds on the medium; the tree is what is known to be committed of it. */
+  /** Recovers the state from disk. The tree gets the transactions known to be committed. */
   recover(): HistoryState {
     const state = foldRecords(this.durable);
     const snapshot = state.base === 0 ? [] : this.snapshots.get(state.base);
@@ -88,7 +88,7 @@ export function foldRecords(records: readonly JournalRecord[]): HistoryState {
   let base = 0;
   let acceptedEpoch = 0;
   let currentEpoch = 0;
-  // Tests are of peers that remember, unless a record says otherwise.
+  // Test peers have a vote unless a record revokes it.
   let hasVote = true;
   let ancestry: { epoch: number; base: Zxid }[] = [];
   for (const record of records) {

@@ -1,7 +1,7 @@
 /**
- * An ensemble of Zab cores in one process on virtual time, driven by a seed: FIFO links with random
- * delay, partitions, crashes that lose what was not flushed. It checks, at every apply, that all
- * peers apply the same transactions in the same order, and that nothing acknowledged is lost.
+ * A seeded simulation of an ensemble of Zab cores on virtual time, with FIFO links, random delays,
+ * partitions, and crashes that lose unflushed data. At every apply, it checks that all peers apply
+ * the same transactions in the same order and that no acknowledged write is lost.
  */
 import assert from 'node:assert/strict';
 import { Prng } from '../../../node/core/prng.ts';
@@ -24,11 +24,9 @@ export interface ClusterOptions {
   readonly participants: number;
   readonly observers?: number;
   readonly journals?: ReadonlyMap<number, readonly JournalRecord[]>;
-  /**
-   * Peers of an earlier version, which neither remember their list of voters nor ask for others'.
-   */
+  /** Peers that run an earlier version, which neither stores nor checks voter lists. */
   readonly early?: ReadonlySet<number>;
-  /** Replaces the majority rule: to show what goes wrong with another. */
+  /** Replaces the majority rule, to demonstrate how other rules fail. */
   readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
 }
 
@@ -36,9 +34,9 @@ export class ZabCluster {
   readonly nodes = new Map<number, ClusterNode>();
   readonly prng: Prng;
   readonly time = new VirtualTime();
-  /** The history that the first peer to apply each transaction has fixed. */
+  /** The reference history. The first peer to apply a transaction defines its entry. */
   readonly agreed: HistoryEntry[] = [];
-  /** Acknowledged to a client: must be in `agreed`, and in every tree in the end. */
+  /** Zxids acknowledged to a client. They must be in `agreed`, and eventually in every tree. */
   readonly acknowledged = new Set<Zxid>();
   readonly log: string[] = [];
   onStoreId: ((sid: number, ensemble: EnsembleId) => void) | null = null;
@@ -97,7 +95,7 @@ export class ZabCluster {
     this.input(node, { type: 'start' });
   }
 
-  /** Loses a random part of what was not flushed, always a suffix. */
+  /** Loses a random suffix of the unflushed records. */
   crash(sid: number): void {
     const node = this.node(sid);
     if (node.peer === null) return;
@@ -140,7 +138,7 @@ export class ZabCluster {
     return undefined;
   }
 
-  /** Proposes one transaction at whichever peers believe that they lead. */
+  /** Proposes one transaction at every peer that considers itself the leader. */
   propose(text: string): boolean {
     let any = false;
     for (const node of this.nodes.values()) {
@@ -298,7 +296,7 @@ export class ZabCluster {
   }
 }
 
-/** As a peer understands it that does not know of lists. */
+/** The input as seen by a peer that does not support voter lists. */
 function withoutLists(input: Input): Input {
   if (input.type !== 'message' || input.message.type !== 'learnerInfo') return input;
   const { voters: _voters, remembers: _remembers, ...message } = input.message;

@@ -1,4 +1,4 @@
-/** The configuration of a peer in tests: small round times, majority unless a rule replaces it. */
+/** Peer configuration for tests: short timeouts, and majority quorums by default. */
 import type { ZabConfig } from '../../../node/core/zab/context.ts';
 import { WINDOW } from '../../../node/core/zab/history.ts';
 import {
@@ -8,12 +8,12 @@ import {
 
 export interface ZabConfigOptions {
   readonly sid: number;
-  /** Participants have the sids from 1 on, observers those behind. */
+  /** Participant sids start at 1, and observer sids follow. */
   readonly participants: number;
-  /** Replaces these participants, and comes with a text as peers tell each other. */
+  /** Overrides the participants, and adds their server lines to the configuration text. */
   readonly voters?: readonly number[];
   readonly observers?: number;
-  /** Replaces the majority rule: to show what goes wrong with another. */
+  /** Replaces the majority rule, to demonstrate how other rules fail. */
   readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
 }
 
@@ -49,7 +49,7 @@ export function zabConfig(options: ZabConfigOptions): ZabConfig {
     boot: '',
     historyWindow: WINDOW,
     mayStartEmpty: true,
-    // A peer that remembered a majority would not keep to the other rule.
+    // A remembered majority would override the custom rule.
     isStandalone: containsQuorum !== undefined,
   };
 }

@@ -1,6 +1,5 @@
 /**
- * One Zab peer under a test's control: feed one input, get the whole list of outputs as text.
- * Log lines are left out; everything else counts.
+ * Drives one Zab peer in tests: takes one input and returns all outputs as text, except log lines.
  */
 import assert from 'node:assert/strict';
 import type { ZabConfig } from '../../../node/core/zab/context.ts';
@@ -18,7 +17,7 @@ export interface DriverOptions {
   readonly sid?: number;
   readonly participants?: number;
   readonly observers?: number;
-  /** What the journal holds, as `1.1-3 2.1`. */
+  /** The journal's transactions, such as `1.1-3 2.1`. */
   readonly log?: string;
   readonly base?: string;
   readonly committed?: string;
@@ -26,11 +25,11 @@ export interface DriverOptions {
   readonly acceptedEpoch?: number;
   readonly currentEpoch?: number;
   readonly ancestry?: HistoryState['ancestry'];
-  /** True unless said. */
+  /** Default: true. */
   readonly hasVote?: boolean;
-  /** Its tree is not to be trusted. */
+  /** The tree may be corrupt. */
   readonly mustResync?: boolean;
-  /** Where it differs from the configuration of every test. */
+  /** Overrides for the default test configuration. */
   readonly config?: Partial<ZabConfig>;
 }
 
@@ -48,7 +47,7 @@ export class PeerDriver {
     this.sid = sid;
     this.participants = participants;
     const config = { ...zabConfig({ sid, participants, observers }), ...options.config };
-    // It has served before, with the same list of voters.
+    // The peer has served before, with the same voter list.
     const voters = [voterListOf(config.verifier)];
     const stored = { mustResync: options.mustResync ?? false, remembered: voters };
     this.peer = new ZabPeer(config, stateOf(options), stored);
@@ -69,13 +68,13 @@ export class PeerDriver {
     return this.step({ type: 'start' });
   }
 
-  /** Time passes, and a tick comes at its end. */
+  /** Advances time, then ticks. */
   after(ms: number): string[] {
     this.nowMs += ms;
     return this.step({ type: 'tick' });
   }
 
-  /** Time passes unnoticed. */
+  /** Advances time without a tick. */
   wait(ms: number): this {
     this.nowMs += ms;
     return this;
@@ -89,7 +88,7 @@ export class PeerDriver {
     return this.step({ type: 'message', link, message });
   }
 
-  /** The append with `token`, the newest unless named, is on the medium. */
+  /** Completes the append with `token`, by default the newest. */
   durable(token = this.lastToken): string[] {
     return this.step({ type: 'durable', token });
   }
@@ -98,7 +97,7 @@ export class PeerDriver {
     return this.step({ type: 'propose', ...entry(zxid) });
   }
 
-  /** A learner dials and says FOLLOWERINFO (or OBSERVERINFO), and what a Picket learner adds. */
+  /** A learner connects and sends FOLLOWERINFO (or OBSERVERINFO) with Picket's `trailer`. */
   learner(
     link: number,
     sid: number,
@@ -119,7 +118,7 @@ export class PeerDriver {
     return this.message(link, { type: 'ack', zxid: parseZxid(zxid) });
   }
 
-  /** All other participants vote for this peer, which is then elected at once. */
+  /** All other participants vote for this peer, which is elected immediately. */
   elect(): string[] {
     this.start();
     const { history } = this.peer;
@@ -132,14 +131,14 @@ export class PeerDriver {
     return outputs;
   }
 
-  /** Elected, with the promise of an epoch by itself and peer 2 durable and LEADERINFO sent. */
+  /** Elects this peer and connects peer 2, up to the durable promise and LEADERINFO. */
   discovered(acceptedBy2 = this.peer.history.acceptedEpoch, trailer: Trailer = {}): void {
     this.elect();
     this.learner(20, 2, acceptedBy2, false, trailer);
     this.durable();
   }
 
-  /** Established in a new epoch, with peer 2 on link 20 as its follower. */
+  /** Establishes a new epoch, with peer 2 as a follower on link 20. */
   established(trailer: Trailer = {}): void {
     this.discovered(undefined, trailer);
     const { history } = this.peer;
@@ -153,7 +152,7 @@ export class PeerDriver {
     assert.equal(this.peer.isServing, true);
   }
 
-  /** Another learner comes and is brought as far as the ACK of NEWLEADER. */
+  /** Connects another learner, up to its ACK of NEWLEADER. */
   joined(link: number, sid: number, last: Zxid, isObserver = false): void {
     const { epoch, history } = this.peer;
     this.learner(link, sid, epoch - 1, isObserver);
@@ -163,9 +162,9 @@ export class PeerDriver {
   }
 }
 
-/** One learner of peer 2, which it reaches over link 5. */
+/** Drives a learner whose leader is peer 2, on link 5. */
 export class LearnerDriver extends PeerDriver {
-  /** The others say that peer 2 leads: this peer dials it. */
+  /** The others report that peer 2 leads, so this peer dials it. */
   follow(): string[] {
     if (!this.hasStarted) this.start();
     const { history } = this.peer;
@@ -180,14 +179,14 @@ export class LearnerDriver extends PeerDriver {
     return this.step({ type: 'linkUp', attempt, link });
   }
 
-  /** From the leader, in order; the outputs of the last one. */
+  /** Delivers messages from the leader in order. Returns the outputs of the last one. */
   said(...messages: readonly ZabMessage[]): string[] {
     let outputs: string[] = [];
     for (const message of messages) outputs = this.message(5, message);
     return outputs;
   }
 
-  /** As far as ACKEPOCH in `epoch`. */
+  /** Runs up to ACKEPOCH in `epoch`. */
   promised(epoch: number, trailer: Trailer = {}): string[] {
     this.follow();
     this.connect();
@@ -195,7 +194,7 @@ export class LearnerDriver extends PeerDriver {
     return this.durable();
   }
 
-  /** Serving in `epoch` after an empty DIFF. */
+  /** Runs until the peer serves in `epoch`, after an empty DIFF. */
   serving(epoch: number, trailer: Trailer = {}): string[] {
     this.promised(epoch, trailer);
     const zxid = this.peer.history.last;
@@ -215,7 +214,7 @@ export function leaderInfo(epoch: number) {
   return { type: 'leaderInfo', epoch, protocolVersion: 0x10000, boot: 'run of 2' } as const;
 }
 
-/** `DIFF 1.6`, `TRUNC 1.6`, `PROPOSAL 1.6`, `COMMIT 1.6`, `INFORM 1.6`, or `SNAP 1.6` of 1.1-6. */
+/** Parses `DIFF 1.6`, `TRUNC 1.6`, `PROPOSAL 1.6`, `COMMIT 1.6`, `INFORM 1.6` or `SNAP 1.6`. */
 export function say(text: string): ZabMessage {
   const [type = '', at = ''] = text.toLowerCase().split(' ');
   const zxid = parseZxid(at);
@@ -230,11 +229,11 @@ export function say(text: string): ZabMessage {
     case 'inform':
       return { type, ...entry(zxid) };
     default:
-      throw new Error(`a leader does not say "${text}" here`);
+      throw new Error(`unsupported leader message "${text}"`);
   }
 }
 
-/** The state of a log whose epochs were all joined; the last is currentEpoch and acceptedEpoch. */
+/** The history for a log. Its last epoch is the default currentEpoch and acceptedEpoch. */
 export function stateOf(options: DriverOptions): HistoryState {
   const list = entries(options.log ?? '');
   const base = parseZxid(options.base ?? '0.0');

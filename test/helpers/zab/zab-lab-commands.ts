@@ -1,7 +1,4 @@
-/**
- * The commands of a transcript, each carried out on a lab. They are made to be read: see
- * test/scenario/README.md for the list.
- */
+/** Executes transcript commands on a `ZabLab`. test/scenario/README.md lists them. */
 import assert from 'node:assert/strict';
 import type { JournalRecord } from '../../../node/core/zab/journal-record.ts';
 import type { ZabMessage } from '../../../node/core/zab/messages.ts';
@@ -44,7 +41,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     lab.write(Number(sid), text);
   },
   exhaust: (lab, rest) => {
-    // 2^32 proposals are too many for a test: the leader is told that it has made them.
+    // A test cannot make 2^32 proposals, so set the leader's counter directly.
     const { leading, epoch } = lab.node(Number(rest)).peer ?? {};
     assert.ok(leading && epoch);
     Object.assign(leading, { lastProposed: makeZxid(epoch, COUNTER_MAX) });
@@ -60,11 +57,11 @@ export class LabCommands {
   private made: ZabLab | null = null;
 
   get lab(): ZabLab {
-    assert.ok(this.made, 'the first command is "ensemble"');
+    assert.ok(this.made, 'the first command must be "ensemble"');
     return this.made;
   }
 
-  /** Carries out one command; returns its trace. */
+  /** Executes one command and returns its trace. */
   run(line: string): string[] {
     const [verb = '', ...words] = line.split(' ');
     const rest = words.join(' ');
@@ -73,7 +70,7 @@ export class LabCommands {
       return [];
     }
     const command = COMMANDS[verb];
-    assert.ok(command, `there is no command "${verb}"`);
+    assert.ok(command, `unknown command "${verb}"`);
     this.lab.trace = [];
     command(this.lab, rest);
     return this.lab.trace;
@@ -83,7 +80,7 @@ export class LabCommands {
 /** `3 participants`, `3 participants, 1 observer`, `5 participants, quorum of any 2`. */
 function ensemble(rest: string): ZabLab {
   const match = /^(\d+) participants?(?:, (\d+) observers?)?(?:, quorum of any (\d+))?$/.exec(rest);
-  assert.ok(match, `"${rest}" is not like "5 participants, 1 observer, quorum of any 2"`);
+  assert.ok(match, `"${rest}" does not match "5 participants, 1 observer, quorum of any 2"`);
   const [, participants, observers = '0', any] = match;
   const options = { participants: Number(participants), observers: Number(observers) };
   if (any === undefined) return new ZabLab(options);
@@ -119,7 +116,7 @@ function recordsOf(item: string): JournalRecord[] {
   return entries(item).map(({ zxid, txn }) => ({ type: 'txn', zxid, txn }));
 }
 
-/** `2`, or `2 keeping 1` of the records that are in flight to its disk. */
+/** `2`, or `2 keeping 1` to keep one of its in-flight journal records. */
 function crash(lab: ZabLab, rest: string): void {
   const [sids = '', kept = '0'] = rest.split(' keeping ');
   for (const sid of sidsOf(sids)) lab.crash(sid, Number(kept));

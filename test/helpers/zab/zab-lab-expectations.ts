@@ -1,6 +1,6 @@
 /**
- * What a transcript may expect of its lab. An expectation stands whatever the trace says, so that a
- * transcript written anew cannot quietly agree with a bug.
+ * The `expect` commands of transcripts. They are checked independently of the trace, so a
+ * regenerated transcript cannot silently record a bug as correct.
  */
 import assert from 'node:assert/strict';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
@@ -43,7 +43,7 @@ export function expectThat(lab: ZabLab, rest: string): void {
     check(lab, rest.slice(subject.length + 1));
     return;
   }
-  assert.fail(`nothing is known of "${rest}"`);
+  assert.fail(`unknown expectation "${rest}"`);
 }
 
 export function sidsOf(text: string): number[] {
@@ -53,7 +53,7 @@ export function sidsOf(text: string): number[] {
     .map(Number);
 }
 
-/** No two peers applied different things, all that serve have the same tree, nothing is lost. */
+/** No peers applied different transactions, all serving trees are equal, and nothing is lost. */
 function oneHistory(lab: ZabLab): void {
   assert.deepEqual(lab.violations, []);
   const trees = new Set(served(lab).map((tree) => textOf(tree)));
@@ -66,7 +66,7 @@ function served(lab: ZabLab): HistoryEntry[][] {
   return serving.map((node) => node.tree);
 }
 
-/** Acknowledged, and not in the tree of some peer that serves. */
+/** Acknowledged transactions that are missing from the tree of a serving peer. */
 function lostIn(lab: ZabLab): HistoryEntry[] {
   const trees = served(lab).map((tree) => new Set(tree.map(entryText)));
   return lab.acknowledged.filter((one) => trees.some((tree) => !tree.has(entryText(one))));

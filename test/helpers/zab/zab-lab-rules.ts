@@ -1,7 +1,6 @@
 /**
- * What no transcript may show, however it was written: UPDATE_TRANSCRIPTS=1 writes down whatever
- * the peers do, and these rules are checked all the same. They look at the media, not at what a
- * peer says of itself.
+ * Durability rules that hold in every transcript. They are also checked when UPDATE_TRANSCRIPTS=1
+ * records whatever the peers do. They inspect the disks instead of trusting a peer's state.
  */
 import type { HistoryState } from '../../../node/core/zab/history.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -9,7 +8,7 @@ import { counterOf, epochOf, type Zxid } from '../../../node/core/zxid.ts';
 import { type ClusterNode, foldRecords } from './zab-cluster-node.ts';
 import { zxidText } from './zab-text.ts';
 
-/** The rule that `node` breaks with this output, in words; null for none. */
+/** Describes the rule that `node` violates with this output, or returns null. */
 export function brokenRule(
   node: ClusterNode,
   output: Output,
@@ -22,25 +21,25 @@ export function brokenRule(
   if (output.type === 'send' && output.message.type === 'ackEpoch') {
     const promised = node.peer?.history.acceptedEpoch ?? 0;
     if (foldRecords(node.durable).acceptedEpoch >= promised) return null;
-    return `ACKEPOCH of ${promised}, which it may forget`;
+    return `ACKEPOCH of ${promised}, which is not durable`;
   }
   if (output.type !== 'apply' || !node.peer?.leading) return null;
   const holders = [...others].map(({ sid, durable }) => ({ sid, state: foldRecords(durable) }));
   for (const { zxid } of output.entries) {
     const sids = holders.filter(({ state }) => holds(state, zxid)).map(({ sid }) => sid);
     if (containsQuorum(new Set(sids))) continue;
-    return `commits ${zxidText(zxid)}, which only ${sids.join(', ') || 'nobody'} has on the medium`;
+    return `commits ${zxidText(zxid)}, which only ${sids.join(', ') || 'nobody'} has on disk`;
   }
   return null;
 }
 
-/** Of a transaction, or with the counter 0 of an epoch that was joined or promised. */
+/** Checks the ACK of a transaction or, with counter 0, of a joined or promised epoch. */
 function brokenByAck(state: HistoryState, zxid: Zxid): string | null {
   const isKept =
     counterOf(zxid) === 0
       ? Math.max(state.currentEpoch, state.acceptedEpoch) >= epochOf(zxid)
       : holds(state, zxid);
-  return isKept ? null : `ACK of ${zxidText(zxid)}, which is not on its medium`;
+  return isKept ? null : `ACK of ${zxidText(zxid)}, which is not on its disk`;
 }
 
 function holds({ base, entries }: HistoryState, zxid: Zxid): boolean {

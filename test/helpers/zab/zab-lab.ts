@@ -1,7 +1,7 @@
 /**
- * An ensemble of Zab peers in which nothing happens unless it is asked for: packets, votes and disk
- * writes wait in one queue, any of them can be held back, and every event is written to a trace.
- * For schedules that a random run would hit once in a thousand, and for people to read.
+ * A scripted ensemble of Zab peers. Packets, votes and disk writes wait in one queue until a
+ * command runs them, any of them can be held back, and every event is written to a readable trace.
+ * It reproduces schedules that a random run would rarely hit.
  */
 import assert from 'node:assert/strict';
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
@@ -22,10 +22,12 @@ import {
   STATES,
 } from './zab-text.ts';
 
-/** What waits in the queue: `1->2` a packet, `votes 1->2`, `dial 1->2`, `disk 1`, `snapshot 1`. */
+/**
+ * A queued event. Channels: `1->2` (packets), `votes 1->2`, `dial 1->2`, `disk 1`, `snapshot 1`.
+ */
 interface Event {
   readonly channel: string;
-  /** A link whose end takes the event away; -1 for none. */
+  /** The event is dropped when this link closes; -1 for none. */
   readonly link: number;
   readonly text: string;
   readonly run: () => void;
@@ -43,17 +45,17 @@ export interface LabOptions {
   readonly containsQuorum?: (sids: ReadonlySet<number>) => boolean;
 }
 
-/** More than any of these schedules needs without time passing. */
+/** More events than any schedule needs without advancing time. */
 const EVENTS_MAX = 5000;
 
 export class ZabLab {
   readonly nodes = new Map<number, ClusterNode>();
   nowMs = 0;
-  /** One line for each event and each thing that came of it. */
+  /** One line for each event and each of its effects. */
   trace: string[] = [];
-  /** What broke the promise of one history, in words. */
+  /** Descriptions of the points where histories diverged. */
   readonly violations: string[] = [];
-  /** Rules that hold in every schedule and did not in this one: see zab-lab-rules.ts. */
+  /** Violations of the rules in zab-lab-rules.ts. */
   readonly brokenRules: string[] = [];
   /** Acknowledged to clients. */
   readonly acknowledged: HistoryEntry[] = [];
@@ -75,13 +77,13 @@ export class ZabLab {
 
   node(sid: number): ClusterNode {
     const node = this.nodes.get(sid);
-    assert.ok(node, `there is no peer ${sid}`);
+    assert.ok(node, `unknown peer ${sid}`);
     return node;
   }
 
   start(sid: number): void {
     const node = this.node(sid);
-    assert.equal(node.peer, null, `peer ${sid} runs`);
+    assert.equal(node.peer, null, `peer ${sid} is already running`);
     node.incarnation += 1;
     const state = node.recover();
     const logged = entriesText(state.entries);
@@ -93,7 +95,7 @@ export class ZabLab {
     this.input(node, { type: 'start' });
   }
 
-  /** Power is gone; of what was in flight to the disk the first `kept` records survive. */
+  /** Cuts the power. The first `kept` in-flight records reach the disk. */
   crash(sid: number, kept = 0): void {
     const node = this.node(sid);
     node.losePower(kept);
@@ -104,7 +106,7 @@ export class ZabLab {
     }
   }
 
-  /** Peers in different groups do not reach each other; peers in no group reach nobody. */
+  /** Partitions the peers into groups. A peer in no group is isolated. */
   cut(groups: readonly (readonly number[])[]): void {
     for (const sid of this.nodes.keys()) this.sides.set(sid, -sid);
     for (const [side, sids] of groups.entries()) for (const sid of sids) this.sides.set(sid, side);
@@ -121,14 +123,14 @@ export class ZabLab {
     this.sides = new Map();
   }
 
-  /** The connections between two peers are reset. */
+  /** Resets the connections between two peers. */
   reset(a: number, b: number): void {
     for (const link of [...this.links.values()]) {
       if (pairOf(link) === pairOf({ dialler: a, acceptor: b })) this.end(link, 'reset');
     }
   }
 
-  /** `1->2` holds back all packets from 1 to 2, `1->2 NEWLEADER` from the first of that kind on. */
+  /** `1->2` holds all packets from 1 to 2; `1->2 NEWLEADER` starts at the first of that type. */
   hold(what: string): void {
     this.held.add(what);
   }
@@ -137,20 +139,20 @@ export class ZabLab {
     assert.ok(this.held.delete(what), `${what} was not held`);
   }
 
-  /** Loses what waits in a channel. */
+  /** Drops the queued events of a channel. */
   drop(channel: string): void {
     for (const event of this.queue) if (event.channel === channel) this.say(`lost ${event.text}`);
     this.queue = this.queue.filter((event) => event.channel !== channel);
   }
 
-  /** Everything that can happen now happens, oldest first. */
+  /** Runs all events that are not held, oldest first. */
   run(): void {
     for (let events = 0; this.next(); events += 1) {
-      assert.ok(events < EVENTS_MAX, 'it never ends: the peers answer each other');
+      assert.ok(events < EVENTS_MAX, 'the peers exchange messages forever');
     }
   }
 
-  /** The oldest event that is not held back; false when there is none. */
+  /** Runs the oldest event that is not held. Returns false if there is none. */
   next(): boolean {
     const blocked = new Set<string>();
     const index = this.queue.findIndex((event) => {
@@ -164,7 +166,7 @@ export class ZabLab {
     return true;
   }
 
-  /** Time passes: ticks come when they are due, and between them everything happens that can. */
+  /** Advances time. Delivers ticks when they are due, and runs all events between them. */
   wait(ms: number): void {
     const end = this.nowMs + ms;
     for (;;) {
@@ -184,12 +186,12 @@ export class ZabLab {
     const node = this.node(sid);
     assert.equal(node.role, 'leading', `peer ${sid} does not lead`);
     const zxid = node.peer?.nextZxid() ?? null;
-    // As the runtime does: the epoch is over.
+    // The epoch is exhausted: resign, as the runtime does.
     if (zxid === null) return this.ask(sid, 'resign');
     this.input(node, { type: 'propose', zxid, txn: new TextEncoder().encode(text) });
   }
 
-  /** A packet that the peer at one end never sent, on the newest link between the two. */
+  /** Injects a packet that `from` never sent, on the newest link between the two peers. */
   forge(from: number, to: number, message: ZabMessage): void {
     const pair = pairOf({ dialler: from, acceptor: to });
     const link = [...this.links.values()].reverse().find((it) => pairOf(it) === pair);
@@ -198,7 +200,7 @@ export class ZabLab {
     this.input(this.node(to), { type: 'message', link: link.id, message });
   }
 
-  /** The peer is asked to lead no more. */
+  /** Requests that the peer give up leadership. */
   ask(sid: number, type: 'resign' | 'handOver'): void {
     this.input(this.node(sid), { type, reason: 'asked to', untilMs: this.nowMs });
   }
@@ -256,7 +258,7 @@ export class ZabLab {
     }
   }
 
-  /** Outputs that stay within the board. */
+  /** Handles the outputs that are local to the board. */
   private keep(node: ClusterNode, output: Output): void {
     const { sid } = node;
     switch (output.type) {
@@ -297,7 +299,7 @@ export class ZabLab {
   private apply(node: ClusterNode, entry: HistoryEntry): void {
     const index = node.tree.length;
     const fixed = this.agreed[index];
-    // Not the next one: peers may begin with something in their trees.
+    // Assign by index instead of appending: peers may start with non-empty trees.
     if (fixed === undefined) this.agreed[index] = { by: node.sid, entry };
     else if (entryText(fixed.entry) !== entryText(entry)) {
       const where = `where ${fixed.by} applied ${entryText(fixed.entry)}`;
@@ -344,7 +346,7 @@ export class ZabLab {
     if (link === undefined) return;
     const to = link.dialler === node.sid ? link.acceptor : link.dialler;
     const channel = `${node.sid}->${to}`;
-    // Pings would drown what matters.
+    // Pings would clutter the trace.
     const text = message.type === 'ping' ? '' : `${channel} ${messageText(message)}`;
     this.enqueue(
       channel,
@@ -354,7 +356,9 @@ export class ZabLab {
     );
   }
 
-  /** What was on the way is lost; both ends hear of it, except the one that ended it. */
+  /**
+   * Closes a link and drops its queued packets. Notifies each end, except the one that closed it.
+   */
   private end(link: Link, reason: string, by = -1): void {
     this.links.delete(link.id);
     for (const event of this.queue) {
@@ -404,9 +408,9 @@ function pairOf({ dialler, acceptor }: Pick<Link, 'dialler' | 'acceptor'>): stri
   return dialler < acceptor ? `${dialler}-${acceptor}` : `${acceptor}-${dialler}`;
 }
 
-/** True when the event ends with the board: what it does itself, what leaves it or reaches it. */
+/** Whether a crash of the board drops the event: its local work, and traffic to or from it. */
 function isOwn(channel: string, sid: number): boolean {
-  // Whoever dials a board that is down is refused, and must hear of it.
+  // Keep dials to the crashed board, so that the caller gets its refusal.
   if (channel.startsWith('dial ')) return channel.startsWith(`dial ${sid}->`);
   return new RegExp(`\\b${sid}\\b`).test(channel);
 }

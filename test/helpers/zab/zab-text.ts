@@ -1,6 +1,6 @@
 /**
- * What goes into a Zab peer and comes out of it, one line each, with every field: tests compare
- * whole lists of outputs, and transcripts are read by people. A zxid is written `epoch.counter`.
+ * Formats a Zab peer's inputs and outputs as single lines with every field, for test assertions and
+ * transcripts. A zxid is written `epoch.counter`.
  */
 import { assertNever } from '../../../node/core/invariant.ts';
 import { NO_VOTE, type Notification, PeerState } from '../../../node/core/zab/election/vote.ts';
@@ -29,7 +29,7 @@ export function parseZxid(text: string): Zxid {
   return makeZxid(Number(match[1]), Number(match[2]));
 }
 
-/** A transaction that holds its own zxid as text, or `text`. */
+/** A transaction whose payload is `text`, by default its zxid. */
 export function entry(zxid: Zxid | string, text?: string): HistoryEntry {
   const number = typeof zxid === 'string' ? parseZxid(zxid) : zxid;
   return { zxid: number, txn: new TextEncoder().encode(text ?? zxidText(number)) };
@@ -51,7 +51,7 @@ export function entryText({ zxid, txn }: HistoryEntry): string {
   return text === zxidText(zxid) ? text : `${zxidText(zxid)}=${text}`;
 }
 
-/** Runs of transactions that hold their own zxid are written `1.1-3`. */
+/** Consecutive transactions with the default payload are abbreviated as `1.1-3`. */
 export function entriesText(list: readonly HistoryEntry[]): string {
   const words: string[] = [];
   for (let i = 0; i < list.length; ) {
@@ -89,7 +89,7 @@ export function recordText(record: JournalRecord): string {
   }
 }
 
-/** A journal, with runs of transactions written as such. */
+/** Formats a journal, abbreviating consecutive transactions. */
 export function journalText(records: readonly JournalRecord[]): string {
   const words: string[] = [];
   let run: HistoryEntry[] = [];

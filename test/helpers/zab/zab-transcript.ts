@@ -1,7 +1,7 @@
 /**
- * Transcripts: a text file of commands, each followed by all that came of it. A test runs the
- * commands and compares the whole file; with UPDATE_TRANSCRIPTS=1 it writes the file, and the
- * difference is read before it is committed.
+ * A transcript is a text file of commands, each followed by its trace. A test runs the commands and
+ * compares the whole file. With UPDATE_TRANSCRIPTS=1 it rewrites the file instead; review the diff
+ * before committing it.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -18,15 +18,15 @@ export function transcriptNames(): string[] {
 export function checkTranscript(name: string): void {
   const file = new URL(name, DIRECTORY);
   const text = readFileSync(file, 'utf8');
-  assert.match(text, /^# /, 'it opens with what goes wrong');
-  assert.match(text, /^> expect /m, 'it expects something, or nothing would be proved');
+  assert.match(text, /^# /, 'a transcript starts with a comment');
+  assert.match(text, /^> expect /m, 'a transcript has at least one expectation');
   const actual = rerun(text);
   const { UPDATE_TRANSCRIPTS } = process.env;
   if (UPDATE_TRANSCRIPTS === '1') writeFileSync(file, actual);
   else assert.equal(actual, text);
 }
 
-/** The commands and comments of `text` with the trace of a new run. */
+/** Runs the commands in `text`, and returns its commands and comments with the new trace. */
 export function rerun(text: string): string {
   const commands = new LabCommands();
   const lines: string[] = [];
@@ -35,10 +35,10 @@ export function rerun(text: string): string {
     if (!line.startsWith('> ')) continue;
     const trace = run(commands, line.slice(2));
     lines.push(line, ...trace);
-    // A blank line after what is long, so that the commands stand out.
+    // Add a blank line after a trace, so that the commands stand out.
     if (trace.length > 0) lines.push('');
   }
-  assert.deepEqual(commands.lab.brokenRules, [], 'rules that hold in every schedule');
+  assert.deepEqual(commands.lab.brokenRules, [], 'durability rules');
   return `${lines.join('\n').trimEnd()}\n`;
 }
 

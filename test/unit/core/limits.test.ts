@@ -4,28 +4,28 @@ import { checkLimits, LIMITS, limitsFor } from '../../../node/core/limits.ts';
 
 const MIB = 1024 * 1024;
 
-test('the limits make room for whatever jute.maxbuffer allows', () => {
+test('the limits scale to any jute.maxbuffer', () => {
   for (const frameBytesMax of [1024, 0xfffff, 8 * 1024 * 1024, 268_435_456]) {
     checkLimits(limitsFor(frameBytesMax), frameBytesMax);
   }
   assert.deepEqual(limitsFor(0xfffff), LIMITS);
-  assert.throws(() => checkLimits(LIMITS, 8 * 1024 * 1024), /outbound limit of a client/);
+  assert.throws(() => checkLimits(LIMITS, 8 * 1024 * 1024), /a client's outbound limit/);
 });
 
 for (const [change, reason] of [
-  [{ replyBytesMax: MIB }, /the data of any znode fit into a reply/],
+  [{ replyBytesMax: MIB }, /the data of any znode fits in a response/],
   [{ clientOutboundTotalBytesMax: 39 * MIB }, /outbound limit of all clients/],
-  [{ proposalBytesMax: 63 * MIB }, /what waits for a quorum fits/],
+  [{ proposalBytesMax: 63 * MIB }, /uncommitted proposals fit/],
   [{ clientRequestBytesMax: 63 * MIB }, /a learner's requests fit/],
-  [{ watchBytesMax: 100 * MIB }, /one client does not take the watches of all/],
-  [{ txnBytesMax: MIB - 2 }, /without lists of `auth` has room/],
-  [{ closeSessionBytesMax: 2 * MIB }, /a closeSession with its paths is a transaction/],
-  [{ journaledBytesMax: 2 * MIB }, /a learner takes whatever a leader may propose/],
-  [{ connectionIdsBytesMax: MIB }, /the ids of a connection fit into a packet/],
-  [{ authBytesMax: 200 * 1024 }, /one auth does not take the ids/],
-  [{ unproposedBytesMax: 9 * MIB }, /requests of one learner may wait/],
+  [{ watchBytesMax: 100 * MIB }, /one client cannot use all watch memory/],
+  [{ txnBytesMax: MIB - 2 }, /without `auth` ACLs fits/],
+  [{ closeSessionBytesMax: 2 * MIB }, /a closeSession with its paths fits in a transaction/],
+  [{ journaledBytesMax: 2 * MIB }, /a learner accepts anything that a leader can propose/],
+  [{ connectionIdsBytesMax: MIB }, /the ids of its connection fit in a packet/],
+  [{ authBytesMax: 200 * 1024 }, /one auth packet cannot exhaust/],
+  [{ unproposedBytesMax: 9 * MIB }, /one learner's requests fit in the leader's queue/],
 ] as const) {
-  test(`limits that contradict each other: ${Object.keys(change).join()}`, () => {
+  test(`inconsistent limits are rejected: ${Object.keys(change).join()}`, () => {
     assert.throws(() => checkLimits({ ...LIMITS, ...change }, 0xfffff), reason);
   });
 }

@@ -5,19 +5,19 @@ import { printable, printableLines } from '../../../node/core/printable.ts';
 const HOSTILE = '\u001b[2J\u009b1m\u007f\u2028\u202e';
 const ESCAPED = '\\u001b[2J\\u009b1m\\u007f\\u2028\\u202e';
 
-test('escapes of 7 and 8 bits, line separators and changes of direction are shown', () => {
+test('escapes 7-bit and 8-bit controls, line separators and direction overrides', () => {
   assert.equal(printable(`a\n${HOSTILE}`), `a\\n${ESCAPED}`);
 });
 
-test('letters of any script and emoji with joiners stay', () => {
+test('keeps letters of any script and emoji with joiners', () => {
   const text = 'Küche 台所 می‌خواهم 👩‍🔧 C:\\data';
   assert.equal(printable(text), text);
 });
 
-test('lines keep tabs and their ends, but no lone carriage return', () => {
+test('printableLines keeps tabs and line endings, but escapes a lone carriage return', () => {
   assert.equal(printableLines(`a\tb\r\nc\rd\n${HOSTILE}`), `a\tb\r\nc\\rd\n${ESCAPED}`);
 });
 
-test('JSON means the same when it is made printable', () => {
+test('printable JSON parses to the same value', () => {
   assert.equal(JSON.parse(printable(JSON.stringify(`\\${HOSTILE}`))), `\\${HOSTILE}`);
 });

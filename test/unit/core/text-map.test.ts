@@ -4,7 +4,7 @@ import { Prng } from '../../../node/core/prng.ts';
 import { HASHED_LENGTH_MAX, TextMap } from '../../../node/core/text-map.ts';
 import { processorMs } from '../../helpers/system/processor-time.ts';
 
-test('it holds what a map holds, however long the texts are', () => {
+test('behaves like a Map for keys of any length', () => {
   const prng = new Prng(3);
   const map = new TextMap<number>();
   const model = new Map<string, number>();
@@ -27,7 +27,7 @@ test('it holds what a map holds, however long the texts are', () => {
   }
 });
 
-test('among many long texts of one length one is found as quickly as among few', () => {
+test('lookups stay fast with many long keys of the same length', () => {
   const map = new TextMap<number>();
   const texts = Array.from({ length: 4_000 }, (_, i) =>
     `${'x'.repeat(HASHED_LENGTH_MAX)}${i}`.padEnd(HASHED_LENGTH_MAX + 10),

@@ -1,6 +1,6 @@
 /**
- * Who may do what: the check of an access control list against the ids that a connection has
- * proven, and what becomes of a list that a client hands in.
+ * ACL enforcement: checks an ACL against a connection's authenticated ids, and validates the ACLs
+ * that clients submit.
  */
 import { ErrorCode } from '../../request/error-code.ts';
 import type { Ids } from '../../request/requests.ts';
@@ -9,8 +9,8 @@ import { grantedTo } from './acl-grants.ts';
 import { rangeBits } from './ip-match.ts';
 
 /**
- * True when one of `ids` has the permission `perm` (bits of `Perms`; one of them is enough). An
- * empty list, which only an old log can bring, forbids nothing.
+ * Whether any of `ids` has any of the `Perms` bits in `perm`. An empty ACL, which can only come
+ * from an old transaction log, allows everything.
  */
 export function checkAcl(acl: AclList, perm: number, ids: Ids): boolean {
   if (acl.length === 0 || ids.some((id) => id.scheme === 'super')) return true;
@@ -18,10 +18,10 @@ export function checkAcl(acl: AclList, perm: number, ids: Ids): boolean {
 }
 
 /**
- * The list to store for the list a client sent: without duplicates, and with `auth` replaced by
- * the ids that the connection has proven. `invalidAcl` when it is null or empty, names a scheme
- * or an id that nobody could ever match, or says `auth` on a connection that proved nothing.
- * `marshallingError` when it would take more than `bytesMax`, by `aclBytes`.
+ * Returns the ACL to store for the one that a client sent: duplicates are removed, and `auth` is
+ * replaced by the connection's authenticated ids. Returns `invalidAcl` if the ACL is null or empty,
+ * has a scheme or id that can never match, or uses `auth` on an unauthenticated connection. Returns
+ * `marshallingError` if its `aclBytes` would exceed `bytesMax`.
  */
 export function fixupAcl(
   acl: AclList | null,
@@ -44,12 +44,12 @@ export function fixupAcl(
   return fixed.length === 0 ? ErrorCode.invalidAcl : fixed;
 }
 
-/** What a list takes in a record, at least: texts beyond ASCII take more. */
+/** A lower bound on the encoded size of an ACL; non-ASCII strings take more. */
 export function aclBytes(acl: AclList): number {
   return acl.reduce((sum, { id }) => sum + 12 + id.scheme.length + id.id.length, 0);
 }
 
-/** The list as getACL shows it to a caller without ADMIN: no password hashes. */
+/** The ACL as getACL returns it to a caller without ADMIN: password hashes are masked. */
 export function maskDigest(acl: AclList): AclList {
   return acl.map(({ perms, id }) => {
     if (id.scheme !== 'digest') return { perms, id };
@@ -57,7 +57,7 @@ export function maskDigest(acl: AclList): AclList {
   });
 }
 
-/** Ids of these schemes do not say who somebody is, only where he is or what he may do. */
+/** These schemes describe a location or a privilege, not an authenticated identity. */
 const UNPROVEN_SCHEMES: ReadonlySet<string> = new Set(['ip', 'world', 'auth', 'super']);
 
 export function isValidId({ scheme, id }: Id): boolean {
@@ -67,7 +67,7 @@ export function isValidId({ scheme, id }: Id): boolean {
     case 'ip':
       return rangeBits(id) !== null;
     case 'digest':
-      // `user:hash`, by the rule of Java's split: empty texts at the end do not count.
+      // `user:hash`, split as in Java: trailing empty strings are ignored.
       return isUserAndHash(id);
     default:
       return false;
@@ -75,7 +75,7 @@ export function isValidId({ scheme, id }: Id): boolean {
 }
 
 function isUserAndHash(id: string): boolean {
-  // A regular expression for the colons at the end would take the square of their number.
+  // A regular expression for the trailing colons would take quadratic time.
   let end = id.length;
   while (end > 0 && id[end - 1] === ':') end -= 1;
   const colon = id.indexOf(':');

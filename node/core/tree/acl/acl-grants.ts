@@ -1,13 +1,13 @@
 /**
- * An access control list, indexed by identity: a check does not go through the entries. A list may
- * hold tens of thousands of them, and one request may need as many checks, during which nobody
- * would hear the leader's heartbeat. The index of a list lives as long as the list.
+ * Indexes an ACL by identity, so that a check does not scan its entries. An ACL can have tens of
+ * thousands of entries and one request can need as many checks, which would block the event loop
+ * and delay the leader's heartbeats. The index is cached for the lifetime of the ACL.
  */
 import type { Ids } from '../../request/requests.ts';
 import type { AclList, Id } from './acl.ts';
 import { addressBits, rangeBits } from './ip-match.ts';
 
-/** The permission bits that `acl` grants to somebody with these ids. */
+/** The permission bits that `acl` grants to a caller with these ids. */
 export function grantedTo(ids: Ids, acl: AclList): number {
   let known = grants.get(acl);
   if (known === undefined) {
@@ -23,10 +23,10 @@ class Grants {
   private anyone = 0;
   /** By scheme, then by id. */
   private readonly exact = new Map<string, Map<string, number>>();
-  /** By the bits that the addresses of a range have in common. */
+  /** Keyed by the bit prefix of the address range. */
   private readonly ranges = new Map<string, number>();
   private readonly rangeLengths = new Set<number>();
-  /** One request asks many times for the same ids. */
+  /** Caches the last result, because one request checks the same ids many times. */
   private lastIds: Ids | null = null;
   private lastPerms = 0;
 

@@ -1,7 +1,7 @@
 /**
- * One copy of each access control list, shared by the znodes that carry it. Most trees know a
- * handful of lists, and every transaction brings its own decoded copy. Entries are counted, so a
- * list goes away with the last znode that uses it.
+ * Interns ACLs, so that znodes with equal ACLs share one copy. Most trees use only a few ACLs, but
+ * every transaction decodes a new copy. Entries are reference-counted and are removed with their
+ * last znode.
  */
 import { invariant } from '../../invariant.ts';
 import { TextMap } from '../../text-map.ts';
@@ -13,22 +13,22 @@ interface Entry {
   uses: number;
 }
 
-/** The open list, which has no entry: nearly every znode carries it. */
+/** The open ACL, which nearly every znode has. It needs no entry. */
 const OPEN = 0;
 
 export class AclTable {
   private readonly byKey = new TextMap<number>();
-  /** By number; null where a number is free. */
+  /** Indexed by ACL number; null for a free number. */
   private readonly entries: (Entry | null)[] = [null];
   private readonly free: number[] = [];
-  /** How often the lists in use name each id of scheme `digest`. */
+  /** How often each `digest` id occurs in the ACLs in use. */
   private readonly digests = new TextMap<number>();
 
   get size(): number {
     return this.entries.length - 1 - this.free.length;
   }
 
-  /** Every list in use, as they are now. */
+  /** A snapshot of the ACLs in use. */
   lists(): readonly AclList[] {
     const inUse = this.entries.filter((entry) => entry !== null);
     return [OPEN_ACL_UNSAFE, ...inUse.map(({ acl }) => acl)];
@@ -38,7 +38,7 @@ export class AclTable {
     return this.digests.get(id) !== undefined;
   }
 
-  /** How many znodes have a list that names this id of scheme `digest`. Reads every list. */
+  /** Counts the znodes whose ACL contains this `digest` id. Scans every ACL. */
   usesOfDigest(digest: string): number {
     let uses = 0;
     for (const entry of this.entries) {
@@ -47,7 +47,7 @@ export class AclTable {
     return uses;
   }
 
-  /** The number of the shared list equal to `acl`, with one more use. */
+  /** Returns the number of the shared ACL equal to `acl`, and increments its reference count. */
   acquire(acl: AclList): number {
     if (isOpen(acl)) return OPEN;
     const key = keyOf(acl);
@@ -62,12 +62,12 @@ export class AclTable {
     return number;
   }
 
-  /** The list of a number that `acquire` gave and `release` has not taken back. */
+  /** The ACL for a number that was acquired and not yet released. */
   get(number: number): AclList {
     return number === OPEN ? OPEN_ACL_UNSAFE : this.entryOf(number).acl;
   }
 
-  /** Gives one use back. */
+  /** Decrements the reference count. */
   release(number: number): void {
     if (number === OPEN) return;
     const entry = this.entryOf(number);
@@ -106,7 +106,7 @@ function isOpen(acl: AclList): boolean {
   return only.id.scheme === 'world' && only.id.id === 'anyone';
 }
 
-/** Equal for equal lists and for no others: the texts carry their lengths. */
+/** A unique key for each distinct ACL: the strings are length-prefixed. */
 function keyOf(acl: AclList): string {
   let key = '';
   for (const { perms, id } of acl) {

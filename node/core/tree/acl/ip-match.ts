@@ -4,16 +4,16 @@
  */
 
 /**
- * The address of a connection as text: its family, then each bit as 0 or 1. Null when `address` is
- * no address.
+ * Encodes a client address as its family followed by a 0 or 1 for each bit. Returns null if the
+ * address is invalid.
  */
 export function addressBits(address: string): string | null {
-  // A link-local address comes with the interface it was heard on.
+  // A link-local address has an interface suffix.
   const bytes = parseAddress(address.split('%', 1)[0] ?? '');
   return bytes === null ? null : bitsOf(bytes, bytes.length * 8);
 }
 
-/** The bits with which `addressBits` of each address in a range begins; null for no range. */
+/** The prefix that `addressBits` shares for all addresses in a range; null if it is invalid. */
 export function rangeBits(expression: string): string | null {
   const range = parseRange(expression);
   return range === null ? null : bitsOf(range.bytes, range.bits);
@@ -51,7 +51,7 @@ function parseAddress(text: string): readonly number[] | null {
   return isMapped ? bytes.slice(12) : bytes;
 }
 
-/** Without a regular expression, for speed: a list may hold fifty thousand addresses. */
+/** Avoids a regular expression for speed: an ACL can hold fifty thousand addresses. */
 function parseV4(text: string): readonly number[] | null {
   const bytes: number[] = [];
   let byte = 0;

@@ -1,9 +1,9 @@
 /**
- * CRC-32 (IEEE 802.3, reflected) for the core, which cannot use that of node:zlib. Eight bytes at a
- * time with eight tables ("slicing by eight"): every write of a znode pays for it.
+ * CRC-32 (IEEE 802.3, reflected) for the core, which cannot import node:zlib. Uses slicing-by-8,
+ * because it runs on every znode write.
  */
 
-/** The state after `bytes`, without the final complement: start with -1, end with `~`. */
+/** Updates the CRC state with `bytes`. Start with -1 and complement the final state with `~`. */
 export function crc32(start: number, bytes: Uint8Array): number {
   let crc = start;
   let at = 0;
@@ -28,7 +28,7 @@ export function crc32Byte(start: number, byte: number): number {
   return (TABLES[(start ^ byte) & 0xff] ?? 0) ^ (start >>> 8);
 }
 
-/** The state after the four bytes of an integer, the highest first. */
+/** Updates the CRC state with a big-endian 32-bit integer. */
 export function crc32Int(start: number, value: number): number {
   return (
     (TABLES[0x300 | ((start ^ (value >>> 24)) & 0xff)] ?? 0) ^
@@ -48,7 +48,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** Eight tables of 256: the first for one byte, each further one for a byte one place ahead. */
+/** Eight tables of 256 entries. Table n is for a byte that is followed by n more bytes. */
 const TABLES = tables();
 
 function tables(): Int32Array {

@@ -1,6 +1,6 @@
 /**
- * The digests that a peer remembers: of every one of its last transactions, for a comparison at
- * whatever zxid another peer stands, and of every 128th one for longer, as ZooKeeper does.
+ * Recent tree digests. Keeps one for each of the latest transactions, to compare with a peer at any
+ * recent zxid, and keeps every 128th for longer, as ZooKeeper does.
  */
 import type { Zxid } from '../../zxid.ts';
 import { digestText, type RunningDigest } from './running-digest.ts';
@@ -11,20 +11,20 @@ export interface DigestAt {
   readonly digest: string;
 }
 
-/** ZooKeeper's (DataTree.DIGEST_LOG_INTERVAL and DIGEST_LOG_LIMIT). */
+/** As in ZooKeeper (DataTree.DIGEST_LOG_INTERVAL and DIGEST_LOG_LIMIT). */
 const CHECKPOINT_EVERY = 128;
 export const CHECKPOINTS_MAX = 1024;
 export const RECENT_MAX = 1024;
 
 export function isCheckpoint(zxid: Zxid): boolean {
-  // The counter alone: CHECKPOINT_EVERY divides 2^32, and a remainder of doubles is slow.
+  // Use only the counter: CHECKPOINT_EVERY divides 2^32, and floating-point modulo is slow.
   return zxid > 0 && (zxid >>> 0) % CHECKPOINT_EVERY === 0;
 }
 
 export class DigestLog {
   /** Oldest first. */
   private readonly kept: DigestAt[] = [];
-  /** A ring of (zxid, high, low): every transaction writes one, so it is numbers only. */
+  /** A ring buffer of (zxid, high, low). Written on every transaction, so it avoids objects. */
   private readonly recent = new Float64Array(3 * RECENT_MAX).fill(-1);
   private place = 0;
 
@@ -38,7 +38,7 @@ export class DigestLog {
     if (this.kept.length > CHECKPOINTS_MAX) this.kept.shift();
   }
 
-  /** The tree was replaced: the digests of the old tree say nothing about the new one. */
+  /** Call when the tree is replaced, which invalidates the old digests. */
   clear(): void {
     this.kept.length = 0;
     this.recent.fill(-1);

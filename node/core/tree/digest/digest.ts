@@ -1,7 +1,7 @@
 /**
- * ZooKeeper's digest of a tree, version 2 (DigestCalculator.java, AdHash.java): the sum modulo 2^64
- * of a CRC-32 for each znode, over its path, its data and 60 bytes of its stat. Peers with equal
- * trees have equal digests. Access control lists and sessions are not covered.
+ * ZooKeeper's tree digest, version 2 (DigestCalculator.java, AdHash.java): the sum modulo 2^64 of
+ * one CRC-32 per znode, computed over its path, its data and 60 bytes of its stat. Equal trees have
+ * equal digests. ACLs and sessions are not covered.
  */
 
 import type { DataTree } from '../data-tree.ts';
@@ -12,14 +12,14 @@ import { crc32, crc32Byte, crc32Int } from './crc32.ts';
 
 export const DIGEST_VERSION = 2;
 
-/** The digest computed from every znode, unsigned; `tree.digest` has it without that work. */
+/** Recomputes the unsigned digest from every znode. `tree.digest` maintains it incrementally. */
 export function treeDigest(tree: DataTree): bigint {
   let total = 0n;
   for (const node of tree.all()) total += BigInt(znodeDigest(node));
   return BigInt.asUintN(64, total);
 }
 
-/** The digest of one znode, 0 to 2^32 - 1; 0 below /zookeeper, where each peer writes by itself. */
+/** The unsigned digest of one znode; 0 below /zookeeper, which each server writes locally. */
 export function znodeDigest(node: ZnodeRecord): number {
   return isDigested(node) ? statDigest(contentDigest(node.path, node.data), node) >>> 0 : 0;
 }
@@ -28,14 +28,14 @@ export function isDigested({ path }: ZnodeRecord): boolean {
   return !path.startsWith('/zookeeper/');
 }
 
-/** The part of the digest that covers path and data: a change of the stat leaves it as it is. */
+/** The CRC state after path and data. It does not depend on the stat. */
 export function contentDigest(path: string, data: Data): number {
-  // ZooKeeper's name of the root is the empty path.
+  // ZooKeeper stores the root under the empty path.
   const crc = path === '/' ? -1 : crc32Text(-1, path);
   return data === null ? crc : crc32(crc, data);
 }
 
-/** The whole digest of the znode, as a signed number, from the part that its content makes. */
+/** Extends a content digest with the stat. Returns the znode's digest as a signed number. */
 export function statDigest(content: number, node: ZnodeRecord): number {
   let crc = crc32Long(content, node.czxid);
   crc = crc32Long(crc, node.mzxid);

@@ -1,10 +1,10 @@
 /**
- * The digest of a tree, kept up with every change: each znode carries its own part, and a change
- * takes the old part off the sum and puts the new one on. The sum is two halves, because a bigint
- * is too slow for every write. The checksum of path and data is kept apart, so that the data need
- * not be read again when children come and go.
+ * Maintains the tree digest incrementally. Each znode stores its digest; a change subtracts the old
+ * one from the sum and adds the new one. The sum is kept in two halves, because bigint arithmetic
+ * is too slow for every write. The checksum of path and data is stored separately, so creating or
+ * deleting a child does not reread the parent's data.
  *
- * A fault of the memory changes a znode and not the sum; `verify` finds it.
+ * Memory corruption changes a znode but not the sum; `verify` detects it.
  */
 
 import type { Znode } from '../table/znode.ts';
@@ -15,7 +15,7 @@ const HALF = 2 ** 32;
 
 export class RunningDigest {
   private lowHalf = 0;
-  /** Less than the number of znodes, so it does not overflow. */
+  /** Always less than the number of znodes, so it cannot overflow. */
   private highHalf = 0;
 
   get low(): number {
@@ -35,7 +35,7 @@ export class RunningDigest {
     this.put(node, 0);
   }
 
-  /** `data`: the znode's data, which the caller has at hand. */
+  /** `data` is the znode's data, passed in to avoid reading it back. */
   contentChanged(node: Znode, data: Data): void {
     if (!isDigested(node)) return;
     node.contentDigest = contentDigest(node.path, data);
@@ -46,7 +46,7 @@ export class RunningDigest {
     if (isDigested(node)) this.put(node, statDigest(node.contentDigest, node));
   }
 
-  /** Whether the znode is still what its last change has made it. */
+  /** Whether the znode still matches the digest stored at its last change. */
   static verify(node: Znode): boolean {
     return node.digest >>> 0 === znodeDigest(node);
   }

@@ -1,7 +1,7 @@
 /**
- * Goes round a tree, a few znodes at a time, and compares each with its part of the digest. A fault
- * of the memory changes a znode, but no digest, and clients would read the wrong data until the
- * znode is written again.
+ * Scrubs a tree continuously, a few znodes at a time, checking each against its stored digest.
+ * Memory corruption changes a znode but no digest, so without this clients would read corrupt data
+ * until the znode is rewritten.
  */
 import type { DataTree } from '../data-tree.ts';
 import type { Znode } from '../table/znode.ts';
@@ -13,14 +13,14 @@ export interface ScrubLimits {
   readonly bytesMax: number;
 }
 
-/** Every second: about two milliseconds of a Raspberry Pi. */
+/** The work done per second. */
 export const SCRUB: ScrubLimits = { nodesMax: 500, bytesMax: 64 * 1024 };
 
 export class TreeScrub {
   private tree: DataTree | null = null;
   private nodes: Iterator<Znode> = [].values();
 
-  /** A znode that differs from what was written, or null. */
+  /** Checks the next slice. Returns a corrupt znode, or null. */
   next(tree: DataTree, { nodesMax, bytesMax }: ScrubLimits = SCRUB): Znode | null {
     if (tree !== this.tree) this.restart(tree);
     let bytes = 0;

@@ -1,16 +1,16 @@
 /**
- * Session ids as ZooKeeper makes them: the sid in the top byte, 40 bits of a millisecond clock,
- * then a count. Two starts of a peer at the same reading of that clock would hand out the same ids,
- * so it must not be the uptime of a board that always boots in the same time, nor only the date: a
- * board without a battery has the same one at each start.
+ * Generates session ids in ZooKeeper's layout: the sid in the top byte, 40 bits of a millisecond
+ * clock, then a counter. Two starts at the same clock reading would generate the same ids. The
+ * clock must therefore be neither the uptime (a board can always take equally long to boot) nor the
+ * date alone (a board without a battery starts with the same date every time).
  */
 import { invariant } from '../../invariant.ts';
 import { SessionId } from '../../session-id.ts';
 import { ownerKind } from '../owner.ts';
 
-/** A larger sid would put the mark of the extended znode types into its session ids. */
+/** With a larger sid, session ids would collide with the marker for extended znode types. */
 export const SID_MAX = 254;
-/** An Apache server of the ensemble may have one id more than a Picket peer may. */
+/** A ZooKeeper server in the ensemble may also use sid 255. */
 export const MEMBER_SID_MAX = SID_MAX + 1;
 
 const CLOCK_BITS = 40;

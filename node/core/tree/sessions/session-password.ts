@@ -1,7 +1,7 @@
 /**
- * The 16 bytes that a client shows to take its session to another server: ZooKeeper derives them
- * from the session id with java.util.Random, so every server of an ensemble must do so bit for bit.
- * The constant is public, hence they prove nothing; they only catch mistakes.
+ * The 16-byte password that a client presents to resume its session on another server. ZooKeeper
+ * derives it from the session id with java.util.Random, so every server in an ensemble must do
+ * exactly the same. The constant is public, so the password only guards against accidents.
  */
 import type { SessionId } from '../../session-id.ts';
 
@@ -17,14 +17,13 @@ export function sessionPassword(id: SessionId): Uint8Array {
   let state = BigInt.asUintN(STATE_BITS, id.toBigInt() ^ SUPER_SECRET ^ MULTIPLIER);
   for (let at = 0; at < PASSWORD_BYTES; at += 4) {
     state = BigInt.asUintN(STATE_BITS, state * MULTIPLIER + INCREMENT);
-    // nextInt() is the upper 32 bits of the state; nextBytes takes them from the low end.
+    // nextInt() is the upper 32 bits of the state; nextBytes emits them low byte first.
     const word = Number(state >> 16n);
     for (let i = 0; i < 4; i += 1) out[at + i] = (word >>> (8 * i)) & 0xff;
   }
   return out;
 }
 
-/** Whether a client that shows `password` may take the session on. */
 export function isSessionPassword(id: SessionId, password: Uint8Array | null): boolean {
   const own = sessionPassword(id);
   return password?.length === own.length && own.every((byte, i) => byte === password[i]);

@@ -1,7 +1,7 @@
 /**
- * The leader's view of the sessions: when each expires and through which server it speaks. Expiry
- * times are rounded up to whole ticks, so sessions expire in batches and are touched cheaply. A
- * new leader starts with an empty tracker and gives every session its full timeout again.
+ * The leader's session table: when each session expires and which server owns it. Expiry times are
+ * rounded up to whole ticks, so sessions expire in batches and a touch is cheap. A new leader
+ * starts with an empty tracker and gives every session its full timeout.
  */
 import { invariant } from '../../invariant.ts';
 import { ErrorCode } from '../../request/error-code.ts';
@@ -10,15 +10,15 @@ import { type SessionId, SessionMap } from '../../session-id.ts';
 interface Tracked {
   readonly id: SessionId;
   readonly timeoutMs: number;
-  /** Names the bucket that holds the session. */
+  /** The key of the session's bucket. */
   deadlineMs: number;
-  /** The session's time is up. It may still write until its closeSession is proposed. */
+  /** An expired session may still write until its closeSession is proposed. */
   isExpired: boolean;
   isClosing: boolean;
   owner: number | null;
 }
 
-/** The answer to "may this session write through that server". */
+/** Whether a session may write through a given server. */
 export type SessionCheck =
   | typeof ErrorCode.ok
   | typeof ErrorCode.sessionExpired
@@ -30,7 +30,7 @@ export class SessionTracker {
   private readonly buckets = new Map<number, Set<Tracked>>();
 
   constructor(tickTimeMs: number) {
-    invariant(tickTimeMs > 0, 'a tick takes time', { tickTimeMs });
+    invariant(tickTimeMs > 0, 'the tick time is positive', { tickTimeMs });
     this.tickTimeMs = tickTimeMs;
   }
 
@@ -42,7 +42,7 @@ export class SessionTracker {
     return this.tracked.has(id);
   }
 
-  /** Starts to track a session with its full timeout; one that is tracked is only touched. */
+  /** Starts tracking a session with its full timeout, or touches it if it is already tracked. */
   track(id: SessionId, timeoutMs: number, nowMs: number): void {
     if (this.tracked.has(id)) {
       this.touch(id, timeoutMs, nowMs);
@@ -61,8 +61,8 @@ export class SessionTracker {
   }
 
   /**
-   * The client was heard. `timeoutMs` null stands for the session's own timeout. False when the
-   * session is unknown, or its time is up.
+   * Extends the session by `timeoutMs`, or by its negotiated timeout if that is null. Returns false
+   * if the session is unknown, expired or closing.
    */
   touch(id: SessionId, timeoutMs: number | null, nowMs: number): boolean {
     const session = this.tracked.get(id);
@@ -74,7 +74,7 @@ export class SessionTracker {
     return true;
   }
 
-  /** For `byMs` nobody could be heard: every session has that time once more. */
+  /** Extends every session by `byMs`, after a period in which no heartbeat could be received. */
   postpone(byMs: number): void {
     const sets = Array.from(this.buckets);
     this.buckets.clear();
@@ -83,7 +83,7 @@ export class SessionTracker {
     }
   }
 
-  /** A transaction that closes the session is on its way: the session may do nothing more. */
+  /** Marks that a closeSession is in flight. The session can do nothing more. */
   setClosing(id: SessionId): void {
     const session = this.tracked.get(id);
     if (session === undefined) return;
@@ -91,12 +91,11 @@ export class SessionTracker {
     this.unschedule(session);
   }
 
-  /** Also true of a session that is closed. */
+  /** Also true for a closed session. */
   isClosing(id: SessionId): boolean {
     return this.tracked.get(id)?.isClosing ?? true;
   }
 
-  /** The session is closed. */
   remove(id: SessionId): void {
     const session = this.tracked.get(id);
     if (session === undefined) return;
@@ -105,8 +104,8 @@ export class SessionTracker {
   }
 
   /**
-   * The sessions whose time is up, each returned once: no `touch` saves them from here on. By
-   * deadline, then by id, so that a run can be replayed.
+   * Returns each newly expired session once; `touch` cannot revive it afterwards. Sorted by
+   * deadline, then by id, for deterministic replay.
    */
   expired(nowMs: number): readonly SessionId[] {
     const due = Array.from(this.buckets.keys()).filter((deadlineMs) => deadlineMs <= nowMs);
@@ -122,7 +121,7 @@ export class SessionTracker {
     return out;
   }
 
-  /** For reports: the sessions that expire together, the next ones first. */
+  /** The expiry buckets, earliest first. For reports. */
   get sets(): ReadonlyArray<{ readonly deadlineMs: number; readonly ids: readonly SessionId[] }> {
     return Array.from(this.buckets, ([deadlineMs, sessions]) => ({
       deadlineMs,
@@ -130,7 +129,7 @@ export class SessionTracker {
     })).sort((a, b) => a.deadlineMs - b.deadlineMs);
   }
 
-  /** When `expired` next has something to return; null while nothing can expire. */
+  /** The time of the next expiry, or null if nothing can expire. */
   nextDeadlineMs(): number | null {
     let next: number | null = null;
     for (const deadlineMs of this.buckets.keys()) {
@@ -140,8 +139,8 @@ export class SessionTracker {
   }
 
   /**
-   * Whether the session may act through the server `owner` (a sid). The first server to ask owns a
-   * session that has no owner yet.
+   * Whether the session may write through the server with sid `owner`. A session without an owner
+   * is assigned to the first server that is checked.
    */
   check(id: SessionId, owner: number): SessionCheck {
     const session = this.tracked.get(id);
@@ -151,8 +150,8 @@ export class SessionTracker {
   }
 
   /**
-   * The client has taken its session to the server `owner`. False when the session is gone, or its
-   * time is up.
+   * Records that the session moved to server `owner`. Returns false if the session is unknown,
+   * expired or closing.
    */
   setOwner(id: SessionId, owner: number): boolean {
     const session = this.tracked.get(id);
@@ -161,7 +160,7 @@ export class SessionTracker {
     return true;
   }
 
-  /** Leadership ended. */
+  /** Call when leadership ends. */
   clear(): void {
     this.tracked.clear();
     this.buckets.clear();

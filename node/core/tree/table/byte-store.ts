@@ -1,13 +1,13 @@
 /**
- * Bytes of many owners, packed into chunks: a million byte arrays would take more memory than they
- * hold, and the garbage collector would look at each. Entries are appended to the current chunk. A
- * freed entry leaves a gap; when gaps make up a fifth, the entries of a chunk with many gaps are
- * moved together. A large entry has a chunk to itself and never moves.
+ * Packs many small byte strings into chunks. A million separate arrays would use more memory for
+ * overhead than for data, and the garbage collector would scan each one. Entries are appended to
+ * the current chunk. Freeing an entry leaves a gap; when gaps reach a fifth of the space, a
+ * fragmented chunk is compacted. A large entry gets a dedicated chunk and never moves.
  */
 import { invariant } from '../../invariant.ts';
 
 const CHUNK_BYTES = 64 * 1024;
-/** Larger entries would leave too much of a chunk's end unused. */
+/** Larger entries would waste too much space at the end of a chunk. */
 const SHARED_BYTES_MAX = 4 * 1024;
 /** Positions count units of 8 bytes: 13 bits within a chunk, 19 bits for the chunk. */
 const UNIT_BITS = 3;
@@ -17,14 +17,14 @@ const CHUNKS_MAX = 1 << 19;
 /** Owner and length. */
 const HEADER_BYTES = 8;
 const NOBODY = -1;
-/** Entries are moved when gaps exceed this and a quarter of what is in use. */
+/** Compaction starts when the gaps exceed this plus a quarter of the bytes in use. */
 const GAPS_MIN_BYTES = 4 * CHUNK_BYTES;
 const SPARE_CHUNKS_MAX = 4;
 
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly words: Int32Array;
-  /** Where the next entry goes. */
+  /** Offset of the next entry. */
   end: number;
   /** Bytes of entries in use, headers included. */
   used: number;
@@ -32,7 +32,7 @@ interface Chunk {
   keptEnd: Uint8Array | null;
 }
 
-/** Tells an owner where its entry is now. */
+/** Called with the new position of a moved entry. */
 export type OnMoved = (owner: number, at: number) => void;
 
 export class ByteStore {
@@ -41,7 +41,7 @@ export class ByteStore {
   private readonly freeChunks: number[] = [];
   private readonly spare: Chunk[] = [];
   private current = -1;
-  /** The chunk that is looked at next for its gaps. */
+  /** The next chunk to consider for compaction. */
   private cursor = 0;
   private sharedChunks = 0;
   private sharedUsed = 0;
@@ -56,7 +56,7 @@ export class ByteStore {
     return this.sharedUsed + this.aloneUsed;
   }
 
-  /** Room for `length` bytes; what is in it is undefined. Moves nothing. */
+  /** Allocates `length` uninitialized bytes. Never moves other entries. */
   allocate(owner: number, length: number): number {
     const size = sizeOf(length);
     if (size > SHARED_BYTES_MAX) {
@@ -74,7 +74,7 @@ export class ByteStore {
     return this.place(this.current, owner, length, size);
   }
 
-  /** Gives an entry back. Others may move. */
+  /** Frees an entry. Other entries may move. */
   free(at: number): void {
     const index = at >>> POSITION_BITS;
     const chunk = this.chunkAt(at);
@@ -93,8 +93,8 @@ export class ByteStore {
   }
 
   /**
-   * Makes an entry `length` bytes long where it is; what is in it stays. False when that needs
-   * another place, or when somebody may have kept its bytes.
+   * Resizes an entry in place, keeping its contents. Returns false if the allocation size would
+   * change, or if a caller may hold a reference to its bytes.
    */
   resize(at: number, length: number): boolean {
     const { isShared, words } = this.chunkAt(at);
@@ -104,7 +104,7 @@ export class ByteStore {
     return true;
   }
 
-  /** The array that an entry is in; `offsetOf` says where. Good until the next `free`. */
+  /** The array that holds an entry, at `offsetOf`. Valid until the next `free`. */
   arrayOf(at: number): Uint8Array {
     return this.chunkAt(at).bytes;
   }
@@ -114,8 +114,8 @@ export class ByteStore {
   }
 
   /**
-   * The last `length` bytes of an entry that has a chunk to itself, always as the same array: they
-   * are never written again, whatever happens to the owner. Null for an entry that may move.
+   * The last `length` bytes of an entry in a dedicated chunk, or null for an entry that may move.
+   * Always returns the same array, which is never written again, so callers may keep it.
    */
   keptEnd(at: number, length: number): Uint8Array | null {
     const chunk = this.chunkAt(at);
@@ -144,7 +144,7 @@ export class ByteStore {
 
   private addChunk(chunk: Chunk): number {
     const index = this.freeChunks.pop() ?? this.chunks.length;
-    invariant(index < CHUNKS_MAX, 'the data of all znodes have a position', { index });
+    invariant(index < CHUNKS_MAX, 'the byte store has a free chunk index', { index });
     this.chunks[index] = chunk;
     return index;
   }
@@ -163,8 +163,8 @@ export class ByteStore {
   }
 
   /**
-   * When there are too many gaps: moves the entries of the next chunk that has at least as many as
-   * the average (there always is one). That pays for itself before it is due again.
+   * If there are too many gaps, evacuates the next chunk with at least the average amount of gaps
+   * (one always exists). The cost is amortized over the frees until the next compaction.
    */
   private compact(): void {
     const closed = this.sharedChunks - 1;

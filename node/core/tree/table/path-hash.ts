@@ -1,14 +1,14 @@
 /**
- * HalfSipHash-1-3 of a name below a parent whose hash is known. Names come from clients: with a
- * hash that they could compute, they could put all their znodes into one bucket (hash flooding).
- * Each process has a key of its own, on which nothing but speed depends.
+ * HalfSipHash-1-3 of a name, chained to its parent's hash. Clients choose the names, so a
+ * predictable hash would let them put all their znodes into one bucket (hash flooding). Each
+ * process has its own key, which affects only performance.
  */
 export interface HashKey {
   readonly low: number;
   readonly high: number;
 }
 
-/** For tests, and for trees whose names no client chooses. */
+/** For tests, and for trees whose paths clients do not choose. */
 export const PUBLIC_KEY: HashKey = { low: 0x03020100, high: 0x07060504 };
 
 /** The hash of `text` from `start` to `end`, signed. */
@@ -23,7 +23,7 @@ export function hashName(
   let v1 = high;
   let v2 = 0x6c796765 ^ low;
   let v3 = 0x74656462 ^ high;
-  // One round for the parent, for each two code units and for the length, then three more.
+  // One round each for the parent, every two code units and the length; then three final rounds.
   const words = 2 + ((end - start + 1) >> 1);
   for (let round = 0, at = start; round < words + 3; round += 1) {
     let word = 0;

@@ -1,20 +1,19 @@
 /**
- * Finds rows by the hash of their path, by linear hashing (Litwin), in which a table grows by one
- * bucket at a time. A table that doubles would hold up the event loop for a tenth of a second at a
- * million znodes.
+ * Finds rows by path hash. Uses linear hashing (Litwin), which grows the table one bucket at a
+ * time. Doubling the table would block the event loop for about 100 ms at a million znodes.
  *
- * A bucket is one line of the processor's cache and holds the hashes beside the rows. Of a million
- * rows hardly any is in the cache, so a row is looked at only when its hash matches. Rows that do
- * not fit into a bucket are chained through the rows themselves.
+ * A bucket is one CPU cache line and stores the hashes next to the row numbers. With a million rows
+ * almost every row access is a cache miss, so a row is only read when its hash matches. Rows that
+ * overflow a bucket are chained through the rows themselves.
  */
 import { Field, type ZnodeRows } from './znode-rows.ts';
 
-/** The words of a bucket: rows (0: none), the first row of its chain, the hashes of the rows. */
+/** Bucket layout: row numbers (0 if empty), the head of the overflow chain, the rows' hashes. */
 const SLOTS = 7;
 const CHAIN = SLOTS;
 const HASHES = 8;
 const BUCKET_WORDS = 16;
-/** Rows a bucket, on average. */
+/** Average number of rows per bucket. */
 const LOAD = 4;
 const PAGE_BITS = 8;
 const PAGE_MASK = (1 << PAGE_BITS) - 1;
@@ -23,19 +22,19 @@ export class PathIndex {
   private readonly rows: ZnodeRows;
   private readonly pages: Int32Array[] = [newPage()];
   private count = 0;
-  /** Buckets in use: at least `half`, below twice that. */
+  /** Buckets in use, in the range [`half`, 2 * `half`). */
   private buckets = 1 << PAGE_BITS;
   private half = 1 << PAGE_BITS;
-  /** What was in the bucket that is being split. */
+  /** Scratch copy of the bucket that is being split. */
   private readonly before = new Int32Array(BUCKET_WORDS);
-  /** Where `next` goes on. */
+  /** The state of the lookup that `next` continues. */
   private readonly sought = { hash: 0, bucket: 0, slot: 0, chained: 0 };
 
   constructor(rows: ZnodeRows) {
     this.rows = rows;
   }
 
-  /** A row with this hash, 0 for none; `next` gives the others. */
+  /** The first row with this hash, or 0. `next` returns the others. */
   first(hash: number): number {
     const { sought } = this;
     sought.hash = hash;
@@ -44,7 +43,7 @@ export class PathIndex {
     return this.next();
   }
 
-  /** One more row with the hash that `first` was asked for, 0 for none. */
+  /** The next row with the hash passed to `first`, or 0. */
   next(): number {
     const { sought, rows } = this;
     const page = this.pageOf(sought.bucket);
@@ -80,7 +79,7 @@ export class PathIndex {
     const chained = page[base + CHAIN] ?? 0;
     this.count -= 1;
     if (slot === -1 || slot >= base + SLOTS) return this.unchain(page, base + CHAIN, row);
-    // Slots are used from the first on, and the chain only when none is free.
+    // Slots are filled from the start, and the chain is used only when all are full.
     if (chained !== 0) {
       page[base + CHAIN] = rows.get(chained, Field.chain);
       page[slot] = chained;
@@ -130,7 +129,7 @@ export class PathIndex {
     rows.set(before, Field.chain, next);
   }
 
-  /** Adds a bucket, which takes its rows from the bucket that lacks its highest bit. */
+  /** Adds a bucket by splitting the one whose index differs only in the highest bit. */
   private split(): void {
     const added = this.buckets;
     const from = added - this.half;
@@ -162,7 +161,7 @@ function newPage(): Int32Array {
   return new Int32Array(BUCKET_WORDS << PAGE_BITS);
 }
 
-/** Where a bucket begins in its page. */
+/** The offset of a bucket in its page. */
 function baseOf(bucket: number): number {
   return (bucket & PAGE_MASK) * BUCKET_WORDS;
 }

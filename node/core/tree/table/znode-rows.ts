@@ -1,22 +1,22 @@
 /**
- * The fixed part of each znode: a row of 128 bytes in pages of typed arrays. A million objects with
- * as many fields would take three times the memory, and each collection of garbage would have to
- * go through them. Row 0 is the root.
+ * The fixed-size fields of each znode, stored as a 128-byte row in pages of typed arrays. A million
+ * objects with the same fields would use three times the memory, and every garbage collection would
+ * scan them. Row 0 is the root.
  */
 import { invariant } from '../../invariant.ts';
 
-/** Fields of 64 bits, as an index into `doubles`. */
+/** 64-bit fields, as indexes into `doubles`. */
 export const Wide = {
   czxid: 0,
   mzxid: 1,
   pzxid: 2,
   ctime: 3,
   mtime: 4,
-  /** The data of all descendants, bytes; behind the fields of 32 bits. */
+  /** Total data bytes of all descendants. Stored after the 32-bit fields. */
   descendantBytes: 14,
 } as const;
 
-/** Fields of 32 bits, as an index into `words`. */
+/** 32-bit fields, as indexes into `words`. */
 export const Field = {
   version: 10,
   cversion: 11,
@@ -26,22 +26,22 @@ export const Field = {
   acl: 15,
   digest: 16,
   contentDigest: 17,
-  /** NO_ROW in a row that is free. */
+  /** NO_ROW in a free row. */
   parent: 18,
-  /** 0 for none: the root is nobody's child. */
+  /** 0 if there is none (the root is never a child). */
   firstChild: 19,
-  /** Siblings stand in a ring, in order of creation. */
+  /** Siblings form a circular list in creation order. */
   next: 20,
   previous: 21,
   numChildren: 22,
-  /** The next row in the chain of its bucket in the index, or the next free row; 0 ends it. */
+  /** The next row in the index's overflow chain or in the free list; 0 at the end. */
   chain: 23,
   hash: 24,
-  /** Where name and data are in the `ByteStore`. */
+  /** The position of name and data in the `ByteStore`. */
   at: 25,
   /** Bytes; -1 for null. */
   dataLength: 26,
-  /** Code units, times two; the lowest bit says that each takes two bytes. */
+  /** Length in code units, times two. The lowest bit is set if each unit takes two bytes. */
   name: 27,
   descendants: 30,
 } as const;
@@ -59,12 +59,12 @@ export interface Page {
 }
 
 export class ZnodeRows {
-  /** Rows ever used; each below is a znode or free. */
+  /** High-water mark: every row below it is a znode or free. */
   end = 0;
   private readonly pages: Page[] = [];
   private firstFree = 0;
 
-  /** A free row. The caller has to set all of its fields. */
+  /** Returns a free row. The caller must set all of its fields. */
   allocate(): number {
     if (this.firstFree !== 0) {
       const row = this.firstFree;
@@ -81,7 +81,7 @@ export class ZnodeRows {
   }
 
   release(row: number): void {
-    invariant(row !== 0 && this.isUsed(row), 'a row is given back once', { row });
+    invariant(row !== 0 && this.isUsed(row), 'a row is released once', { row });
     this.set(row, Field.parent, NO_ROW);
     this.set(row, Field.chain, this.firstFree);
     this.firstFree = row;
@@ -97,7 +97,7 @@ export class ZnodeRows {
     return page;
   }
 
-  /** Where the row begins in the `words` of its page; in `doubles` at half of it. */
+  /** The offset of the row in its page's `words`. Halve it for `doubles`. */
   baseOf(row: number): number {
     return (row & PAGE_MASK) * ROW_WORDS;
   }

@@ -1,7 +1,7 @@
 /**
- * The znodes of a tree in little memory: rows of numbers, and names and data packed together. A row
- * has its own name only; its path is put together from the names of its ancestors. What a
- * transaction means is known to `DataTree` alone.
+ * Compact storage for the znodes of a tree: fixed-size rows, plus packed names and data. A row
+ * stores only its name; the path is built from the names of its ancestors. Transaction semantics
+ * belong to `DataTree`.
  */
 import type { AclList } from '../acl/acl.ts';
 import { AclTable } from '../acl/acl-table.ts';
@@ -13,13 +13,13 @@ import type { ZnodeRecord } from './znode.ts';
 import { Field, NO_ROW, ROW_BYTES, Wide, ZnodeRows } from './znode-rows.ts';
 
 const SLASH = 0x2f;
-/** Code units that are decoded at once: each is an argument of one call. */
+/** Code units decoded per call. Each is passed as a separate argument. */
 const DECODED_AT_ONCE = 4096;
 const COPIES_BYTES = 8 * 1024;
 
-/** Takes names as they are stored: making a text of each costs more than the rest of a list. */
+/** Receives names in their stored form. Creating strings would dominate the cost of a listing. */
 export interface NameSink {
-  /** One character a byte. */
+  /** One byte per character. */
   latin1(bytes: Uint8Array, start: number, length: number): void;
   string(name: string): void;
 }
@@ -27,12 +27,12 @@ export interface NameSink {
 export class ZnodeTable {
   readonly rows = new ZnodeRows();
   readonly acls = new AclTable();
-  /** How many znodes there are. */
+  /** Number of znodes. */
   size = 0;
   private readonly key: HashKey;
   private readonly index = new PathIndex(this.rows);
   private readonly bytes = new ByteStore((row, at) => this.rows.set(row, Field.at, at));
-  /** Many copies that `dataOf` hands out: an array for each would cost more than most data. */
+  /** Slab for the copies that `dataOf` returns. An array each would outweigh most data. */
   private copies = new Uint8Array(0);
   private copiesEnd = 0;
 
@@ -40,7 +40,7 @@ export class ZnodeTable {
     this.key = key;
   }
 
-  /** The memory of the znodes, without the gaps that deleted ones have left. */
+  /** Memory used by the znodes, excluding gaps left by deleted ones. */
   get memoryBytes(): number {
     return this.size * ROW_BYTES + this.bytes.usedBytes;
   }
@@ -63,8 +63,8 @@ export class ZnodeTable {
   }
 
   /**
-   * Adds a znode as the last child of the row `parent`; the root comes first. `record.path` must
-   * lie directly below the parent's path. NO_ROW when the parent has a child of that name.
+   * Adds a znode as the last child of row `parent`. The root must be added first, and `record.path`
+   * must be directly below the parent's path. Returns NO_ROW if the name is taken.
    */
   add(parent: number, record: ZnodeRecord): number {
     const { rows } = this;
@@ -105,7 +105,7 @@ export class ZnodeTable {
     return row;
   }
 
-  /** Takes a znode without children out of the tree; what it holds stays until `release`. */
+  /** Unlinks a childless znode. Its values stay readable until `release`. */
   remove(row: number): void {
     this.index.remove(row);
     const { rows } = this;
@@ -164,7 +164,7 @@ export class ZnodeTable {
     }
   }
 
-  /** Code units of the names of the children. */
+  /** Total length of the child names in code units. */
   childNamesLength(row: number): number {
     const { rows } = this;
     const first = rows.get(row, Field.firstChild);
@@ -190,7 +190,7 @@ export class ZnodeTable {
     return path;
   }
 
-  /** The data as they are now: what is handed out never changes. */
+  /** The current data. The returned array never changes. */
   dataOf(row: number): Data {
     const view = this.viewOf(row);
     if (view === null) return null;
@@ -232,8 +232,8 @@ export class ZnodeTable {
   }
 
   /**
-   * Keeps the counts of `row` and its ancestors up with each change. If they were counted on
-   * request, a short request could hold a peer up for as long as the tree is large.
+   * Updates the descendant counts of `row` and its ancestors. Counting on demand would let a small
+   * request block the server for a time proportional to the tree size.
    */
   private changedBelow(row: number, count: number, bytes: number): void {
     const { rows } = this;
@@ -284,7 +284,7 @@ export class ZnodeTable {
     rows.set(parent, Field.numChildren, rows.get(parent, Field.numChildren) + 1);
   }
 
-  /** Whether the path of the row is `path`: name after name, from the last. */
+  /** Whether the row's path equals `path`. Compares name by name, from the last. */
   private isAt(row: number, path: string): boolean {
     const { rows } = this;
     let end = path.length;

@@ -1,7 +1,7 @@
 /**
- * A node of the tree, as a view of its row in `ZnodeTable`: valid until the next transaction, and
- * never to be kept. Only `DataTree` changes a znode. The lists and byte arrays that a znode gives
- * out are never changed in place, so readers, watches and snapshot walks may keep those.
+ * A view of a znode's row in `ZnodeTable`. It is valid until the next transaction and must never be
+ * kept. Only `DataTree` modifies znodes. The lists and byte arrays that a znode returns are
+ * immutable, so readers, watches and snapshot walks may keep those.
  */
 import { NO_SESSION, SessionId } from '../../session-id.ts';
 import type { Zxid } from '../../zxid.ts';
@@ -12,7 +12,7 @@ import type { Data, TxnHeader } from '../txn.ts';
 import { Field, Wide } from './znode-rows.ts';
 import type { NameSink, ZnodeTable } from './znode-table.ts';
 
-/** What a znode persists: what a snapshot holds and a digest covers. */
+/** The persistent fields of a znode, used by snapshots and digests. */
 export interface ZnodeRecord {
   readonly path: string;
   readonly data: Data;
@@ -23,14 +23,14 @@ export interface ZnodeRecord {
   readonly ctime: number;
   readonly mtime: number;
   readonly version: number;
-  /** As stored: it counts the children ever created. */
+  /** The stored value: the number of children ever created. */
   readonly cversion: number;
   readonly aversion: number;
   /** A session or a marker, see `owner.ts`. */
   readonly ephemeralOwner: SessionId;
 }
 
-/** The names of a znode's children, written straight into a reply. */
+/** The child names of a znode, written directly into a response. */
 export interface ChildNames {
   readonly numChildren: number;
   /** In order of creation. */
@@ -45,7 +45,7 @@ export class Znode implements ZnodeRecord, ChildNames {
   private readonly base: number;
   private knownPath: string | null;
 
-  /** `path`, where it is known, need not be put together from the names. */
+  /** Pass `path` if it is known, to avoid rebuilding it from the names. */
   constructor(table: ZnodeTable, row: number, path: string | null) {
     const { words, doubles } = table.rows.pageOf(row);
     this.table = table;
@@ -78,7 +78,7 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.int(Field.parent);
   }
 
-  /** The data of many znodes may share the memory of one array: copy what is kept for long. */
+  /** May share its buffer with the data of other znodes. Copy it to keep it for long. */
   get data(): Data {
     return this.table.dataOf(this.row);
   }
@@ -167,7 +167,7 @@ export class Znode implements ZnodeRecord, ChildNames {
     return this.wide(Wide.descendantBytes);
   }
 
-  /** In order of creation. The tree must not change meanwhile. */
+  /** In creation order. The tree must not change during the iteration. */
   *children(): IterableIterator<Znode> {
     const { rows } = this.table;
     const first = this.int(Field.firstChild);
@@ -182,7 +182,7 @@ export class Znode implements ZnodeRecord, ChildNames {
     this.table.writeChildNames(this.row, sink);
   }
 
-  /** Code units of the names of the children. */
+  /** Total length of the child names in code units. */
   get childNamesLength(): number {
     return this.table.childNamesLength(this.row);
   }
@@ -236,7 +236,7 @@ export function statOf(node: Znode): Stat {
   };
 }
 
-/** The values of a znode at this moment, independent of what happens to it later. */
+/** A copy of the znode's current values, unaffected by later changes. */
 export function recordOf(node: Znode): ZnodeRecord {
   return {
     path: node.path,
@@ -255,8 +255,8 @@ export function recordOf(node: Znode): ZnodeRecord {
 }
 
 /**
- * The values of a new znode. One literal: V8 takes longer to spread a few objects into one than the
- * tree takes for the rest of a create.
+ * The values of a new znode. Uses a single literal, because in V8 spreading a few objects takes
+ * longer than the rest of a create.
  */
 export function newRecord(
   { zxid, timeMs }: TxnHeader,

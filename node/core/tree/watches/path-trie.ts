@@ -1,15 +1,15 @@
 /**
- * A set of paths that finds those of its members that stand above another path. A look-up reads
- * that path once, and a member takes the memory of its text, however deep it is. Comparing whole
- * ancestors would cost the square of the depth, and so would a branch for each name of each member.
+ * A set of paths that can find the members that are ancestors of a given path. It is a compressed
+ * trie: a lookup reads the path once, and a member uses memory proportional to its length.
+ * Comparing whole ancestor paths, or keeping a branch per segment, would be quadratic in the depth.
  */
 
 interface Branch {
   readonly path: string;
   isMember: boolean;
   /**
-   * By the name, with its slash, that follows `path`. Below the root, a branch with fewer than two
-   * children is a member.
+   * Keyed by the segment after `path`, including its slash. Except for the root, a branch with
+   * fewer than two children is a member.
    */
   readonly children: Map<string, Branch>;
 }
@@ -66,9 +66,9 @@ export class PathTrie {
     this.members = 0;
   }
 
-  /** The members at or above `path`, from the top. The empty path is above none. */
+  /** The members at or above `path`, shortest first. The empty path is never returned. */
   *above(path: string): IterableIterator<string> {
-    // `/` is the one path that ends with a slash, so the walk does not meet it.
+    // `/` is the only path that ends with a slash, so the walk does not visit it.
     if (path !== '/' && this.root.children.get('/')?.isMember === true) yield '/';
     for (const { path: at, isMember } of this.walk(path)) if (isMember && at !== '') yield at;
   }
@@ -102,7 +102,7 @@ export class PathTrie {
     }
   }
 
-  /** Takes a branch out unless it is a member or has several children. */
+  /** Removes a branch unless it is a member or has several children. */
   private simplify(branch: Branch, parent: Branch): void {
     if (branch.isMember || branch.children.size > 1) return;
     const name = nameAt(branch.path, parent.path.length);
@@ -116,13 +116,13 @@ function newBranch(path: string, isMember: boolean): Branch {
   return { isMember, path, children: new Map() };
 }
 
-/** The name that begins at `start`, with its slash. */
+/** The segment that starts at `start`, including its slash. */
 function nameAt(path: string, start: number): string {
   const end = path.indexOf('/', start + 1);
   return end === -1 ? path.slice(start) : path.slice(start, end);
 }
 
-/** Where the last common name of two paths ends, which are equal before `start`. */
+/** The end of the last segment that two paths share. They must be equal before `start`. */
 function commonEnd(a: string, b: string, start: number): number {
   let end = start;
   for (let i = start; ; i += 1) {

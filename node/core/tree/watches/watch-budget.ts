@@ -1,23 +1,23 @@
 /**
- * The memory that the watches of a peer take, for each watcher and in all. A client may watch paths
- * that do not exist, so nothing else limits how many watches it sets, and how long their paths are.
+ * Accounts for the memory used by watches, per watcher and in total. Clients can watch paths that
+ * do not exist, so nothing else limits the number of watches or the length of their paths.
  */
 import { invariant } from '../../invariant.ts';
 import { PATH_LENGTH_MAX } from '../path.ts';
 
 export interface WatchLimits {
-  /** Watches of one connection; beyond, it can set no further one. */
+  /** Memory for the watches of one connection. Above this, it cannot set more. */
   readonly connectionWatchBytesMax: number;
-  /** Watches of all connections together; beyond, nobody can. */
+  /** Memory for the watches of all connections. Above this, no connection can set more. */
   readonly watchBytesMax: number;
 }
 
 /**
- * An entry in either direction. Measured with the path and its text: 120 bytes for each of 486,000
- * watches on as many paths, and 72 where a hundred connections watch the same.
+ * The cost of one watch in both indexes. Measured including the path: 120 bytes each for 486,000
+ * watches on distinct paths, and 72 bytes each when 100 connections watch the same paths.
  */
 export const WATCH_BYTES = 80;
-/** What is kept once for a path, beside its text, however many watch it. */
+/** The cost of a watched path, excluding its string, regardless of the number of watchers. */
 export const WATCHED_PATH_BYTES = 32;
 
 export class WatchBudget<W> {
@@ -34,9 +34,9 @@ export class WatchBudget<W> {
   }
 
   /**
-   * False when there is no room for one more watch of `watcher`: then nothing is taken. `isFirst`:
-   * nobody else watches the path. Later watchers are charged for the path, too, because each of
-   * them may be the last that keeps it.
+   * Charges one watch to `watcher`. Returns false, and charges nothing, if a limit would be
+   * exceeded. `isFirst` means that the path has no other watcher. Later watchers are also charged
+   * for the path, because any of them may end up as its only watcher.
    */
   take(watcher: W, path: string, isFirst: boolean): boolean {
     if (path.length > PATH_LENGTH_MAX) return false;
@@ -50,18 +50,18 @@ export class WatchBudget<W> {
     return true;
   }
 
-  /** `isLast`: nobody watches the path any more. */
+  /** Releases one watch. `isLast` means that the path has no watchers left. */
   give(watcher: W, path: string, isLast: boolean): void {
     const pathBytes = bytesOf(path);
     const rest = (this.taken.get(watcher) ?? 0) - WATCH_BYTES - pathBytes;
-    invariant(rest >= 0, 'a watch gives back what it took', { path, rest });
+    invariant(rest >= 0, 'a watch releases only what it was charged', { path, rest });
     if (rest === 0) this.taken.delete(watcher);
     else this.taken.set(watcher, rest);
     this.total -= WATCH_BYTES + (isLast ? pathBytes : 0);
   }
 }
 
-/** A text takes two bytes a character where one of them is not ASCII. */
+/** Assumes two bytes per character if the path has any non-ASCII character. */
 function bytesOf(path: string): number {
   const isWide = NOT_ASCII.test(path);
   return WATCHED_PATH_BYTES + path.length * (isWide ? 2 : 1);

@@ -1,22 +1,22 @@
 /**
- * One of the two watch tables of a peer: who watches which path, in which mode. Both directions are
- * kept, so a trigger costs the watchers of a path (and of its ancestors while there are recursive
- * watches), and a closed connection costs its own watches.
+ * One of a server's two watch tables (data and child): maps paths to watchers and modes. It is
+ * indexed in both directions. A trigger visits only the watchers of the path (and of its ancestors,
+ * if there are recursive watches), and closing a connection visits only its watches.
  *
- * Most paths are watched by one connection in the standard mode. For such a path the table holds
- * that watcher itself: a map for each path would take more memory than all the rest.
+ * Most paths have a single watcher in standard mode. The table stores that watcher directly,
+ * because a map per path would use more memory than everything else.
  */
 import { invariant } from '../../invariant.ts';
 import { PathTrie } from './path-trie.ts';
 import type { WatchBudget } from './watch-budget.ts';
 
-/** Bits: one watcher may watch a path in several modes and still hears of a change once. */
+/** Bit flags. A watcher can watch a path in several modes and still gets one event per change. */
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const;
 export type WatchMode = (typeof WatchMode)[keyof typeof WatchMode];
 
-/** The watchers of a path, unless there is only one, in the standard mode. */
+/** The watchers of a path. Not used for a single watcher in standard mode. */
 class Watchers<W> {
-  /** The text of the path, which all of them share. */
+  /** The path string, shared by all of its watchers. */
   readonly path: string;
   readonly modes = new Map<W, number>();
 
@@ -29,7 +29,7 @@ export class WatchIndex<W> {
   private readonly byPath = new Map<string, W | Watchers<W>>();
   private readonly byWatcher = new Map<W, Set<string>>();
   private total = 0;
-  /** The paths that are watched recursively, and by how many. */
+  /** The recursively watched paths, and their numbers of watchers. */
   private readonly recursives = new PathTrie();
   private readonly recursiveCounts = new Map<string, number>();
   private readonly budget: WatchBudget<W>;
@@ -38,7 +38,7 @@ export class WatchIndex<W> {
     this.budget = budget;
   }
 
-  /** Pairs of path and watcher. */
+  /** Number of (path, watcher) pairs. */
   get count(): number {
     return this.total;
   }
@@ -55,7 +55,7 @@ export class WatchIndex<W> {
     return this.byWatcher.get(watcher)?.size ?? 0;
   }
 
-  /** False when there is no room for it: then nothing has changed. */
+  /** Returns false, and changes nothing, if the watch exceeds the budget. */
   add(path: string, watcher: W, mode: WatchMode): boolean {
     const before = this.modesOf(path, watcher);
     if (before === 0) {
@@ -74,7 +74,7 @@ export class WatchIndex<W> {
     return true;
   }
 
-  /** For reports: every path with those who watch it in whatever mode, oldest path first. */
+  /** For reports: every path with its watchers in any mode, oldest path first. */
   *entriesByPath(): IterableIterator<readonly [string, Iterable<W>]> {
     for (const [path, watching] of this.byPath) {
       yield [path, watching instanceof Watchers ? watching.modes.keys() : [watching]];
@@ -86,7 +86,7 @@ export class WatchIndex<W> {
     return this.byWatcher.entries();
   }
 
-  /** Something happened at `path`: who is to hear of it. Standard watches are used up by it. */
+  /** Returns the watchers to notify of a change at `path`, and removes its standard watches. */
   trigger(path: string): ReadonlySet<W> {
     const hit = new Set<W>();
     for (const [watcher, mode] of this.watching(path)) {
@@ -102,7 +102,7 @@ export class WatchIndex<W> {
     return (this.modesOf(path, watcher) & modes) !== 0;
   }
 
-  /** Forgets the watches of `watcher` on `path` in `modes` (bits). False when there are none. */
+  /** Removes the watches of `watcher` on `path` in `modes` (bits). False if there were none. */
   removeModes(path: string, watcher: W, modes: number): boolean {
     const before = this.modesOf(path, watcher);
     if ((before & modes) === 0) return false;
@@ -110,7 +110,7 @@ export class WatchIndex<W> {
     return true;
   }
 
-  /** Forgets up to `limit` watches of `watcher`, whose connection is gone; returns how many. */
+  /** Removes up to `limit` watches of a closed connection. Returns the number removed. */
   remove(watcher: W, limit: number): number {
     let removed = 0;
     for (const path of this.byWatcher.get(watcher) ?? []) {
@@ -153,7 +153,7 @@ export class WatchIndex<W> {
     return watching === watcher ? WatchMode.standard : 0;
   }
 
-  /** Returns the text of the path that is to be kept. */
+  /** Returns the shared path string, which the caller should store instead of its copy. */
   private setModes(path: string, watcher: W, modes: number): string {
     const watching = this.byPath.get(path);
     if (watching instanceof Watchers) {
@@ -171,7 +171,7 @@ export class WatchIndex<W> {
     return path;
   }
 
-  /** Leaves `rest` of the modes in which `watcher` watches `path`. */
+  /** Reduces the modes in which `watcher` watches `path` to `rest`. */
   private drop(path: string, watcher: W, rest: number): void {
     const paths = this.byWatcher.get(watcher);
     const mode = this.modesOf(path, watcher);

@@ -1,7 +1,7 @@
 /**
- * The watches that the clients of one peer have set. They live with the connection, not with the
- * session, and are never replicated: every peer fires its own when it applies a transaction. The
- * table listens to the tree, so a watcher hears of a change before anyone can read beyond it.
+ * The watches set by this server's clients. They belong to the connection, not the session, and are
+ * never replicated: each server fires its watches when it applies a transaction. The table is a
+ * tree listener, so a watcher is notified of a change before any client can read the result.
  */
 import { LIMITS } from '../../limits.ts';
 import { type SetWatchesRequest, WatcherType } from '../../request/requests.ts';
@@ -14,7 +14,7 @@ import type { TxnHeader } from '../txn.ts';
 import { WatchBudget, type WatchLimits } from './watch-budget.ts';
 import { WatchIndex, WatchMode } from './watch-index.ts';
 
-/** Event types of ZooKeeper's WatcherEvent record, as far as a server sends them. */
+/** The event types of ZooKeeper's WatcherEvent record that a server sends. */
 export const WatchEventType = {
   created: 1,
   deleted: 2,
@@ -26,14 +26,14 @@ export type WatchEventType = (typeof WatchEventType)[keyof typeof WatchEventType
 /** One connection. */
 export interface Watcher {
   /**
-   * `zxid` is the transaction that fired the watch, -1 for an event that setWatches makes up.
-   * `acl` guards the znode at `path`: who may not read it is not to learn that it changed
-   * (CVE-2024-23944). Null where ZooKeeper does not ask.
+   * `zxid` is the transaction that fired the watch, or -1 for an event that setWatches synthesizes.
+   * `acl` is the ACL of the znode at `path`: a client without read permission must not learn of the
+   * change (CVE-2024-23944). It is null where ZooKeeper does not check.
    */
   deliver(type: WatchEventType, path: string, zxid: Zxid, acl: AclList | null): void;
 }
 
-/** The modes in each table that a kind of watch stands for. */
+/** Maps a `WatcherType` to the modes in each table. */
 function modesOf(watcherType: number): { readonly data: number; readonly child: number } {
   const { standard, persistent, recursive } = WatchMode;
   switch (watcherType) {
@@ -52,12 +52,12 @@ function modesOf(watcherType: number): { readonly data: number; readonly child: 
   }
 }
 
-/** The zxid of events that setWatches makes up: they belong to no single transaction. */
+/** The zxid of events that setWatches synthesizes, which belong to no single transaction. */
 const NO_ZXID: Zxid = -1;
 
 const NOBODY: ReadonlySet<Watcher> = new Set();
 
-/** Told how many watchers one change has hit. */
+/** Called with the number of watchers that one change triggered. */
 export type FiredListener = (type: WatchEventType, watchers: number) => void;
 
 export class WatchTable implements TreeListener {
@@ -65,7 +65,7 @@ export class WatchTable implements TreeListener {
   private readonly data: WatchIndex<Watcher>;
   private readonly child: WatchIndex<Watcher>;
   private readonly onFired: FiredListener;
-  /** Watchers whose connections are gone, but not all of their watches yet. */
+  /** Watchers whose connections are closed but whose watches are not all removed yet. */
   private readonly leaving = new Set<Watcher>();
 
   constructor(onFired: FiredListener = () => {}, limits: WatchLimits = LIMITS) {
@@ -75,7 +75,7 @@ export class WatchTable implements TreeListener {
     this.child = new WatchIndex(this.budget);
   }
 
-  /** Memory that the watches are counted with. */
+  /** Memory charged for the watches. */
   get bytes(): number {
     return this.budget.bytes;
   }
@@ -84,12 +84,12 @@ export class WatchTable implements TreeListener {
     return this.budget.limits;
   }
 
-  /** Watches, as ZooKeeper counts them (`watch_count`): a persistent one counts in both tables. */
+  /** Matches ZooKeeper's `watch_count`: a persistent watch counts in both tables. */
   get count(): number {
     return this.data.count + this.child.count;
   }
 
-  /** What the four-letter word `wchs` reports, which leaves out the watches on children. */
+  /** For the four-letter word `wchs`, which excludes child watches. */
   get summary(): {
     readonly connections: number;
     readonly paths: number;
@@ -99,7 +99,7 @@ export class WatchTable implements TreeListener {
     return { connections: watcherCount, paths: pathCount, watches: count };
   }
 
-  /** What `wchp` and `wchc` report; they leave out the watches on children too. */
+  /** For `wchp` and `wchc`, which also exclude child watches. */
   byPath(): IterableIterator<readonly [path: string, watchers: Iterable<Watcher>]> {
     return this.data.entriesByPath();
   }
@@ -109,8 +109,8 @@ export class WatchTable implements TreeListener {
   }
 
   /**
-   * A watch on the data or the existence of `path`, which need not exist. This and the others that
-   * add return false when there is no room for the watch: it is not set then.
+   * Adds a data or exists watch; `path` need not exist. All add methods return false, and set no
+   * watch, if the budget is exhausted.
    */
   addData(path: string, watcher: Watcher): boolean {
     return this.add(this.data, path, watcher, WatchMode.standard);
@@ -120,12 +120,12 @@ export class WatchTable implements TreeListener {
     return this.add(this.child, path, watcher, WatchMode.standard);
   }
 
-  /** A watch that stays: on `path`, or with `isRecursive` on everything from there down. */
+  /** Adds a persistent watch on `path`, or with `isRecursive` on its whole subtree. */
   addPersistent(path: string, watcher: Watcher, isRecursive: boolean): boolean {
     if (isRecursive) return this.add(this.data, path, watcher, WatchMode.recursive);
     if (!this.add(this.data, path, watcher, WatchMode.persistent)) return false;
     if (this.add(this.child, path, watcher, WatchMode.persistent)) return true;
-    // A persistent watch is in both tables or in none.
+    // A persistent watch must be in both tables or in neither.
     this.data.removeModes(path, watcher, WatchMode.persistent);
     return false;
   }
@@ -136,7 +136,7 @@ export class WatchTable implements TreeListener {
     return this.data.has(path, watcher, data) || this.child.has(path, watcher, child);
   }
 
-  /** Forgets the watches of that kind on `path`. False when there were none. */
+  /** Removes the watches of that kind on `path`. Returns false if there were none. */
   removeWatch(path: string, watcherType: number, watcher: Watcher): boolean {
     const { data, child } = modesOf(watcherType);
     const hadData = this.data.removeModes(path, watcher, data);
@@ -148,7 +148,7 @@ export class WatchTable implements TreeListener {
     return this.data.countOf(watcher) + this.child.countOf(watcher);
   }
 
-  /** The connection is gone. Forgets up to `limit` of its watches; true when that was all. */
+  /** Removes up to `limit` watches of a closed connection. Returns true if none are left. */
   removeWatcher(watcher: Watcher, limit = Number.POSITIVE_INFINITY): boolean {
     const removed = this.data.remove(watcher, limit);
     this.child.remove(watcher, limit - removed);
@@ -159,9 +159,9 @@ export class WatchTable implements TreeListener {
   }
 
   /**
-   * A client that comes from another peer sets again what it had there. What changed after
-   * `relativeZxid`, the last zxid it saw, is told at once and the watch is thereby used up. False
-   * when there is no room for all of them.
+   * Restores the watches of a reconnecting client. A watch whose znode changed after
+   * `relativeZxid`, the last zxid that the client saw, fires immediately and is not set. Returns
+   * false if the budget does not allow all of the watches.
    */
   setWatches(request: Omit<SetWatchesRequest, 'type'>, tree: DataTree, watcher: Watcher): boolean {
     const { relativeZxid } = request;
@@ -185,7 +185,7 @@ export class WatchTable implements TreeListener {
         watcher.deliver(WatchEventType.childrenChanged, path, NO_ZXID, null);
       } else isSet = this.addChild(path, watcher) && isSet;
     }
-    // Persistent watches are not told what changed meanwhile: they stay set, and clients know that.
+    // As clients expect, persistent watches are restored without events for missed changes.
     for (const path of request.persistentWatches) {
       isSet = this.addPersistent(path, watcher, false) && isSet;
     }
@@ -210,10 +210,10 @@ export class WatchTable implements TreeListener {
     this.fire(this.data, WatchEventType.dataChanged, path, node.acl, zxid);
   }
 
-  /** No watch fires for an access control list. */
+  /** ACL changes do not fire watches. */
   aclChanged(): void {}
 
-  /** Where room is short, watches of closed connections go first: their clients may be back. */
+  /** If the budget is exhausted, first purges closed connections: their clients may be back. */
   private add(
     index: WatchIndex<Watcher>,
     path: string,
@@ -226,7 +226,7 @@ export class WatchTable implements TreeListener {
     return index.add(path, watcher, mode);
   }
 
-  /** Tells the watchers of `path` except those `told` already; returns all of them. */
+  /** Notifies the watchers of `path` that are not in `told`. Returns all triggered watchers. */
   private fire(
     index: WatchIndex<Watcher>,
     type: WatchEventType,

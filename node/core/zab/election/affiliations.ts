@@ -1,10 +1,11 @@
 /**
- * Which ensemble each of the other servers belongs to, as their votes show, and whom this server
- * may therefore elect.
+ * Tracks the ensemble id in the votes of the other servers, and decides which servers this one may
+ * elect.
  *
- * A server with another settled id is foreign, and is ignored. A server without the id (Apache's,
- * an earlier version, imported data) may be a member or not. It is elected only when it is needed:
- * voters that share the id and form a quorum have every committed write between them.
+ * A server with a different settled id is foreign and is ignored. A server without the id
+ * (ZooKeeper, an earlier Picket version, or imported data) may or may not be a member. It is
+ * elected only if necessary, because a quorum of voters that share the id already holds every
+ * committed write.
  */
 import { FORGETFUL_ZXID } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
@@ -12,15 +13,15 @@ import { areForeign, type EnsembleId } from '../identity.ts';
 import { type HistorySummary, type Notification, PeerState } from './vote.ts';
 
 /**
- * How long a vote shows that its sender is present. A server that has just started also waits this
- * long for the voters that share its id, because boards do not boot at the same instant.
+ * How long a sender counts as present after a vote. A server that has just started also waits this
+ * long for voters that share its id, because boards do not boot at the same instant.
  */
 const PRESENT_MS = 5000;
 
 export interface ForeignServer {
   readonly sid: number;
   readonly ensembleId: string;
-  /** It leads, or has a leader. */
+  /** The server is leading or following. */
   readonly hasLeader: boolean;
 }
 
@@ -61,11 +62,11 @@ export class Affiliations {
     return isForeign;
   }
 
-  /** The server may come back with other data. */
+  /** The server may reconnect with different data. */
   disconnected(sid: number): void {
     const heard = this.heard.get(sid);
     if (heard === undefined) return;
-    // Others may still forward votes for it, so a server without the id stays known as such.
+    // Other peers may still forward votes for it, so remember a server that lacks the id.
     if (this.isForeign(sid)) this.heard.delete(sid);
     else this.heard.set(sid, { ...heard, atMs: Number.NEGATIVE_INFINITY });
   }
@@ -81,7 +82,7 @@ export class Affiliations {
       });
   }
 
-  /** Whether the ensemble is another one: it has a leader, or its servers are a quorum. */
+  /** Whether a foreign ensemble has taken over: it has a leader, or its servers form a quorum. */
   get isOutvoted(): boolean {
     const { foreign } = this;
     return foreign.some(({ ensembleId, hasLeader }) => {
@@ -109,7 +110,7 @@ export class Affiliations {
     return identity.current?.isSettled === true && members.isQuorum(present);
   }
 
-  /** When `mayElect` may next change by time alone. */
+  /** The next time at which `mayElect` can change without new input. */
   get dueMs(): number {
     const { identity, nowMs } = this.ctx;
     const heard = [...this.heard.values()];
@@ -121,7 +122,7 @@ export class Affiliations {
     return Math.min(...ends.filter((ms) => ms > nowMs));
   }
 
-  /** The history that the server's last vote showed. */
+  /** The history in the server's last vote. */
   historyOf(sid: number): HistorySummary | undefined {
     const vote = this.heard.get(sid)?.notification;
     return vote === undefined ? undefined : { currentEpoch: vote.peerEpoch, lastZxid: vote.zxid };
@@ -136,7 +137,7 @@ export class Affiliations {
   }
 }
 
-/** A server that waits for its board asks in round 0, and does not vote (onlooker.ts). */
+/** A server that waits for its board to recover probes in round 0 without voting (onlooker.ts). */
 function isProbe({ state, electionEpoch }: Notification): boolean {
   return state === PeerState.looking && electionEpoch === 0;
 }

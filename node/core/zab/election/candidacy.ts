@@ -1,7 +1,8 @@
 /**
- * Whether this peer stands in elections. It only votes for others while its tree is suspect, while
- * its journal hangs, while its board is degraded, while it is a new voter, and for a while after it
- * has handed leadership over. Where a quorum refuses to lead, the last three do not count.
+ * Decides whether this peer is a candidate in elections. It votes only for others while its tree
+ * may be corrupt, while its journal is stalled, while its board is degraded, while it is a new
+ * voter, and for some time after it transferred leadership. The last three reasons are ignored if a
+ * quorum declines to lead.
  */
 import type { ZabContext } from '../context.ts';
 import { Refusals } from './refusals.ts';
@@ -12,10 +13,10 @@ export class Candidacy {
   private readonly lost: ReadonlySet<number>;
   private refusesUntilMs = 0;
   private isBoardDegraded = false;
-  /** Nobody else can lead: the state of the board does not count until there is a leader. */
+  /** No other peer can lead, so the board's health is ignored until there is a leader. */
   private isNeeded = false;
   private refusals: Refusals;
-  /** The present election was begun without a vote for this peer itself. */
+  /** This peer did not vote for itself at the start of the current election. */
   isRefusing = false;
 
   constructor(ctx: ZabContext, lost: ReadonlySet<number>) {
@@ -24,13 +25,13 @@ export class Candidacy {
     this.refusals = new Refusals(ctx.config);
   }
 
-  /** An election begins. */
+  /** Call when an election starts. */
   begin(): void {
     this.isRefusing = !this.mayLead;
     this.refusals = new Refusals(this.ctx.config);
   }
 
-  /** This peer has handed leadership over and does not stand again before `untilMs`. */
+  /** After a leadership transfer, this peer is not a candidate until `untilMs`. */
   refuse(untilMs: number): void {
     this.refusesUntilMs = untilMs;
   }
@@ -39,31 +40,29 @@ export class Candidacy {
     this.isBoardDegraded = isDegraded;
   }
 
-  /** Those that would lead cannot, so this peer stands again, whatever made it refuse. */
+  /** No preferred candidate is available, so this peer stops declining to lead. */
   needed(): void {
     this.refusesUntilMs = 0;
     this.isNeeded = true;
   }
 
-  /** There is a leader. */
+  /** Call when a leader has been found. */
   settled(): void {
     this.isNeeded = false;
   }
 
-  /** This peer does not stand in the present election, but could by now. */
+  /** This peer is not a candidate in the current election, but has become eligible. */
   get isWanted(): boolean {
     return this.isRefusing && this.mayLead;
   }
 
-  /**
-   * When `isWanted` becomes true by time alone; a hanging journal wakes this peer by its answer.
-   */
+  /** When `isWanted` becomes true without new input. A stalled journal recovers with an input. */
   get dueMs(): number {
     const isWaiting = this.isRefusing && this.refusesUntilMs > this.ctx.nowMs;
     return isWaiting ? this.refusesUntilMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Whether a quorum refuses to lead, now that `from` has sent this notification. */
+  /** Records this notification and returns whether a quorum declines to lead. */
   isRefusedByQuorum(from: number, notification: Notification): boolean {
     return this.refusals.areQuorumWith(from, notification);
   }
@@ -71,11 +70,11 @@ export class Candidacy {
   private get mayLead(): boolean {
     const { nowMs, stalledAtMs, mustResync, members } = this.ctx;
     if (mustResync || nowMs < this.refusesUntilMs || nowMs >= stalledAtMs) return false;
-    // Servers with the old file ignore votes for a new voter. If the others voted for it, neither
-    // side might have a quorum.
+    // Servers with the old zoo.cfg ignore votes for a new voter. If the others voted for it,
+    // neither side might reach a quorum.
     if (members.isNewVoter && !(this.isNeeded && members.isElectable(this.lost))) return false;
     if (!this.isBoardDegraded || this.isNeeded) return true;
-    // A peer that is a quorum by itself may hear from nobody that it is needed.
+    // A peer that is a quorum by itself may never receive a notification that it is needed.
     const { sid, verifier } = this.ctx.config;
     return verifier.containsQuorum(new Set([sid]));
   }

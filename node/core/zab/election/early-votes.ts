@@ -1,7 +1,7 @@
 /**
- * Votes of peers that look for a leader while this one still has one. A peer repeats its vote only
- * after a while: if the vote were forgotten, this peer would wait for it in the election that
- * begins a moment later, when this peer notices, too, that the leader has gone.
+ * Buffers the votes of LOOKING peers while this peer still has a leader. This peer usually notices
+ * the loss of the leader a moment later. Without the buffer, its election would have to wait until
+ * those peers resend their votes.
  */
 import type { ElectionConfig } from './election.ts';
 import type { Notification } from './vote.ts';
@@ -24,7 +24,7 @@ export class EarlyVotes {
     this.bySid.set(from, { notification, heardAtMs: nowMs });
   }
 
-  /** The votes that may still hold: a peer that began to look earlier has found a leader by now. */
+  /** Returns the recent votes. A peer that voted earlier has probably found a leader by now. */
   take(nowMs: number): ReadonlyMap<number, Notification> {
     const sinceMs = nowMs - this.config.finalizeWaitMs;
     const fresh = new Map<number, Notification>();

@@ -1,11 +1,11 @@
 /**
- * Fast leader election (ZooKeeper's FastLeaderElection, electionAlg 3) as a state machine: one
- * instance is one time in state LOOKING. It takes other peers' notifications and the time, and
- * yields notifications and, in the end, `Elected`. It chooses the peer with the most recent history
- * that a quorum can agree on; safety does not rest on the choice (discovery checks it again), only
- * liveness does.
+ * Fast leader election (ZooKeeper's FastLeaderElection, electionAlg 3) as a state machine. One
+ * instance covers one period in state LOOKING. It takes notifications and the time, sends
+ * notifications, and finally returns `Elected`. It chooses the peer with the most recent history
+ * that a quorum agrees on. Only liveness depends on that choice, not safety: discovery checks it
+ * again.
  *
- * Must never count a vote from or for a peer that is no participant of the configuration.
+ * Must never count a vote from or for a peer that is not a participant in the configuration.
  */
 import { FORGETFUL_ZXID } from '../amnesia.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
@@ -15,19 +15,19 @@ export interface ElectionConfig {
   readonly sid: number;
   readonly verifier: QuorumVerifier;
   readonly configText: string;
-  /** How long a quorum of equal votes is held open for a better one, unless all have voted. */
+  /** How long to wait for a better vote once a quorum agrees, unless all peers have voted. */
   readonly finalizeWaitMs: number;
-  /** The first and the longest interval between repetitions of the vote. */
+  /** The initial and the maximum interval for resending the vote. */
   readonly notificationMinMs: number;
   readonly notificationMaxMs: number;
-  /** False for a candidate that this peer must not vote for now; all may be elected without it. */
+  /** Returns false for a candidate that this peer must not vote for now. Default: allow all. */
   readonly mayElect?: (sid: number) => boolean;
 }
 
 export interface Elected {
   readonly vote: Vote;
   readonly electionEpoch: number;
-  /** The peers that gave this vote, this peer included. */
+  /** The peers that cast this vote, including this peer. */
   readonly supporters: ReadonlySet<number>;
 }
 
@@ -39,33 +39,33 @@ interface ReceivedVote extends Vote {
 
 export const NOTIFICATION_VERSION = 2;
 
-/** The longest interval of an observer's questions, in first intervals. */
+/** An observer's maximum resend interval, as a multiple of the initial interval. */
 const OBSERVER_REPEATS = 10;
 
 export class Election {
   private readonly config: ElectionConfig;
   private readonly initial: Vote;
-  /** Participants whose connection was lost: they will not vote before it is back. */
+  /** Disconnected participants, which cannot vote until they reconnect. */
   private readonly lost: ReadonlySet<number>;
   private readonly notify: (to: number, notification: Notification) => void;
   private round: number;
   private proposal: Vote;
   /** Votes of this round. */
   private readonly received = new Map<number, ReceivedVote>();
-  /** Votes of peers that have left LOOKING; a vote of a LOOKING peer never enters. */
+  /** Votes of peers that have left LOOKING. Never contains the vote of a LOOKING peer. */
   private readonly outOfElection = new Map<number, ReceivedVote>();
-  /** When a peer that is no participant will be answered again. */
+  /** For each non-participant, the earliest time at which it gets another response. */
   private readonly strangerAtMs = new Map<number, number>();
   private repeatMs: number;
   private repeatAtMs: number;
-  /** True once `begin` has taken the early votes: nothing is sent before. */
+  /** True once `begin` has processed the early votes. Nothing is sent before that. */
   private hasBegun = false;
-  /** When the present quorum of equal votes becomes final; Infinity while there is none. */
+  /** When the current quorum's vote becomes final; Infinity while there is no quorum. */
   private finalAtMs = Number.POSITIVE_INFINITY;
 
   /**
-   * `round` is the logical clock to begin with (one more than the last election's); `own` the vote
-   * for this peer itself, NO_VOTE when it is no participant.
+   * `round` is the initial logical clock (one more than in the last election). `own` is this peer's
+   * vote for itself, or NO_VOTE if it is not a participant.
    */
   constructor(
     config: ElectionConfig,
@@ -89,7 +89,7 @@ export class Election {
     return this.round;
   }
 
-  /** Whom this peer votes for. */
+  /** The sid that this peer votes for. */
   get candidate(): number {
     return this.proposal.leader;
   }
@@ -99,8 +99,8 @@ export class Election {
   }
 
   /**
-   * Sends the first vote: the best among this peer's own and those of `early`, from peers that
-   * began to look earlier. A peer that is a quorum by itself decides at once.
+   * Sends the first vote: the best of this peer's own and the `early` ones, from peers that entered
+   * LOOKING before it. A peer that is a quorum by itself decides immediately.
    */
   begin(nowMs: number, early: ReadonlyMap<number, Notification> = new Map()): Elected | null {
     this.recordOwn();
@@ -121,8 +121,8 @@ export class Election {
   }
 
   /**
-   * A peer is back after an outage. The others may be settling right now, and their answers may not
-   * agree yet, so the vote is repeated soon instead of up to a minute later.
+   * Call when a peer reconnects. The others may be finishing an election and their responses may
+   * not agree yet, so resend the vote soon instead of up to a minute later.
    */
   repeatSoon(nowMs: number): void {
     this.repeatMs = this.config.notificationMinMs;
@@ -130,8 +130,8 @@ export class Election {
   }
 
   /**
-   * `lost` or `mayElect` may have changed: perhaps nobody is left to wait for, or a candidate is
-   * allowed that was not when its vote came.
+   * Call when `lost` or `mayElect` may have changed: there may be no peer left to wait for, or a
+   * previously rejected candidate may now be eligible.
    */
   reconsider(nowMs: number): Elected | null {
     for (const vote of [...this.received.values()]) {
@@ -146,7 +146,7 @@ export class Election {
       return null;
     }
     if (!this.config.verifier.isParticipant(n.leader)) {
-      // The sender has another configuration: answer it with this peer's vote and configuration.
+      // The sender has a different configuration: reply with this peer's vote and configuration.
       if (n.state === PeerState.looking && n.electionEpoch < this.round) this.answer(from);
       return null;
     }
@@ -164,9 +164,9 @@ export class Election {
   private receiveLooking(from: number, n: Notification, nowMs: number): Elected | null {
     if (n.zxid === FORGETFUL_ZXID || this.initial.zxid === FORGETFUL_ZXID) return null;
     if (n.electionEpoch < this.round) {
-      // This peer has no candidate, so the others ignore its notifications and never learn its
-      // round. Its vote for the sender brings the sender into that round. (An onlooker, which would
-      // not lead, asks in round 0.)
+      // If this peer has no candidate, the others ignore its notifications and never learn its
+      // round. Voting for the sender brings the sender into that round. (A leader probe uses round
+      // 0 and would not lead.)
       const isCandidate = n.leader === from && n.electionEpoch > 0 && this.mayElect(from);
       if (this.hasNoVote && isCandidate) this.propose(n);
       else this.answer(from);
@@ -179,8 +179,8 @@ export class Election {
     } else if (this.beats(n, this.proposal)) {
       this.propose(n);
     } else if (this.isNews(from, n)) {
-      // The sender began to look after this peer had sent its vote, and must not wait for the next
-      // repetition, which may be a minute away.
+      // The sender entered LOOKING after this peer sent its vote, and should not have to wait up to
+      // a minute for the resend.
       this.answer(from);
     }
     this.received.set(from, received(n));
@@ -188,8 +188,8 @@ export class Election {
   }
 
   /**
-   * Participants tell each other when there is something new. Nobody tells an observer, or a peer
-   * without a vote: it hears of a new leader only when it asks again.
+   * Participants notify each other of changes. An observer or a peer without a vote is not
+   * notified, so it must poll more often to learn of a new leader.
    */
   private get repeatMsMax(): number {
     const { verifier, sid, notificationMinMs, notificationMaxMs } = this.config;
@@ -198,7 +198,7 @@ export class Election {
     return Math.min(notificationMaxMs, OBSERVER_REPEATS * notificationMinMs);
   }
 
-  /** A participant that refuses to lead, and has heard of no candidate. */
+  /** This peer is a participant that declines to lead and has not seen a candidate. */
   get hasNoVote(): boolean {
     const { verifier, sid } = this.config;
     return verifier.isParticipant(sid) && !verifier.isParticipant(this.proposal.leader);
@@ -212,7 +212,7 @@ export class Election {
     return !isSameVote(vote, this.ownVote());
   }
 
-  /** A peer that follows or leads: join its ensemble if a quorum and the leader itself say so. */
+  /** Handles a FOLLOWING or LEADING sender: joins its leader if a quorum and the leader confirm. */
   private receiveSettled(from: number, n: Notification): Elected | null {
     const vote = received(n);
     if (n.electionEpoch === this.round) {
@@ -234,7 +234,7 @@ export class Election {
     return { vote, electionEpoch, supporters: supportersOf(votes, vote) };
   }
 
-  /** Prevents that this peer joins a leader that is dead or does not know that it was elected. */
+  /** Prevents joining a leader that is dead or does not know that it was elected. */
   private leaderSaysSo(votes: ReadonlyMap<number, ReceivedVote>, vote: ReceivedVote): boolean {
     if (vote.leader === this.config.sid) return vote.electionEpoch === this.round;
     return votes.get(vote.leader)?.state === PeerState.leading;
@@ -251,8 +251,8 @@ export class Election {
       this.finalAtMs = Number.POSITIVE_INFINITY;
       return null;
     }
-    // Once every participant that can be reached has voted, no better vote can come. (A lost peer
-    // may have a more recent history; then discovery finds out, as it does after the wait.)
+    // Once every reachable participant has voted, no better vote can arrive. (A disconnected peer
+    // may have a more recent history. Discovery detects that, as it does after the wait.)
     if (this.haveAllAgreed(mine)) return this.elected();
     if (this.finalAtMs === Number.POSITIVE_INFINITY) {
       this.finalAtMs = nowMs + this.config.finalizeWaitMs;
@@ -276,7 +276,7 @@ export class Election {
 
   private propose(vote: Vote): void {
     this.proposal = { leader: vote.leader, zxid: vote.zxid, peerEpoch: vote.peerEpoch };
-    // The quorum that was about to become final had agreed on another vote.
+    // Any quorum that was about to become final agreed on a different vote.
     this.finalAtMs = Number.POSITIVE_INFINITY;
     this.recordOwn();
     this.broadcast();
@@ -314,14 +314,14 @@ export class Election {
   }
 
   /**
-   * Only participants answer: they answer whatever an observer sends, so if observers answered,
-   * too, the two would never stop.
+   * Only participants respond. They respond to everything that an observer sends, so if observers
+   * responded too, the exchange would never stop.
    */
   private answer(to: number): void {
     if (this.config.verifier.isParticipant(this.config.sid)) this.send(to);
   }
 
-  /** Answers a peer that is no participant, but less often than it asks: it may answer, too. */
+  /** Responds to a non-participant, with a rate limit because it may respond in turn. */
   private answerStranger(to: number, nowMs: number): void {
     const readyAtMs = this.strangerAtMs.get(to) ?? nowMs;
     if (nowMs < readyAtMs) return;
@@ -352,8 +352,8 @@ function received(n: Notification): ReceivedVote {
 }
 
 /**
- * While one of the two is LOOKING all must agree. Afterwards zxid and round legitimately differ
- * between the members of one ensemble: leader and epoch decide.
+ * If either peer is LOOKING, all fields must match. After an election, zxid and round can differ
+ * between the members of one ensemble, so only leader and epoch are compared.
  */
 function isSameVote(a: ReceivedVote, b: ReceivedVote): boolean {
   if (a.state === PeerState.looking || b.state === PeerState.looking) {
@@ -368,7 +368,7 @@ function isSameVote(a: ReceivedVote, b: ReceivedVote): boolean {
   return a.leader === b.leader && a.peerEpoch === b.peerEpoch;
 }
 
-/** The first vote: for this peer itself, or NO_VOTE when it may not be elected. */
+/** The first vote: for this peer, or NO_VOTE if it cannot be elected. */
 export function initialVote(isParticipant: boolean, own: Vote): Vote {
   return isParticipant ? own : NO_VOTE;
 }

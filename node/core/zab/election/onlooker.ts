@@ -1,14 +1,14 @@
 /**
- * A peer that does not take part yet, because its board has to get well first, and wants to know
- * whether the others have a leader without it. It asks as a peer in round 0 of an election: whoever
- * has a leader answers with that, and whoever looks for one does not count a vote of an earlier
+ * The leader probe. A peer that waits for its board to recover uses it to find out whether the
+ * others have a leader, without joining them. It sends notifications in election round 0. A peer
+ * that has a leader responds with it, and a LOOKING peer does not count votes from an earlier
  * round.
  */
 import { type ElectionConfig, NOTIFICATION_VERSION } from './election.ts';
 import { type Notification, PeerState, type Vote } from './vote.ts';
 
 const ASK_MS = 1000;
-/** After so many questions without a leader in the answers there is none. */
+/** Number of probes without a leader in the responses before concluding that there is none. */
 const QUESTIONS = 3;
 
 interface Answer {
@@ -20,7 +20,7 @@ export class Onlooker {
   private readonly config: ElectionConfig;
   private readonly vote: Vote;
   private readonly notify: (to: number, notification: Notification) => void;
-  /** Of peers that have a leader, or are it. */
+  /** Responses from peers that are leading or following. */
   private readonly answers = new Map<number, Answer>();
   private firstMs = Number.POSITIVE_INFINITY;
   private nextMs = Number.NEGATIVE_INFINITY;
@@ -63,7 +63,7 @@ export class Onlooker {
     else this.answers.delete(from);
   }
 
-  /** A quorum follows a leader, which says so itself. Null: too early to tell. */
+  /** Whether a quorum follows a leader that confirms its role. Null if it is too early to tell. */
   othersLead(nowMs: number): boolean | null {
     const sinceMs = nowMs - QUESTIONS * ASK_MS;
     for (const [leader, { notification, atMs }] of this.answers) {

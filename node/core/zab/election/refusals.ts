@@ -1,12 +1,12 @@
 /**
- * The peers that look for a leader but refuse to lead: they have just handed leadership over, or
- * their journals hang. They leave it to others to lead. Where a quorum refuses, there may be no
- * others, and the ensemble would have no leader until the refusals end.
+ * Tracks the LOOKING peers that decline to lead, because they just transferred leadership or their
+ * journal is stalled. If a quorum declines, there may be no candidate, and the ensemble would have
+ * no leader until they stop declining.
  */
 import type { ElectionConfig } from './election.ts';
 import { type Notification, PeerState } from './vote.ts';
 
-/** A refusal counts when it is repeated: by then any candidate has been heard. */
+/** A refusal only counts when it is repeated. By then, any candidate's vote has arrived. */
 const TIMES_MIN = 2;
 
 export class Refusals {
@@ -17,7 +17,7 @@ export class Refusals {
     this.config = config;
   }
 
-  /** Whether this peer and others that refuse are a quorum, after this notification. */
+  /** Records this notification. Returns whether this peer and those that decline are a quorum. */
   areQuorumWith(from: number, { state, leader }: Notification): boolean {
     const { sid, verifier } = this.config;
     const refuses = state === PeerState.looking && !verifier.isParticipant(leader);

@@ -1,8 +1,7 @@
 /**
- * The voters that have elected this leader and may still connect to it. A voter that looks for a
- * leader again will not. If the new leader waited for it until initLimit, nobody would have a
- * leader: the others could not join it, nor elect another while it says that it
- * leads.
+ * Tracks the voters that elected this leader and may still connect. A voter that is LOOKING again
+ * will not. If the new leader waited for it until initLimit, the ensemble would stall: the others
+ * could neither join this leader nor elect another while it claims to lead.
  */
 
 import type { LearnerHandler } from '../leader/learner-handler.ts';
@@ -21,9 +20,9 @@ export class Supporters {
   }
 
   /**
-   * Whether there may yet be a quorum after `from`, which is looking, has sent `n`. The votes of
-   * one peer arrive in order, so a vote that differs from the one counted is newer. It may arrive
-   * before the end of the link that `from` has left, so that link does not count either.
+   * Whether a quorum is still possible after the LOOKING peer `from` sent `n`. A peer's votes
+   * arrive in order, so a vote that differs from the counted one is newer. It can arrive before the
+   * link that `from` abandoned is reported closed, so that link is not counted either.
    */
   mayBeQuorum(from: number, n: Notification, learners: Iterable<LearnerHandler>): boolean {
     const { sid, verifier } = this.config;

@@ -16,25 +16,25 @@ export interface Vote {
   readonly peerEpoch: number;
 }
 
-/** What peers tell each other on the election port; the sender is known from the connection. */
+/** A message on the election port. The connection identifies the sender. */
 export interface Notification extends Vote {
   /** The sender's state. */
   readonly state: PeerState;
-  /** The round of election: the sender's logical clock. */
+  /** The election round: the sender's logical clock. */
   readonly electionEpoch: number;
-  /** 2 since ZooKeeper 3.4.6; 0 or 1 from peers before it. */
+  /** 2 since ZooKeeper 3.4.6; 0 or 1 from older peers. */
   readonly version: number;
-  /** The sender's quorum configuration with its `version=` line; empty where it sent none. */
+  /** The sender's quorum configuration with its `version=` line, or empty if it sent none. */
   readonly config: string;
   /** The sender's ensemble id, if it has one. */
   readonly ensemble?: EnsembleId;
-  /** The sender answers pings on the election port, and sends heartbeats from its election on. */
+  /** Set if the sender answers pings on the election port and sends heartbeats once elected. */
   readonly heartbeatMs?: number;
   /** The sender's incarnation. */
   readonly boot?: string;
 }
 
-/** What a peer that is no participant (an observer) proposes: Long.MIN_VALUE in every field. */
+/** The vote of a non-participant (an observer): Long.MIN_VALUE in every field. */
 export const NO_VOTE: Vote = { leader: -(2 ** 63), zxid: -(2 ** 63), peerEpoch: -(2 ** 63) };
 
 /** FLE's total order: (peerEpoch, zxid, leader), lexicographic. True when `a` comes after `b`. */
@@ -51,9 +51,9 @@ export interface HistorySummary {
 }
 
 /**
- * True when a learner's history holds something that the leader's does not: the leader must give
- * up. `(e, 0)` of the epoch that both have joined is where that epoch began, so it is no more than
- * the leader has, though the number may be larger than the leader's last transaction.
+ * Whether a learner's history has something that the leader's lacks, in which case the leader must
+ * give up. In an epoch that both have joined, `(e, 0)` only marks the start of the epoch. It is not
+ * more recent, even if it is larger than the zxid of the leader's last transaction.
  */
 export function isMoreRecent(learner: HistorySummary, leader: HistorySummary): boolean {
   if (learner.currentEpoch !== leader.currentEpoch) {

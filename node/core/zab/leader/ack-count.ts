@@ -1,6 +1,6 @@
 /**
- * The one place that counts acknowledgements. An ACK counts when a participant with a vote has sent
- * it over its present connection; this peer counts with what is on its own medium.
+ * The only place that counts acknowledgments. An ACK counts if a participant with a vote sent it
+ * over its current connection. The leader counts itself for what is durable on its disk.
  */
 import type { Zxid } from '../../zxid.ts';
 import type { ZabConfig } from '../context.ts';
@@ -12,7 +12,7 @@ export class AckCount {
   private readonly config: ZabConfig;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
   private readonly supporters = new Set<number>();
-  /** The last proposal that is on this peer's own medium. */
+  /** The last proposal that is durable on this peer's disk. */
   ownZxid: Zxid = 0;
 
   constructor(config: ZabConfig, handlers: ReadonlyMap<number, LearnerHandler>) {
@@ -20,7 +20,7 @@ export class AckCount {
     this.handlers = handlers;
   }
 
-  /** The last zxid that a quorum holds, or `committed` while there is none above that. */
+  /** The last zxid that a quorum holds, or `committed` if there is none above it. */
   heldAbove(committed: Zxid): Zxid {
     let held =
       this.ownZxid > committed && this.isHeldByQuorum(this.ownZxid) ? this.ownZxid : committed;
@@ -30,7 +30,7 @@ export class AckCount {
     return held;
   }
 
-  /** Whether enough have acknowledged NEWLEADER for this epoch to begin. */
+  /** Whether enough peers have acknowledged NEWLEADER to establish this epoch. */
   isFounded(members: MembershipMemory): boolean {
     const lists = new Map<number, readonly VoterList[]>([[this.config.sid, []]]);
     for (const { isFounder, sid, remembers } of this.handlers.values()) {

@@ -1,10 +1,10 @@
-/** The epoch that a new leader founds: one more than any that a quorum has accepted. */
+/** Chooses a new leader's epoch: one more than the highest that a quorum has accepted. */
 import { EPOCH_MAX } from '../../zxid.ts';
 import { Attendance, recordsOfFirstStart } from '../amnesia.ts';
 import type { ZabContext } from '../context.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
-/** Null until a quorum, the leader included, has said what it has accepted. */
+/** Returns null until a quorum, including the leader, has reported its accepted epochs. */
 export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>): number | null {
   const heard = new Attendance(ctx);
   let epoch = ctx.history.acceptedEpoch + 1;
@@ -17,19 +17,19 @@ export function chooseEpoch(ctx: ZabContext, handlers: Iterable<LearnerHandler>)
   }
   if (heard.isEnough) {
     if (epoch <= EPOCH_MAX) return epoch;
-    ctx.halt('epochExhausted', 'no epoch is left below 2^21', { epoch });
+    ctx.halt('epochExhausted', 'all epochs below 2^21 are used up', { epoch });
     return null;
   }
   if (ctx.believesNew) {
     const missing = heard.missing.join(', ');
     const unless = 'unless a majority has the file "initialize" in dataDir';
-    const text = `a new ensemble begins once all its servers are there, ${unless}`;
+    const text = `a new ensemble starts once all its servers are online, ${unless}`;
     ctx.log('info', `${text}; missing: ${missing}`);
   }
   return null;
 }
 
-/** The leader's own history is the first to join the epoch. */
+/** Makes the leader join the new epoch with its own history, before any learner does. */
 export function foundEpoch(ctx: ZabContext, epoch: number, onDurable: () => void): void {
   const { history } = ctx;
   const base = history.last;

@@ -1,17 +1,19 @@
 /**
- * Handing leadership over, the leader's side (the learner's is in succession.ts).
+ * Leadership transfer, leader side (the learner side is in succession.ts).
  *
- * Where enough followers know the packets of a hand-over, no election is needed. The leader names a
- * successor and an epoch for it, and each follower promises that epoch while everybody goes on
- * working. Once a quorum has promised, the leader proposes nothing more, and when all is committed
- * it sends SUCCEED behind the last COMMIT. From then on the successor leads: nobody else can found
- * its epoch, and its history is whole, for nothing is ever proposed in the old epoch again.
+ * If enough followers support the transfer packets, no election is needed. The leader names a
+ * successor and a new epoch, and each follower promises that epoch while the ensemble keeps
+ * serving. Once a quorum has promised, the leader stops proposing. When everything is committed, it
+ * sends SUCCEED after the last COMMIT. From then on the successor leads: no other peer can
+ * establish its epoch, and its history is complete because nothing is ever proposed in the old
+ * epoch again.
  *
- * Here followers acknowledge proposals of an epoch after they have promised a later one. That is
- * safe in a hand-over only: the old leader has told the successor that it lacks none of them.
+ * Followers thus acknowledge proposals of one epoch after they have promised a later one. This is
+ * safe only in a transfer, where the old leader confirms that the successor has all of those
+ * proposals.
  *
- * Where too few followers know these packets, the leader steps down as soon as a follower holds
- * everything, and an election follows, in which it votes but does not stand.
+ * If too few followers support the packets, the leader steps down as soon as one follower holds
+ * everything. An election follows, in which the old leader votes but is not a candidate.
  */
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -19,25 +21,25 @@ import type { Successor } from '../learner/succession.ts';
 import { LinkAhead } from '../link-ahead.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
-/** How long followers have to get ready. A slow one costs nothing: this peer leads meanwhile. */
+/** Time for followers to get ready. Waiting is harmless, because this peer keeps serving. */
 const PREPARE_MS = 250;
-/** After that this peer steps down in any case; a follower that answers has everything by then. */
+/** The leader steps down after this in any case. A responsive follower has caught up by then. */
 const LIMIT_MS = 1000;
 
 export class HandOver {
   readonly reason: string;
   private readonly ctx: ZabContext;
   private readonly handlers: ReadonlyMap<number, LearnerHandler>;
-  /** The successor; null where an election has to find the next leader. */
+  /** The successor, or null if an election must choose the next leader. */
   private named: Successor | null;
-  /** This peer has promised, too: durably, and ready to follow the successor. */
+  /** This peer's promise is durable too, and it is ready to follow the successor. */
   private hasPromised = false;
   /**
-   * Followers that have promised, each on its present connection: a peer that connects again may
-   * have forgotten its promise.
+   * Followers that have promised on their current connection. A peer that reconnects may have lost
+   * its promise.
    */
   private readonly promised = new Set<LearnerHandler>();
-  /** Nothing is proposed any more. */
+  /** The leader has stopped proposing. */
   isLast = false;
   private dueMs: number;
 
@@ -57,7 +59,7 @@ export class HandOver {
     if (this.named === null) return;
     const { sid, epoch } = this.named;
     ctx.promise(epoch, () => {
-      // By now the successor knows that it is to lead, and accepts this peer's link.
+      // By now the successor knows that it was named, and accepts this peer's link.
       ctx.ahead = new LinkAhead(ctx, sid, () => {
         this.hasPromised = true;
         onReady();
@@ -70,12 +72,12 @@ export class HandOver {
     return this.dueMs;
   }
 
-  /** A follower's promise is on its medium, and it is ready to follow the successor. */
+  /** The follower's promise is durable, and it is ready to follow the successor. */
   promisedBy(handler: LearnerHandler, epoch: number): void {
     if (epoch === this.named?.epoch) this.promised.add(handler);
   }
 
-  /** Goes on as far as possible; true when this peer leads no more. `successor` says who does. */
+  /** Advances the transfer. Returns true once this peer no longer leads; see `successor`. */
   advance(lastProposed: Zxid): boolean {
     const { nowMs, history } = this.ctx;
     if (!this.isLast) {
@@ -94,7 +96,7 @@ export class HandOver {
     return true;
   }
 
-  /** The peer that leads now; null when an election has to find it. */
+  /** The new leader, or null if an election must choose one. */
   get successor(): Successor | null {
     return [...this.handlers.values()].some(({ isReleased }) => isReleased) ? this.named : null;
   }
@@ -115,7 +117,7 @@ export class HandOver {
     return present.has(this.named.sid) && verifier.containsQuorum(present);
   }
 
-  /** Of those with the lowest rank, the follower that has acknowledged most. */
+  /** Among the followers with the lowest rank, picks the one that has acknowledged the most. */
   private choose(ranks: ReadonlyMap<number, number>): Successor | null {
     const { members } = this.ctx;
     const { verifier, sid } = this.ctx.config;
@@ -125,7 +127,7 @@ export class HandOver {
     for (const handler of this.followers()) {
       if (!handler.isCounted) continue;
       able.add(handler.sid);
-      // The successor leads without asking who remembers its list of voters, so it is this peer's.
+      // The successor skips the check of remembered voter lists, so it must have this peer's list.
       const hasSameList = handler.voters === null || handler.voters === members.own;
       if (verifier.weightOf(handler.sid) === 0 || !hasSameList) continue;
       const isPreferred = (than: LearnerHandler): boolean => {

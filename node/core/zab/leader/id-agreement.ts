@@ -1,17 +1,17 @@
 /**
- * How a leader gives its ensemble an id: single-decree Paxos, with epochs as ballots.
+ * Agrees on the ensemble id using single-decree Paxos, with epochs as ballots.
  *
- * A voter reports its id in FOLLOWERINFO, and its ACKEPOCH promises to accept none from an earlier
- * leader. Once a quorum has reported, the leader proposes the id of the latest epoch among the
- * reports, or a new one if there is none. Once a quorum has stored the proposal, it is settled. Any
- * two quorums overlap, so every later leader proposes the same id.
+ * A voter reports its id in FOLLOWERINFO, and its ACKEPOCH promises to accept no id from an earlier
+ * leader. Once a quorum has reported, the leader proposes the reported id with the latest epoch, or
+ * a new id if there is none. The proposal is settled once a quorum has stored it. Any two quorums
+ * overlap, so every later leader proposes the same id.
  *
- * Apache servers and earlier versions do not count: one that was rolled back may have an id that it
- * cannot report. Nor does a voter that has lost its data (amnesia.ts). An ensemble serves without
- * an id until enough others are there.
+ * ZooKeeper servers and earlier Picket versions do not count, because a downgraded server may have
+ * an id that it cannot report. Nor does a voter that has lost its data (amnesia.ts). An ensemble
+ * serves without an id until enough other voters are online.
  *
- * A learner receives the id before its synchronisation and stores it before it joins the epoch. So
- * the id follows the history through replaced cards and changes of membership.
+ * A learner receives the id before its synchronization and stores it before it joins the epoch. The
+ * id therefore stays with the history through disk replacements and membership changes.
  */
 import type { ZabContext } from '../context.ts';
 import { areForeign, type EnsembleId } from '../identity.ts';
@@ -31,7 +31,9 @@ export class IdAgreement {
     this.handlers = handlers;
   }
 
-  /** Whether a learner with this id belongs to another ensemble than this leader or its voters. */
+  /**
+   * Whether a learner with this id belongs to a different ensemble than this leader or its voters.
+   */
   excludes(ensemble: EnsembleId | null | undefined): boolean {
     if (ensemble?.isSettled !== true) return false;
     if (this.offer !== null) return this.offer.id !== ensemble.id;
@@ -67,7 +69,7 @@ export class IdAgreement {
     identity.whenStored(() => this.stored(config.sid));
   }
 
-  /** Sends the id to a learner that understands it and does not have it yet. */
+  /** Sends the id to a learner that supports ids and does not have it yet. */
   send(handler: LearnerHandler): void {
     const { offer } = this;
     if (offer === null || handler.ensemble === undefined || this.sent.get(handler) === offer)
@@ -77,7 +79,7 @@ export class IdAgreement {
     this.ctx.send(handler.link, { type: 'ensemble', ensemble: offer });
   }
 
-  /** A provisional id of an earlier epoch is only a report: it may have lost to another. */
+  /** A provisional id from an earlier epoch is only a report: another id may have been chosen. */
   private get offer(): EnsembleId | null {
     const { current } = this.ctx.identity;
     return this.hasProposed || current?.isSettled === true ? current : null;

@@ -1,8 +1,8 @@
 /**
- * The leader's pulse: when each learner is pinged, and whether a quorum answers. An Apache learner
- * is pinged twice a tick. A learner that takes part in heartbeats is pinged as often as this peer
- * has promised, and its silence is noticed sooner. One with early heartbeats is pinged in discovery
- * too.
+ * The leader's heartbeats: when to ping each learner, and whether a quorum is responding. A
+ * ZooKeeper learner is pinged twice per tick. A learner that supports heartbeats is pinged at the
+ * interval that this peer announced, and times out sooner. A learner with early heartbeats is also
+ * pinged during discovery.
  */
 import type { ZabContext } from '../context.ts';
 import type { Notification } from '../election/vote.ts';
@@ -12,13 +12,13 @@ import type { LearnerHandler } from './learner-handler.ts';
 export class LeaderPulse {
   private readonly ctx: ZabContext;
   private nextMs: number;
-  /** Until then followers of this successor may still be on their way. */
+  /** After a leadership transfer, followers have until this time to connect. */
   private graceEndMs = Number.NEGATIVE_INFINITY;
   private readonly inTouch = new Set<number>();
-  /** When the silence of all learners was last excused. */
+  /** When the timeouts of all learners were last reset because this process had stalled. */
   private excusedMs = Number.NEGATIVE_INFINITY;
   private readonly electedMs: number;
-  /** Voters that have looked for a leader since this peer was elected, and have not connected. */
+  /** Voters that have been LOOKING since this peer was elected, and have not connected. */
   private readonly looking = new Set<number>();
 
   constructor(ctx: ZabContext) {
@@ -35,21 +35,21 @@ export class LeaderPulse {
     return this.ctx.nowMs >= this.nextMs;
   }
 
-  /** This peer is a successor, which leads before its followers have come: gives them time. */
+  /** Starts the grace period of a successor, which leads before its followers have joined. */
   awaitFollowers(): void {
     this.graceEndMs = this.ctx.nowMs + this.ctx.config.heartbeatLimitMs;
   }
 
-  /** A learner has come: it may have to be pinged sooner than the next beat. */
+  /** A new learner may need a ping before the next scheduled heartbeat. */
   learnerCame(handler: LearnerHandler): void {
     this.looking.delete(handler.sid);
     this.nextMs = Math.min(this.nextMs, this.ctx.nowMs + this.intervalMs(handler));
   }
 
-  /** A peer looks for a leader while this one does not serve yet. */
+  /** Records a peer that is LOOKING while this leader is not serving yet. */
   noteLooking(sid: number, { electionEpoch }: Notification): void {
     const { config } = this.ctx;
-    // An onlooker asks in round 0, and would not take part in an election.
+    // A leader probe uses round 0, and its sender would not take part in an election.
     if (config.heartbeatMs === 0 || electionEpoch === 0) return;
     if (!config.verifier.isParticipant(sid)) return;
     this.looking.add(sid);
@@ -57,9 +57,10 @@ export class LeaderPulse {
   }
 
   /**
-   * Before this peer serves: whether it waits for silent followers while other voters look for a
-   * leader. Those cannot join it, because no quorum confirms it. As long as nobody else is there, a
-   * new election would gain nothing, so a follower that stalls on a large snapshot is waited for.
+   * Whether this leader, not serving yet, is waiting for unresponsive followers while other voters
+   * are LOOKING. Those voters cannot join it, because no quorum confirms it. If no voter is
+   * LOOKING, a new election would not help, so the leader keeps waiting, for example for a follower
+   * that is loading a large snapshot.
    */
   blocksElection(handlers: Iterable<LearnerHandler>): boolean {
     const { config, heartbeats, nowMs } = this.ctx;
@@ -76,12 +77,12 @@ export class LeaderPulse {
     return !config.verifier.containsQuorum(expected);
   }
 
-  /** Pings each learner whose turn it is; `zxid` goes with the ping. */
+  /** Sends a ping with `zxid` to each learner that is due one. */
   beat(handlers: Iterable<LearnerHandler>, zxid: number): void {
     const { nowMs, config } = this.ctx;
-    // This process was held up and has read nothing meanwhile, so the silence of its learners means
-    // nothing. What has held it up, such as a large transaction, holds them up as long, a little
-    // later.
+    // This process stalled and read nothing, so the silence of its learners is not evidence of
+    // failure. The cause, such as a large transaction, will also stall the learners for as long a
+    // little later.
     if (nowMs - this.nextMs > config.heartbeatLimitMs / 2) this.excusedMs = nowMs;
     this.nextMs = nowMs + this.slowestMs;
     for (const handler of handlers) {
@@ -94,19 +95,19 @@ export class LeaderPulse {
     }
   }
 
-  /** Why the link to a learner has to be closed, or null. */
+  /** The reason to close the link to a learner, or null. */
   faultOf(handler: LearnerHandler): string | null {
     const { nowMs, syncLimitMs, initLimitMs } = this.ctx;
     const silenceMs = nowMs - handler.lastProgressMs;
     const isSynced = handler.phase === 'synced';
     if (silenceMs > (isSynced ? syncLimitMs : initLimitMs)) {
-      return `it was silent for ${Math.round(silenceMs)} ms`;
+      return `no response for ${Math.round(silenceMs)} ms`;
     }
     if (!isSynced || nowMs < handler.ackDeadlineMs(syncLimitMs)) return null;
-    return 'it left a proposal without ACK for syncLimit';
+    return 'a proposal was not acknowledged within syncLimit';
   }
 
-  /** Whether the leader and the learners that were heard lately are a quorum. */
+  /** Whether the leader and its responsive learners form a quorum. */
   hasQuorum(handlers: Iterable<LearnerHandler>): boolean {
     const { config } = this.ctx;
     if (this.ctx.nowMs < this.graceEndMs) return true;
@@ -118,7 +119,7 @@ export class LeaderPulse {
     return config.verifier.containsQuorum(this.inTouch);
   }
 
-  /** Whether the learner was heard lately, as far as this peer could hear it. */
+  /** Whether the learner responded recently, not counting stalls of this process. */
   isInTouch(handler: LearnerHandler): boolean {
     const sinceMs = Math.max(handler.lastHeardMs, this.excusedMs);
     return this.ctx.nowMs - sinceMs <= this.limitMs(handler);

@@ -1,11 +1,11 @@
 /**
- * The leader: discovery (choose an epoch that a quorum promises), synchronisation (bring each
- * learner to this peer's history) and broadcast. Zab 1.0 as ZooKeeper speaks it (Leader.java,
- * LearnerHandler.java), one method a message. It takes learners' messages, new transactions and
- * durable appends, and yields messages to learners, appends and committed transactions.
+ * The leader role: discovery (choose an epoch that a quorum promises), synchronization (bring each
+ * learner to this peer's history) and broadcast. Implements ZooKeeper's Zab 1.0 (Leader.java,
+ * LearnerHandler.java), with one method per message. It takes learner messages, new transactions
+ * and durable appends, and outputs messages to learners, appends and committed transactions.
  *
- * Must never propose before a quorum holds its initial history durably, and must count only voters,
- * each by its present connection.
+ * Must never propose before a quorum holds its initial history durably. Must count only voters,
+ * each on its current connection.
  */
 
 import { broken, invariant } from '../../invariant.ts';
@@ -32,7 +32,7 @@ type Phase = 'discovery' | 'synchronization' | 'broadcast';
 export class Leader {
   private readonly ctx: ZabContext;
   private phase: Phase = 'discovery';
-  /** The epoch that is being founded; 0 until a quorum has said what it has accepted. */
+  /** This leader's epoch; 0 until a quorum has reported its accepted epochs. */
   private epoch = 0;
   private readonly handlers = new Map<number, LearnerHandler>();
   private isPromiseDurable = false;
@@ -47,9 +47,9 @@ export class Leader {
   private lastProposed: Zxid = 0;
   private readonly syncs: PendingSyncs;
   private readonly ids: IdAgreement;
-  /** A quorum with this peer's ensemble id has elected it, so no other history matters. */
+  /** A quorum with this peer's ensemble id elected it, so other histories are irrelevant. */
   private readonly isElectedByMembers: boolean;
-  /** Why this peer must look for a leader again; null while it may go on. */
+  /** The reason why this peer must give up its role, or null. */
   abandoned: string | null = null;
 
   constructor(ctx: ZabContext) {
@@ -73,7 +73,7 @@ export class Leader {
   get learners(): IterableIterator<LearnerHandler> {
     return this.handlers.values();
   }
-  /** Whether the learner was heard lately. A link to a board without power lasts for longer. */
+  /** Whether the learner responded recently. Its link stays open for longer after a power loss. */
   isInTouch(learner: LearnerHandler): boolean {
     return this.pulse.isInTouch(learner);
   }
@@ -85,7 +85,9 @@ export class Leader {
     return Math.min(deadlineMs, this.ctx.stalledAtMs, handOverMs);
   }
 
-  /** The zxid of the next proposal; null when the epoch has no more and leadership must end. */
+  /**
+   * The zxid of the next proposal, or null if the epoch is exhausted and the leader must resign.
+   */
   nextZxid(): Zxid | null {
     invariant(this.phase === 'broadcast', 'only an established leader proposes');
     return counterOf(this.lastProposed) >= COUNTER_MAX ? null : this.lastProposed + 1;
@@ -95,19 +97,21 @@ export class Leader {
     return this.handingOver?.successor ?? null;
   }
 
-  /** Leads at once: a quorum has promised `epoch` to this peer, and its history is committed. */
+  /**
+   * Takes over immediately: a quorum promised `epoch` to this peer, and its history is committed.
+   */
   succeed(epoch: number): void {
     this.epoch = epoch;
     this.isPromiseDurable = true;
-    // Clients are served at once: their first writes share the flush of the epoch record.
+    // Serve clients immediately: their first writes are flushed together with the epoch record.
     this.establish();
     foundEpoch(this.ctx, epoch, () => this.epochDurable());
     this.pulse.awaitFollowers();
   }
 
   /**
-   * The learner connected ahead of this succession. It is synchronised without an ACKEPOCH, and
-   * goes on only if its history ends where this peer's does.
+   * Admits a learner that connected during the leadership transfer. It is synchronized without an
+   * ACKEPOCH, and continues only if its history ends at the same zxid as this peer's.
    */
   takeAlong(link: number): void {
     const handler = this.handlers.get(link);
@@ -156,7 +160,7 @@ export class Leader {
         this.ctx.put({ type: 'fromLearner', link, sid: handler.sid, message });
         return;
       default:
-        return this.drop(handler, `a learner does not send ${message.type}`);
+        return this.drop(handler, `unexpected ${message.type} from a learner`);
     }
   }
 
@@ -167,13 +171,13 @@ export class Leader {
     this.tryCommit();
   }
 
-  /** Logs and proposes transactions; their zxids go on from `nextZxid()`. */
+  /** Logs and proposes transactions. Their zxids must continue from `nextZxid()`. */
   propose(proposal: Proposal): void {
     if (this.handingOver?.isLast === true) return;
     const records = proposal.run ?? [txnOf(proposal)];
     for (const record of records) {
       if (record.zxid !== this.nextZxid()) {
-        broken('proposals take zxids in order', { zxid: formatZxid(record.zxid) });
+        broken('proposals have consecutive zxids', { zxid: formatZxid(record.zxid) });
       }
       this.lastProposed = record.zxid;
       this.ctx.history.append(record);
@@ -194,11 +198,11 @@ export class Leader {
   tick(): void {
     const { nowMs } = this.ctx;
     if (this.phase !== 'broadcast' && nowMs >= this.phaseDeadlineMs) {
-      this.abandoned = `no quorum of learners within initLimit in ${this.phase}`;
+      this.abandoned = `no quorum of learners within initLimit during ${this.phase}`;
       return;
     }
     if (this.phase === 'broadcast' && nowMs >= this.ctx.stalledAtMs) {
-      this.abandoned = `its journal has not answered for ${this.ctx.config.stallLimitMs} ms`;
+      this.abandoned = `the journal has been stalled for ${this.ctx.config.stallLimitMs} ms`;
       return;
     }
     this.tryHandOver();
@@ -214,8 +218,8 @@ export class Leader {
   }
 
   /**
-   * Ends leadership in an orderly way; nothing may be proposed from here on. `ranks`: see the input
-   * `handOver`.
+   * Starts a leadership transfer; nothing may be proposed from here on. For `ranks`, see the
+   * `handOver` input.
    */
   handOver(reason: string, ranks: ReadonlyMap<number, number>): void {
     if (this.handingOver !== null || this.phase !== 'broadcast' || isAlone(this.ctx)) return;
@@ -224,7 +228,7 @@ export class Leader {
     this.tryHandOver();
   }
 
-  /** The peer `sid` stops for good. */
+  /** Drops peer `sid`, which has halted. */
   failStop(sid: number, reason: string): void {
     for (const handler of this.handlers.values()) {
       if (handler.sid === sid) this.drop(handler, reason);
@@ -235,18 +239,20 @@ export class Leader {
   private tryHandOver(): void {
     const { handingOver } = this;
     if (this.abandoned !== null || handingOver?.advance(this.lastProposed) !== true) return;
-    this.abandoned = `leadership goes over: ${handingOver.reason}`;
+    this.abandoned = `leadership transfer: ${handingOver.reason}`;
   }
 
   private checkQuorum(): void {
     if (this.phase !== 'broadcast' && this.pulse.blocksElection(this.handlers.values())) {
-      this.abandoned ??= `its followers are silent in ${this.phase}, and others look for a leader`;
+      this.abandoned ??=
+        `followers stopped responding during ${this.phase}, and other servers are looking for ` +
+        'a leader';
     }
     if (this.phase !== 'broadcast' || this.pulse.hasQuorum(this.handlers.values())) return;
-    this.abandoned ??= 'no quorum of learners has been heard for too long';
+    this.abandoned ??= 'lost contact with a quorum of learners';
   }
 
-  /** Closes every link: the peer is leaving this role. */
+  /** Closes all links when the peer leaves this role. */
   close(reason: string): void {
     for (const handler of this.handlers.values()) {
       if (!handler.isReleased) this.ctx.close(handler.link, reason);
@@ -257,7 +263,7 @@ export class Leader {
   // Discovery
 
   private learnerInfo(handler: LearnerHandler, info: LearnerInfoMessage): void {
-    if (handler.phase !== 'connected') return this.drop(handler, 'a second FOLLOWERINFO');
+    if (handler.phase !== 'connected') return this.drop(handler, 'duplicate FOLLOWERINFO');
     const refusal = refusalOf(info, this.ctx, this.handlers.values());
     handler.sid = info.sid;
     if (refusal !== null) return this.drop(handler, refusal);
@@ -265,23 +271,23 @@ export class Leader {
       return this.drop(handler, `its data belongs to another ensemble, ${info.ensemble?.id}`);
     }
     for (const other of this.handlers.values()) {
-      if (other !== handler && other.sid === info.sid) this.drop(other, 'it has connected again');
+      if (other !== handler && other.sid === info.sid) this.drop(other, 'it reconnected');
     }
     handler.introduced(info, this.ctx.members);
     handler.isAhead = this.isAhead(info);
     if (handler.hasEarlyHeartbeats) this.pulse.learnerCame(handler);
     if (this.epoch === 0) this.tryEpoch();
     else if (!handler.isObserver && info.acceptedEpoch > this.epoch && !handler.isAhead) {
-      // The learner has promised a later epoch to a leader that failed, and follows no leader of an
-      // earlier one. Without a new epoch it would be lost to the ensemble.
-      this.abandoned = `peer ${info.sid} has promised epoch ${info.acceptedEpoch}`;
+      // The learner promised a later epoch to a leader that failed, and cannot follow an earlier
+      // one. It can only rejoin the ensemble in a new epoch.
+      this.abandoned = `server ${info.sid} has promised epoch ${info.acceptedEpoch}`;
     } else this.inform(handler);
   }
 
   /**
-   * A learner that has promised a later epoch needs a new one. But if it has also joined a later
-   * epoch while this leader kept its quorum, its history is not this ensemble's, and it would win
-   * the election.
+   * A learner that has promised a later epoch normally forces a new one. But if it also joined a
+   * later epoch while this leader kept its quorum, its history is not this ensemble's, and it would
+   * win the election.
    */
   private isAhead({ sid, acceptedEpoch, history, ensemble }: LearnerInfoMessage): boolean {
     if (this.epoch === 0 || acceptedEpoch <= this.epoch) return false;
@@ -307,35 +313,35 @@ export class Leader {
     });
   }
 
-  /** LEADERINFO leaves only when this peer's own promise is durable. */
+  /** Sends LEADERINFO, but only once this peer's own promise is durable. */
   private inform(handler: LearnerHandler): void {
     if (!this.isPromiseDurable || handler.phase !== 'known') return;
     handler.phase = 'informed';
     const acknowledged = this.ctx.acknowledged.get(handler.sid);
     const info = leaderInfoOf(this.ctx.config, this.epoch, acknowledged);
     if (!handler.isAhead || !this.isServing) return this.ctx.send(handler.link, info);
-    // Any learner leaves a leader whose epoch is before the one it has promised.
+    // Any learner leaves a leader whose epoch is older than the one that it promised.
     const aheadOf = this.ctx.history.baseOfEpoch(this.epoch) ?? 0;
     this.ctx.send(handler.link, { ...info, aheadOf });
     const reason =
-      'its history is ahead of a leader that has a quorum: its data belongs to another ensemble, ' +
-      'or holds writes that this one has lost';
+      'its history is ahead of a leader that has a quorum: its data belongs to another ' +
+      'ensemble, or holds writes that this ensemble has lost';
     this.ctx.put({ type: 'learnerRefused', sid: handler.sid, reason });
   }
 
   private ackEpoch(handler: LearnerHandler, ack: AckEpochMessage): void {
     if (handler.isTakenAlong) return;
-    if (handler.phase !== 'informed') return this.drop(handler, 'ACKEPOCH out of turn');
+    if (handler.phase !== 'informed') return this.drop(handler, 'unexpected ACKEPOCH');
     handler.epochAcked(ack);
     if (this.phase !== 'discovery') return this.admit([handler]);
-    // An observer may have joined an epoch that no quorum joined. In every quorum some voter has
-    // what is committed, so only voters are compared and counted.
+    // An observer may have joined an epoch that no quorum joined. Every quorum includes a voter
+    // that has all committed transactions, so only voters are compared and counted.
     const isCounted = !handler.isObserver || handler.wasVoter;
     if (!isCounted || ack.currentEpoch === -1 || ack.lastZxid === -1) return;
     if (isMoreRecent(ack, this.initial)) {
-      // It cannot lead in this peer's place.
+      // This learner could not replace this peer as leader.
       if (handler.isObserver || this.outranks(handler.ensemble)) return;
-      this.abandoned = `peer ${handler.sid} has a more recent history`;
+      this.abandoned = `server ${handler.sid} has a more recent history`;
       return;
     }
     this.epochAcks.add(handler.sid, handler.hasVote, handler.remembers);
@@ -355,9 +361,9 @@ export class Leader {
     this.admit([...this.handlers.values()].filter(({ phase }) => phase === 'epochAcked'));
   }
 
-  // Synchronisation
+  // Synchronization
 
-  /** These learners have promised the epoch. */
+  /** Synchronizes learners that have promised the epoch. */
   private admit(handlers: readonly LearnerHandler[]): void {
     const admitted = handlers.filter((handler) => !this.refuseLostWrites(handler));
     for (const handler of admitted) {
@@ -369,7 +375,9 @@ export class Leader {
     for (const handler of admitted) this.synchronize(handler);
   }
 
-  /** A snapshot would silently replace such writes. The TRUNC makes the learner halt instead. */
+  /**
+   * A snapshot would silently overwrite the lost writes. A TRUNC makes the learner halt instead.
+   */
   private refuseLostWrites({ link, sid, committedZxid }: LearnerHandler): boolean {
     const zxid = lastBeforeLoss(this.ctx.history, committedZxid);
     if (zxid === null) return false;
@@ -384,8 +392,8 @@ export class Leader {
   }
 
   /**
-   * Sends what the learner lacks and begins to forward to it, in one step: nothing that is
-   * proposed can fall between the two, and NEWLEADER stands behind the difference in the same FIFO.
+   * Sends what the learner lacks and starts forwarding to it in a single step, so no proposal can
+   * fall between the two. NEWLEADER follows the difference in the same FIFO.
    */
   private synchronize(handler: LearnerHandler): void {
     const { history } = this.ctx;
@@ -397,7 +405,7 @@ export class Leader {
   }
 
   private ack(handler: LearnerHandler, zxid: Zxid): void {
-    if (!handler.isForwarding) return this.drop(handler, 'ACK out of turn');
+    if (!handler.isForwarding) return this.drop(handler, 'unexpected ACK');
     if (handler.phase === 'syncing' && zxid === makeZxid(this.epoch, 0)) {
       handler.synchronized(this.ctx.nowMs);
       if (this.phase === 'broadcast') this.upToDate(handler);
@@ -410,9 +418,10 @@ export class Leader {
       this.handingOver?.promisedBy(handler, epochOf(zxid));
       return this.tryHandOver();
     }
-    if (zxid > this.ctx.history.last) return this.drop(handler, 'ACK of what was never proposed');
-    // A follower of ZooKeeper 3.8 may acknowledge proposals before NEWLEADER; its
-    // ACKs are remembered and count from the moment it is synchronised.
+    if (zxid > this.ctx.history.last)
+      return this.drop(handler, 'ACK of a zxid that was never proposed');
+    // A ZooKeeper 3.8 follower may acknowledge proposals before NEWLEADER. Those ACKs are recorded,
+    // and count once it is synchronized.
     handler.acked(zxid, this.ctx.nowMs);
     if (zxid > this.ctx.history.committed) this.tryCommit();
     this.tryHandOver();
@@ -452,12 +461,12 @@ export class Leader {
 
   // Broadcast
 
-  /** Commits, in order, everything that a quorum has on its medium. */
+  /** Commits, in order, everything that is durable on a quorum. */
   private tryCommit(): void {
     const { history } = this.ctx;
     if (this.phase !== 'broadcast' || history.outstanding === 0) return;
     const held = this.acks.heldAbove(history.committed);
-    // Stops at each sync: its session must get that answer before the one to a later write.
+    // Pause at each sync: its session must get that response before the one to a later write.
     while (history.committed < held) this.commit(Math.min(held, this.syncs.first));
     this.tryHandOver();
   }
@@ -472,7 +481,8 @@ export class Leader {
   }
 
   private drop(handler: LearnerHandler, reason: string): void {
-    // A learner without a sid may be anybody, and come often: the quorum port logs it sparingly.
+    // Any host can connect repeatedly without a sid, so the quorum port logs that with a rate
+    // limit.
     const { sid } = handler;
     if (sid !== -1) this.ctx.log('warn', `closing the link to learner ${sid}: ${reason}`);
     this.ctx.close(handler.link, reason);
@@ -480,8 +490,8 @@ export class Leader {
   }
 
   /**
-   * What this learner has acknowledged may be committed thanks to it, so it must still have that
-   * when it comes back.
+   * Commits may depend on this learner's ACKs, so record them: it must still have those
+   * transactions when it reconnects.
    */
   private remove(handler: LearnerHandler): void {
     this.handlers.delete(handler.link);

@@ -1,7 +1,7 @@
 /**
- * What a leader knows of one learner: which step of joining it has reached, what it has
- * acknowledged and when it was last heard. One connection, one handler: a learner that dials again
- * gets a new one, so nothing from an old connection is ever counted.
+ * The leader's state for one learner: its join phase, what it has acknowledged, and when it last
+ * responded. There is one handler per connection. A learner that reconnects gets a new one, so
+ * nothing from an old connection is ever counted.
  */
 import { MEMBER_SID_MAX } from '../../tree/sessions/session-id-generator.ts';
 import type { Zxid } from '../../zxid.ts';
@@ -13,26 +13,26 @@ import type { AckEpochMessage, LearnerInfoMessage } from '../messages.ts';
 import type { VoterList } from '../voter-list.ts';
 
 export type LearnerPhase =
-  /** Connected; nothing heard yet. */
+  /** Connected; nothing received yet. */
   | 'connected'
-  /** FOLLOWERINFO or OBSERVERINFO has come. */
+  /** FOLLOWERINFO or OBSERVERINFO received. */
   | 'known'
-  /** LEADERINFO has been sent. */
+  /** LEADERINFO sent. */
   | 'informed'
-  /** ACKEPOCH has come. */
+  /** ACKEPOCH received. */
   | 'epochAcked'
-  /** The difference and NEWLEADER have been sent; proposals are forwarded behind them. */
+  /** The difference and NEWLEADER are sent; new proposals are forwarded after them. */
   | 'syncing'
-  /** NEWLEADER has been acknowledged: the learner's ACKs count. */
+  /** NEWLEADER acknowledged: the learner's ACKs count. */
   | 'synced';
 
 export class LearnerHandler {
   readonly link: number;
   sid = -1;
   isObserver = false;
-  /** An observer that counts where an epoch is founded, in the lists that had it as a voter. */
+  /** An observer that still counts for establishing an epoch, in lists that had it as a voter. */
   wasVoter = false;
-  /** The name of the peer's run, if it says one. */
+  /** The learner's incarnation id, if it sent one. */
   boot: string | null = null;
   /** False while the learner has no vote: see amnesia.ts. */
   hasVote = true;
@@ -43,33 +43,33 @@ export class LearnerHandler {
   ackedZxid: Zxid = 0;
   isUpToDate = false;
   lastHeardMs: number;
-  /** As `lastHeardMs`, but without the pings of a learner that is not synchronised yet. */
+  /** Like `lastHeardMs`, but ignores pings until the learner is synchronized. */
   lastProgressMs: number;
   /** The learner expects and answers pings from its first packet on. */
   hasEarlyHeartbeats = false;
-  /** 0: the learner takes no part in heartbeats. */
+  /** 0 if the learner does not support heartbeats. */
   heartbeatMs = 0;
-  /** To this learner a COMMIT stands for all transactions before it, too. */
+  /** The learner supports cumulative COMMITs, which also cover all earlier transactions. */
   isCumulative = false;
-  /** The learner has followed this leader's succession, and is synchronised without an ACKEPOCH. */
+  /** The learner joined through a leadership transfer and is synchronized without an ACKEPOCH. */
   isTakenAlong = false;
-  /** The learner follows a successor that this leader names. */
+  /** The learner supports leadership transfer. */
   followsSuccessor = false;
-  /** The voters in its own configuration; null where it does not say. */
+  /** The voters in the learner's configuration, or null if it did not send them. */
   voters: VoterList | null = null;
-  /** The lists of voters that it remembers. */
+  /** The voter lists that the learner remembers. */
   remembers: readonly VoterList[] = [];
-  /** Its ensemble id when it connected; undefined if it does not know of ids. */
+  /** The learner's ensemble id when it connected; undefined if it does not support ids. */
   ensemble: EnsembleId | null | undefined;
-  /** The last zxid that it knows to be committed; 0 if it does not say. */
+  /** The learner's last committed zxid, or 0 if it did not send one. */
   committedZxid: Zxid = 0;
   configVersion = 0;
-  /** Its history is ahead of this leader's, so it cannot join. */
+  /** The learner's history is ahead of this leader's, so it cannot join. */
   isAhead = false;
-  /** The learner follows the successor by now, and closes the link by itself. */
+  /** The learner now follows the successor, and closes this link itself. */
   isReleased = false;
   nextPingMs = 0;
-  /** A proposal that waits for this learner's ACK since `waitingSinceMs` (Infinity: none). */
+  /** A proposal that has awaited this learner's ACK since `waitingSinceMs` (Infinity if none). */
   private waitingZxid: Zxid = 0;
   private waitingSinceMs = Number.POSITIVE_INFINITY;
   private lastSentZxid: Zxid = 0;
@@ -81,7 +81,7 @@ export class LearnerHandler {
   }
 
   introduced(info: LearnerInfoMessage, members: MembershipMemory): void {
-    // A learner that has no vote here is an observer, whatever it says of itself.
+    // A learner that is not a voter in this configuration is an observer, whatever it claims.
     this.isObserver = info.isObserver || !members.verifier.isParticipant(info.sid);
     this.wasVoter = info.isObserver && members.wasVoter(info.sid);
     this.boot = info.boot ?? null;
@@ -110,12 +110,12 @@ export class LearnerHandler {
     this.lastZxid = lastZxid;
   }
 
-  /** Whether the learner counts in the quorum that founds an epoch. */
+  /** Whether the learner counts in the quorum that establishes an epoch. */
   get isFounder(): boolean {
     return this.isCounted || (this.phase === 'synced' && this.wasVoter && this.hasVote);
   }
 
-  /** Whether the learner counts in a quorum: it is synchronised, a participant, and has a vote. */
+  /** Whether the learner counts in a quorum: it is synchronized, a participant, and has a vote. */
   get isCounted(): boolean {
     return this.phase === 'synced' && !this.isObserver && this.hasVote;
   }
@@ -131,8 +131,8 @@ export class LearnerHandler {
   }
 
   /**
-   * NEWLEADER has been acknowledged. Proposals that were forwarded during a long synchronisation
-   * begin to wait only now, for the learner acknowledges them after it.
+   * Call on the ACK of NEWLEADER. Restarts the ACK timeout of proposals forwarded during a long
+   * synchronization, because the learner only acknowledges them afterwards.
    */
   synchronized(nowMs: number): void {
     this.phase = 'synced';
@@ -148,7 +148,7 @@ export class LearnerHandler {
 
   acked(zxid: Zxid, nowMs: number): void {
     this.ackedZxid = Math.max(this.ackedZxid, zxid);
-    // A learner without a vote acknowledges no proposal: it has its vote again.
+    // Only a learner with a vote acknowledges proposals, so it has regained its vote.
     this.hasVote = true;
     if (this.ackedZxid < this.waitingZxid) return;
     const hasAll = this.ackedZxid >= this.lastSentZxid;
@@ -156,13 +156,13 @@ export class LearnerHandler {
     this.waitingSinceMs = hasAll ? Number.POSITIVE_INFINITY : nowMs;
   }
 
-  /** When a proposal will have waited for `limitMs`; Infinity when none waits. */
+  /** When the awaited ACK will be `limitMs` overdue; Infinity if none is awaited. */
   ackDeadlineMs(limitMs: number): number {
     return this.waitingSinceMs + limitMs;
   }
 }
 
-/** Tells a learner what is committed; an observer gets the transactions with it. */
+/** Sends COMMITs to a follower, or INFORMs with the transactions to an observer. */
 export function sendCommits(
   ctx: ZabContext,
   { link, isObserver, isCumulative }: LearnerHandler,
@@ -177,35 +177,38 @@ export function sendCommits(
   }
 }
 
-/** Observers that only their own zoo.cfg names. The other places on the quorum port stay free. */
+/** Maximum number of observers not listed in this zoo.cfg. Reserves the other quorum port slots. */
 const GUESTS_MAX = 32;
 
-/** Why a leader refuses the learner that says this of itself, or null. */
+/** The reason to reject a learner that sent `info`, or null. */
 export function refusalOf(
   info: LearnerInfoMessage,
   { config, members }: ZabContext,
   learners: Iterable<LearnerHandler>,
 ): string | null {
   const { verifier, sid } = config;
-  if (info.sid === sid) return `it claims to be ${sid}, which is this peer`;
+  if (info.sid === sid) return `it claims to be server ${sid}, which is this server's id`;
   const isGuest = (id: number): boolean =>
     !verifier.isParticipant(id) && !verifier.observers.has(id);
   if (isGuest(info.sid)) {
-    if (!info.isObserver) return `sid ${info.sid} stands in no server line of this configuration`;
+    if (!info.isObserver) return `server ${info.sid} has no server line in this configuration`;
     if (info.sid < 0 || info.sid > MEMBER_SID_MAX)
-      return `its sid is not from 0 to ${MEMBER_SID_MAX}`;
+      return `its server id is not in the range 0 to ${MEMBER_SID_MAX}`;
     const guests = [...learners].filter(
       (it) => it.isObserver && it.sid !== info.sid && isGuest(it.sid),
     );
     if (guests.length >= GUESTS_MAX) {
-      return `${GUESTS_MAX} observers without a server line have joined; add one for it to zoo.cfg`;
+      return (
+        `${GUESTS_MAX} observers without a server line have already joined; add a line for it ` +
+        'to zoo.cfg'
+      );
     }
   }
-  // Apache servers with reconfigEnabled raise the version without any change of members.
+  // ZooKeeper servers with reconfigEnabled raise the version even if the members are unchanged.
   const hasOwnList =
     info.voters === undefined ? members.hasOwnList(info.sid) : info.voters === members.own;
   if (info.configVersion > verifier.version && !hasOwnList) {
-    return 'its configuration is newer than the leader has, and names other voters';
+    return "its configuration is newer than the leader's and lists different voters";
   }
   return null;
 }

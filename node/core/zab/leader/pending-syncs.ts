@@ -1,4 +1,4 @@
-/** Syncs that wait, each until all that was proposed before it is committed. */
+/** Sync requests, each waiting until everything proposed before it is committed. */
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
 
@@ -16,7 +16,7 @@ export class PendingSyncs {
     else this.waiting.push({ token, zxid: lastProposed });
   }
 
-  /** The zxid that the oldest of them waits for; Infinity while none waits. */
+  /** The zxid that the oldest sync waits for; Infinity if there is none. */
   get first(): Zxid {
     return this.waiting[0]?.zxid ?? Number.POSITIVE_INFINITY;
   }

@@ -1,6 +1,6 @@
 /**
- * The leader's end of synchronisation: everything that a learner lacks, with NEWLEADER behind it in
- * the same FIFO.
+ * The leader side of synchronization: sends everything that a learner lacks, followed by NEWLEADER
+ * in the same FIFO.
  */
 import { formatZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -8,7 +8,7 @@ import { withVersion } from '../voter-list.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 import { planSync } from './sync-plan.ts';
 
-/** `syncPoint`: what lies up to it is sent as committed, what lies beyond as proposals. */
+/** Transactions up to `syncPoint` are sent as committed, later ones as proposals. */
 export function sendDifference(
   ctx: ZabContext,
   handler: LearnerHandler,
@@ -29,12 +29,12 @@ export function sendDifference(
       handler.proposed(zxid, ctx.nowMs);
     }
   }
-  // An Apache learner with a higher version of the same configuration would store this one as
+  // A ZooKeeper learner with a higher version of the same configuration would store this one as
   // stale.
   const version = Math.max(ctx.config.verifier.version, handler.configVersion);
   const config = withVersion(ctx.config.configText, version);
   ctx.send(handler.link, { type: 'newLeader', epoch, config });
-  ctx.log('info', `synchronising peer ${handler.sid} by ${plan.type.toUpperCase()}`, {
+  ctx.log('info', `synchronizing server ${handler.sid} with ${plan.type.toUpperCase()}`, {
     lastZxid: formatZxid(handler.lastZxid),
     syncPoint: formatZxid(syncPoint),
     from: formatZxid(from),

@@ -1,7 +1,7 @@
 /**
- * How a learner reaches its leader: dial, try again a little later, give up. A leader that has just
- * been elected may not listen yet, so one refused dial proves nothing. A dial that gets no answer
- * at all counts as the leader's silence.
+ * Connects a learner to its leader, with retries. A newly elected leader may not be listening yet,
+ * so one refused connection proves nothing. A dial that gets no response counts as a leader
+ * timeout.
  */
 import type { ZabContext } from '../context.ts';
 
@@ -23,7 +23,7 @@ export class LeaderDial {
     this.giveUpAtMs = this.limitMs;
   }
 
-  /** `attempt` is the one whose answer is awaited. */
+  /** Whether `attempt` is the dial in progress. */
   isAwaited(attempt: number): boolean {
     return (
       attempt === this.attempt && this.dials > 0 && this.retryAtMs === Number.POSITIVE_INFINITY
@@ -59,7 +59,7 @@ export class LeaderDial {
     this.ctx.put({ type: 'dial', sid: this.leader, attempt: this.attempt });
   }
 
-  /** Returns why there will be no other attempt, or null. */
+  /** Schedules a retry. Returns the reason for giving up, or null. */
   retry(reason: string): string | null {
     this.answerDueMs = Number.POSITIVE_INFINITY;
     if (this.dials >= DIALS_MAX) return `leader ${this.leader} could not be reached: ${reason}`;
@@ -67,7 +67,7 @@ export class LeaderDial {
     return null;
   }
 
-  /** A link was up and was given up: the time limit begins anew, the number of dials does not. */
+  /** Retries after an established link was closed. Resets the timeout but not the dial count. */
   restart(reason: string): string | null {
     this.giveUpAtMs = this.limitMs;
     return this.retry(reason);
@@ -78,7 +78,7 @@ export class LeaderDial {
     if (nowMs >= this.giveUpAtMs) return 'the leader could not be reached in time';
     if (nowMs >= this.answerDueMs) {
       this.ctx.heartbeats.timedOut(this.leader);
-      return `leader ${this.leader} does not answer on its quorum port`;
+      return `leader ${this.leader} does not respond on its quorum port`;
     }
     if (nowMs >= this.retryAtMs) this.dial();
     return null;

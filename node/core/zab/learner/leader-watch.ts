@@ -1,11 +1,11 @@
 /**
- * How long a learner waits for a silent leader. An Apache leader may be silent for syncLimit. A
- * Picket leader states the interval of its heartbeats, which is shorter than its tickTime, so that
- * a leader that hangs is found out in a fraction of a second. With early heartbeats that holds from
- * the election on; otherwise initLimit applies until this peer serves.
+ * The learner's failure detector for its leader. A ZooKeeper leader times out after syncLimit. A
+ * Picket leader announces its heartbeat interval, which is shorter than its tickTime, so a hung
+ * leader is detected in a fraction of a second. With early heartbeats this applies from the
+ * election onward; otherwise initLimit applies until this peer serves.
  *
- * A process that was held up itself cannot judge its leader: a check that comes late gives the
- * leader its time again, up to syncLimit in all.
+ * A process that has stalled cannot judge its leader. A check that runs late therefore restarts the
+ * timeout, up to a total of syncLimit.
  */
 import type { Zxid } from '../../zxid.ts';
 import { DIGESTS_VERSION, type ZabContext } from '../context.ts';
@@ -15,20 +15,20 @@ import type { Trailer, ZabMessage } from '../messages.ts';
 export class LeaderWatch {
   private readonly ctx: ZabContext;
   private readonly leader: number;
-  /** When the leader was last heard, or its silence last excused. */
+  /** Start of the current timeout: the last message, or the last stall of this process. */
   private sinceMs: number;
   private lastHeardMs: number;
-  /** 0 while the leader has promised no heartbeats. */
+  /** 0 unless the leader has announced heartbeats. */
   private heartbeatMs = 0;
-  /** The interval of the leader's heartbeats before this peer serves; 0: there are none. */
+  /** The leader's heartbeat interval before this peer serves, or 0 for none. */
   private earlyMs: number;
   private comparesDigests = false;
   private hearsOfBoards = false;
-  /** For this leader an ACK or a COMMIT stands for all transactions before it, too. */
+  /** The leader supports cumulative ACKs and COMMITs, which also cover all earlier transactions. */
   isCumulative = false;
-  /** The leader is a successor that expects this peer: its LEADERINFO must come soon. */
+  /** The leader is a successor that expects this peer, so its LEADERINFO must arrive soon. */
   isDue = false;
-  /** The leader was given up because it said nothing. */
+  /** The leader timed out. */
   foundSilent = false;
 
   constructor(ctx: ZabContext, leader: number) {
@@ -44,7 +44,7 @@ export class LeaderWatch {
     this.sinceMs = this.ctx.nowMs;
   }
 
-  /** Takes in the fields behind LEADERINFO; an Apache leader has none. */
+  /** Reads Picket's extra fields in LEADERINFO. A ZooKeeper leader sends none. */
   introduced(trailer: Trailer): void {
     const { heartbeatMs, earlyHeartbeats, digests, isCumulative, hearsOfBoards } = trailer;
     this.isDue = false;
@@ -55,18 +55,18 @@ export class LeaderWatch {
     this.hearsOfBoards = hearsOfBoards ?? false;
   }
 
-  /** A leader ends the link on a packet that it does not know. */
+  /** Whether the leader supports this message. A leader closes the link on an unknown packet. */
   understands({ type }: ZabMessage): boolean {
     if (type === 'digest') return this.comparesDigests;
     return type !== 'board' || this.hearsOfBoards;
   }
 
-  /** Whether the leader has promised heartbeats; an Apache leader never does. */
+  /** Whether the leader announced heartbeats. A ZooKeeper leader never does. */
   get hasPromised(): boolean {
     return this.heartbeatMs > 0;
   }
 
-  /** Answers a ping that comes before this peer has acknowledged NEWLEADER. */
+  /** Answers a ping that arrives before this peer has acknowledged NEWLEADER. */
   answerEarly(link: number, zxid: Zxid): void {
     if (this.earlyMs > 0) this.ctx.send(link, { type: 'ping', zxid, sessions: [] });
   }
@@ -75,7 +75,7 @@ export class LeaderWatch {
     return this.sinceMs + this.limitMs(isServing) + 1;
   }
 
-  /** Why the leader is given up, or null. */
+  /** The reason to abandon the leader, or null. */
   check(isServing: boolean): string | null {
     const { nowMs, syncLimitMs } = this.ctx;
     const limitMs = this.limitMs(isServing);
@@ -89,7 +89,7 @@ export class LeaderWatch {
     }
     this.foundSilent = true;
     if (!isServing) this.ctx.heartbeats.timedOut(this.leader);
-    return `was silent for ${Math.round(silenceMs)} ms`;
+    return `did not respond for ${Math.round(silenceMs)} ms`;
   }
 
   private limitMs(isServing: boolean): number {

@@ -1,7 +1,6 @@
 /**
- * The acknowledgements that a follower owes its leader: each leaves once its transaction is on the
- * medium, in order. A peer without a vote holds them back until it has its vote again: see
- * amnesia.ts.
+ * A follower's pending ACKs. Each is sent, in order, once its transaction is durable. A peer
+ * without a vote withholds them until it regains its vote: see amnesia.ts.
  */
 import type { Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -19,7 +18,7 @@ export class LearnerAcks {
     this.ctx = ctx;
   }
 
-  /** Appends proposals to the history, whose next transactions they must be, and to the journal. */
+  /** Appends proposals to the history and the journal. They must directly follow the history. */
   append(entries: readonly TxnRecord[]): void {
     const { config, history } = this.ctx;
     for (const entry of entries) history.append(entry);
@@ -28,7 +27,7 @@ export class LearnerAcks {
     for (const { zxid } of entries) this.owed.appended(token, zxid);
   }
 
-  /** A proposal has come after UPTODATE. */
+  /** Call for each proposal received after UPTODATE. */
   proposed(zxid: Zxid): void {
     this.firstNew = Math.min(this.firstNew, zxid);
   }
@@ -39,11 +38,12 @@ export class LearnerAcks {
     this.isVoteLogged = true;
     this.ctx.append([{ type: 'vote', hasVote: true }], () => {
       history.hasVote = true;
-      if (!config.isObserver) this.ctx.log('info', 'synchronised, and has its vote again');
+      if (!config.isObserver)
+        this.ctx.log('info', 'this server is synchronized and has regained its vote');
     });
   }
 
-  /** With `isCumulative` one ACK stands for all transactions before it, too. */
+  /** With `isCumulative`, one ACK also covers all earlier transactions. */
   durable(token: number, link: number, isCumulative: boolean): void {
     if (!this.ctx.history.hasVote) return;
     const durable = this.owed.takeDurable(token);

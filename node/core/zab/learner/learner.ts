@@ -1,11 +1,12 @@
 /**
- * The learner: a follower or an observer of one leader, from the dial to the end of the link (Zab
- * 1.0 as in ZooKeeper's Learner.java, Follower.java and Observer.java). It takes the leader's
- * messages and durable appends, and yields appends, acknowledgements and committed transactions.
+ * The learner role: a follower or observer of one leader, from dialing until the link closes (Zab
+ * 1.0, as in ZooKeeper's Learner.java, Follower.java and Observer.java). It takes the leader's
+ * messages and durable appends, and outputs appends, acknowledgments and committed transactions.
  *
- * Must never acknowledge what is not durable: history first, then currentEpoch, then the ACK of
- * NEWLEADER, all in one append to one log. Must never apply what is not known to be committed, so
- * nothing of a synchronisation reaches the tree before UPTODATE.
+ * Must never acknowledge anything that is not durable: the history and then currentEpoch are
+ * written in one append to one log, and only then is NEWLEADER acknowledged. Must never apply
+ * anything that is not known to be committed, so no part of a synchronization reaches the tree
+ * before UPTODATE.
  */
 
 import { invariant } from '../../invariant.ts';
@@ -34,11 +35,11 @@ type Phase =
   | 'connecting'
   | 'discovery'
   | 'synchronization'
-  /** NEWLEADER has come; the leader's list of voters, and then its snapshot, are being written. */
+  /** NEWLEADER received; writing the leader's voter list, then its snapshot. */
   | 'preparing'
-  /** The history and the epoch are being written. */
+  /** Writing the history and the epoch. */
   | 'logging'
-  /** NEWLEADER is acknowledged; UPTODATE is awaited. */
+  /** NEWLEADER acknowledged; waiting for UPTODATE. */
   | 'joining'
   | 'broadcast';
 
@@ -53,23 +54,25 @@ export class Learner {
   private sync: Synchronization | null = null;
   private installToken = -1;
   private readonly acks: LearnerAcks;
-  /** The last zxid that is committed as far as the leader has said. */
+  /** The last zxid that the leader reported as committed. */
   private commitZxid: Zxid = 0;
   private isTakenAlong = false;
   private isUpToDate = false;
   /** The voters in the leader's configuration. */
   private leadersList: VoterList;
-  /** The leader's ensemble id, until this peer knows that it can take the leader's history. */
+  /**
+   * The leader's ensemble id, held until this peer knows that it can accept the leader's history.
+   */
   private offeredId: EnsembleId | null = null;
-  /** The voters that elected the leader are no quorum without this peer. */
+  /** The voters that elected the leader are not a quorum without this peer. */
   private readonly isNeeded: boolean;
-  /** The difference did not fit: ask for a snapshot on the next link that needs no promise. */
+  /** The difference did not apply. Request a snapshot on the next link that needs no promise. */
   wantsSnapshot: boolean;
-  /** A snapshot was asked for on the present link. */
+  /** A snapshot was requested on the current link. */
   private hasAskedForSnapshot = false;
   abandoned: string | null = null;
   readonly succession: Succession;
-  /** The next leader, where the present one has handed over to it. */
+  /** The next leader, once the current one has transferred leadership to it. */
   successor: Successor | null = null;
 
   constructor(ctx: ZabContext, leader: number, wantsSnapshot: boolean, isNeeded: boolean) {
@@ -103,7 +106,7 @@ export class Learner {
     this.dial.begin(delayMs);
   }
 
-  /** Goes on over a link made ahead of a hand-over, on which this peer has introduced itself. */
+  /** Continues on a link opened during a leadership transfer. FOLLOWERINFO is already sent. */
   beginOver({ link, messages }: LinkAhead): void {
     this.link = link;
     this.phase = 'discovery';
@@ -114,7 +117,7 @@ export class Learner {
 
   linkUp(attempt: number, link: number): void {
     if (this.phase !== 'connecting' || !this.dial.isAwaited(attempt)) {
-      this.ctx.close(link, 'the dial was given up');
+      this.ctx.close(link, 'the connection attempt was abandoned');
       return;
     }
     this.link = link;
@@ -131,7 +134,7 @@ export class Learner {
   linkDown(link: number, reason: string): void {
     if (link !== this.link) return;
     this.link = -1;
-    // A leader that is not ready yet closes what it accepts: the dial has failed.
+    // A leader that is not ready yet closes accepted connections: treat this as a failed dial.
     if (this.phase === 'discovery' && this.epoch === 0) {
       this.phase = 'connecting';
       this.abandoned = this.dial.retry(reason);
@@ -206,13 +209,14 @@ export class Learner {
         return;
       case 'succeed':
         if (this.phase === 'broadcast') this.successor = this.succession.begin(message.zxid);
-        this.abandoned = `leader ${this.leader} has handed over`;
+        this.abandoned = `leader ${this.leader} transferred leadership`;
         return;
       case 'activate':
-        this.abandoned = 'the leader reconfigures the ensemble, which this version cannot follow';
+        this.abandoned =
+          'the leader is reconfiguring the ensemble, which this version does not support';
         return;
       default:
-        this.abandoned = `a leader does not send ${message.type}`;
+        this.abandoned = `unexpected ${message.type} from the leader`;
     }
   }
 
@@ -225,11 +229,11 @@ export class Learner {
   private leaderInfo({ epoch, acknowledged, aheadOf }: LeaderInfoMessage): void {
     const { acceptedEpoch } = this.ctx.history;
     if (this.phase !== 'discovery' || this.epoch !== 0) {
-      this.abandoned = 'LEADERINFO out of turn';
+      this.abandoned = 'unexpected LEADERINFO';
       return;
     }
     if (epoch < acceptedEpoch) {
-      this.abandoned = `the leader's epoch ${epoch} is before ${acceptedEpoch}, promised here`;
+      this.abandoned = `the leader's epoch ${epoch} is older than the promised epoch ${acceptedEpoch}`;
       if (aheadOf === undefined) return;
       this.ctx.refusal = `its history is ahead of leader ${this.leader}, which has a quorum`;
       return this.ctx.aheadOfLeader.refused(epoch, aheadOf);
@@ -239,7 +243,7 @@ export class Learner {
       return;
     }
     this.epoch = epoch;
-    // A promise of this epoch that was made before is not made again: it must not be counted twice.
+    // Do not repeat an earlier promise of this epoch: it must not be counted twice.
     if (epoch === acceptedEpoch) return this.ackEpoch(-1);
     this.ctx.promise(epoch, () => {
       this.ackEpoch(this.ctx.mayVote ? this.ctx.history.currentEpoch : -1);
@@ -248,18 +252,18 @@ export class Learner {
 
   private ackEpoch(currentEpoch: number): void {
     this.phase = 'synchronization';
-    // No leader's history holds zxid -1, so the answer is a snapshot. With a promise the true zxid
-    // is sent, because the leader must notice if this history is the more recent one.
+    // No leader's history contains zxid -1, so the leader responds with a snapshot. A promise must
+    // carry the real zxid, so that the leader can detect a more recent history.
     this.hasAskedForSnapshot = this.wantsSnapshot && currentEpoch === -1;
     const lastZxid = this.hasAskedForSnapshot ? -1 : this.ctx.history.last;
     this.ctx.send(this.link, { type: 'ackEpoch', lastZxid, currentEpoch });
   }
 
-  // Synchronisation
+  // Synchronization
 
   private offered(ensemble: EnsembleId): void {
     const { current } = this.ctx.identity;
-    if (this.phase === 'discovery') this.abandoned = 'the ensemble id out of turn';
+    if (this.phase === 'discovery') this.abandoned = 'unexpected ensemble id';
     else if (current?.isSettled === true && current.id !== ensemble.id) {
       this.abandoned = `leader ${this.leader} belongs to another ensemble, ${ensemble.id}`;
     } else if (this.phase === 'synchronization') this.offeredId = ensemble;
@@ -278,26 +282,26 @@ export class Learner {
 
   private beginSync(message: DifferenceMessage): void {
     if (this.phase !== 'synchronization' || this.sync !== null) {
-      this.abandoned = `${message.type.toUpperCase()} out of turn`;
+      this.abandoned = `unexpected ${message.type.toUpperCase()}`;
       return;
     }
     if (message.type === 'diff' && this.hasAskedForSnapshot) {
-      this.abandoned = 'DIFF where a snapshot was asked for';
+      this.abandoned = 'received DIFF after requesting a snapshot';
       return;
     }
     if (message.type === 'trunc' && haltsAtCut(this.ctx, message.zxid)) return;
     if (message.type !== 'snap' && this.ctx.mustResync)
-      return this.askForSnapshot('its tree is suspect');
+      return this.askForSnapshot("this server's tree may be corrupt");
     this.sync = synchronizationFrom(this.ctx.history, message);
     if (this.sync !== null) return;
-    this.askForSnapshot(`TRUNC to ${formatZxid(message.zxid)}, a point that is not in this log`);
+    this.askForSnapshot(`TRUNC to ${formatZxid(message.zxid)}, which is not in this log`);
   }
 
   /**
-   * The leader's difference does not fit this history, so this peer needs the leader's whole tree.
-   * While nothing of the difference is logged, this peer asks for the tree on a new link to the
-   * same leader, not after an election: the leader may need this peer for its quorum, and a promise
-   * without a history is not counted.
+   * The leader's difference does not apply to this history, so this peer needs a snapshot. If none
+   * of the difference has been logged, it requests one on a new link to the same leader instead of
+   * starting an election: the leader may need this peer for its quorum, and a promise without a
+   * history is not counted.
    */
   private askForSnapshot(reason: string): void {
     this.wantsSnapshot = true;
@@ -328,7 +332,7 @@ export class Learner {
       return this.acks.append(entries);
     }
     if (sync === null) {
-      this.abandoned = 'PROPOSAL out of turn';
+      this.abandoned = 'unexpected PROPOSAL';
       return;
     }
     const misfit = entries.find((entry) => !sync.take(entry));
@@ -353,21 +357,21 @@ export class Learner {
       return;
     }
     if (this.sync === null && this.phase !== 'logging' && this.phase !== 'joining') {
-      this.abandoned = 'COMMIT out of turn';
+      this.abandoned = 'unexpected COMMIT';
       return;
     }
     if (zxid > (this.sync?.last ?? history.last)) {
       this.abandoned = `COMMIT of ${formatZxid(zxid)}, which was not proposed`;
       return;
     }
-    // Once NEWLEADER has come, what the snapshot will hold is settled.
+    // After NEWLEADER, the contents of the snapshot are fixed.
     if (this.phase === 'synchronization') this.sync?.commit(zxid);
     this.commitZxid = Math.max(this.commitZxid, zxid);
   }
 
   private newLeader(epoch: number): void {
     if (this.phase !== 'synchronization' || epoch !== this.epoch) {
-      this.abandoned = `NEWLEADER of epoch ${epoch} out of turn`;
+      this.abandoned = `unexpected NEWLEADER of epoch ${epoch}`;
       return;
     }
     if (this.sync === null) this.abandoned = 'NEWLEADER before DIFF, TRUNC or SNAP';
@@ -378,7 +382,9 @@ export class Learner {
     }
   }
 
-  /** The leader's voters and ensemble id are durable before the history that rests on them. */
+  /**
+   * Makes the leader's voter list and ensemble id durable before the history that depends on them.
+   */
   private prepare(sync: Synchronization): void {
     const { members, identity } = this.ctx;
     if (sync.mode === 'snap' && haltsAtCut(this.ctx, sync.committed)) return;
@@ -407,7 +413,7 @@ export class Learner {
   snapshotInstalled(token: number): void {
     if (token !== this.installToken || this.sync === null) return;
     const { sync } = this;
-    // History, tree and journal take the snapshot in one step. If the leader were lost in between,
+    // History, tree and journal adopt the snapshot in one step. If the leader failed in between,
     // the next leader would continue a history that the journal does not have.
     this.ctx.history.reset(sync.committed);
     this.ctx.put({ type: 'adoptSnapshot', token, zxid: sync.committed });
@@ -415,7 +421,9 @@ export class Learner {
     this.join(sync);
   }
 
-  /** Proposals that are not committed yet are logged behind the epoch; each has its own ACK. */
+  /**
+   * Uncommitted proposals are logged after the epoch record, and each is acknowledged separately.
+   */
   private join(sync: Synchronization): void {
     const { history } = this.ctx;
     this.phase = 'logging';
@@ -445,10 +453,10 @@ export class Learner {
     this.wantsSnapshot = false;
     this.ctx.mustResync = false;
     history.confirm();
-    // A successor leads at once, before a quorum remembers its list.
+    // A successor leads immediately, before a quorum remembers its list.
     if (!this.isTakenAlong) this.ctx.members.serves(this.leadersList);
     this.ctx.commitTo(this.commitZxid);
-    invariant(this.link !== -1, 'UPTODATE comes over a link');
+    invariant(this.link !== -1, 'UPTODATE arrives on an open link');
     const role = config.isObserver ? 'observing' : 'following';
     this.ctx.put({ type: 'role', role, leader: this.leader, epoch: this.epoch });
   }

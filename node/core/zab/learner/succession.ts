@@ -1,7 +1,7 @@
 /**
- * The learner's side of a hand-over (the leader's is in hand-over.ts): the learner is told who will
- * lead next, promises the epoch, connects to the successor, and works on as before until the leader
- * says that it has stepped down.
+ * Leadership transfer, learner side (the leader side is in hand-over.ts). The leader names its
+ * successor. The learner promises the new epoch, connects to the successor, and keeps working
+ * normally until the leader announces that it has stepped down.
  */
 import { makeZxid, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
@@ -9,16 +9,16 @@ import type { Elected } from '../election/election.ts';
 import { type Notification, PeerState } from '../election/vote.ts';
 import { LinkAhead } from '../link-ahead.ts';
 
-/** Who leads next, in which epoch. */
+/** The next leader and its epoch. */
 export interface Successor {
   readonly sid: number;
   readonly epoch: number;
 }
 
 /**
- * The successor that this peer knows, if the notification says that it leads. A quorum has promised
- * it its epoch, so nobody else has to confirm that it leads. (The old leader's SUCCEED may have
- * been lost.)
+ * Accepts the sender as leader if it is the known successor and is LEADING. A quorum has promised
+ * it its epoch, so no further confirmation is needed. (The old leader's SUCCEED may have been
+ * lost.)
  */
 export function foundSuccessor(
   { successor }: ZabContext,
@@ -37,14 +37,14 @@ export class Succession {
     this.ctx = ctx;
   }
 
-  /** Whether this peer is to lead next. */
+  /** Whether this peer is the successor. */
   get isOwn(): boolean {
     return this.named?.sid === this.ctx.config.sid;
   }
 
   /**
-   * The successor that this peer has promised an epoch. Null once this peer has joined that epoch:
-   * then another leader has founded it.
+   * The successor to which this peer promised an epoch. Null once this peer has joined that epoch,
+   * because that means another leader established it.
    */
   private get named(): Successor | null {
     const { successor, history } = this.ctx;
@@ -53,8 +53,8 @@ export class Succession {
   }
 
   /**
-   * Promises the successor its epoch, unless this peer has promised that epoch or a later one
-   * already: then the leader goes on without this promise. `link` is the one to the leader.
+   * Promises the successor its epoch. If this peer already promised that epoch or a later one, it
+   * does nothing and the leader proceeds without it. `link` is the link to the current leader.
    */
   name(successor: Successor, link: number): void {
     const { sid, epoch } = successor;
@@ -69,8 +69,8 @@ export class Succession {
   }
 
   /**
-   * The leader has stepped down and has proposed nothing after `zxid`. Null when this peer lacks
-   * something, and cannot follow the successor at once.
+   * Call when the leader has stepped down with `zxid` as its last proposal. Returns the successor,
+   * or null if this peer is behind and cannot follow it immediately.
    */
   begin(zxid: Zxid): Successor | null {
     const { history } = this.ctx;

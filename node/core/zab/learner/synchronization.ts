@@ -1,6 +1,6 @@
 /**
- * The learner's end of synchronisation: `Synchronization` is what its leader has sent, and `join`
- * turns that into one append: history, then currentEpoch.
+ * The learner side of synchronization. `Synchronization` collects what the leader sends, and `join`
+ * writes it in one append: the history, then currentEpoch.
  */
 import { counterOf, epochOf, type Zxid } from '../../zxid.ts';
 import { recordsOfFirstStart } from '../amnesia.ts';
@@ -9,13 +9,13 @@ import { type History, isNext } from '../history.ts';
 import type { JournalRecord, TxnRecord } from '../journal-record.ts';
 import type { DiffMessage, SnapMessage, TruncMessage } from '../messages.ts';
 
-/** The first message of a synchronisation. */
+/** The first message of a synchronization. */
 export type DifferenceMessage = DiffMessage | TruncMessage | SnapMessage;
 
 /** What the leader has sent between ACKEPOCH and NEWLEADER. */
 export class Synchronization {
   readonly mode: 'diff' | 'trunc' | 'snap';
-  /** All up to here is committed once UPTODATE comes. */
+  /** Everything up to here is committed once UPTODATE arrives. */
   readonly zxid: Zxid;
   readonly image: unknown;
   /** The zxid that the entries follow. */
@@ -44,8 +44,8 @@ export class Synchronization {
 
   /** False when the entry does not follow the last one. */
   take(entry: TxnRecord): boolean {
-    // A leader that dumps its tree while it goes on working may send what the snapshot holds
-    // already.
+    // A leader that sends a fuzzy snapshot may also send transactions that the snapshot already
+    // has.
     if (this.mode === 'snap' && entry.zxid <= this.zxid) return true;
     if (!isNext(this.lastZxid, entry.zxid)) return false;
     this.lastZxid = entry.zxid;
@@ -58,8 +58,8 @@ export class Synchronization {
   }
 
   /**
-   * Whether `history` with the entries holds the transaction that a DIFF named: the leader may
-   * believe that the learner has more than it has. The start of an epoch is no transaction.
+   * Whether `history` plus the entries contains the zxid that a DIFF named. The leader may wrongly
+   * assume that the learner has more than it does. The start of an epoch is not a transaction.
    */
   reachesItsEnd(history: History): boolean {
     const { mode, zxid, base, entries } = this;
@@ -77,7 +77,7 @@ export class Synchronization {
   }
 }
 
-/** The synchronisation that `message` begins; null for a TRUNC that cannot be carried out. */
+/** Starts a synchronization from its first message. Returns null for an impossible TRUNC. */
 export function synchronizationFrom(
   history: History,
   message: DifferenceMessage,
@@ -90,8 +90,8 @@ export function synchronizationFrom(
 }
 
 /**
- * The last transaction to keep on a TRUNC to `zxid`, or null where that would be a guess. (e, 0) is
- * where epoch e begins: it stands between what that epoch began with and its first transaction.
+ * The last transaction to keep on a TRUNC to `zxid`, or null if that would be a guess. (e, 0) marks
+ * the start of epoch e: the point between its initial history and its first transaction.
  */
 function truncationPoint(history: History, zxid: Zxid): Zxid | null {
   if (history.contains(zxid)) return zxid;
@@ -102,8 +102,8 @@ function truncationPoint(history: History, zxid: Zxid): Zxid | null {
 }
 
 /**
- * Makes the received history this peer's own and joins `epoch`, in one append whose completion is
- * the ACK of NEWLEADER. The caller logs the pending entries behind it.
+ * Adopts the received history and joins `epoch` in one append, whose completion triggers the ACK of
+ * NEWLEADER. The caller logs the pending entries after it.
  */
 export function join(
   ctx: ZabContext,
@@ -131,7 +131,7 @@ export function join(
     history.joinEpoch(epoch, base);
     records.push({ type: 'epoch', epoch, base });
   } else {
-    // This peer has joined the epoch before: this record only has the append made durable.
+    // This peer already joined the epoch. The record only forces a durable append.
     records.push({ type: 'promise', epoch });
   }
   ctx.append(records, onDurable);

@@ -1,6 +1,4 @@
-/**
- * Which check fails first, request by request: clients see the code, so the order is a contract.
- */
+/** The order of the checks for each request. Clients see the error code, so it is a contract. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
@@ -47,19 +45,19 @@ const CASES: readonly (readonly [string, WriteRequest, ErrorCode])[] = [
   ['create with flags out of range', create('/x', 7), ErrorCode.badArguments],
   ['create with negative flags', create('/x', -1), ErrorCode.badArguments],
   ['create in TTL mode without a TTL', create('/x', 5), ErrorCode.badArguments],
-  ['create with a bad mode before a bad list', create('bad', 9, BAD_ACL), ErrorCode.badArguments],
-  ['create without a slash before a bad list', create('x', 0, BAD_ACL), ErrorCode.badArguments],
-  ['create with a NUL before a bad list', create('/\0', 0, BAD_ACL), ErrorCode.badArguments],
-  ['create with a bad list before the parent', create('/no/x', 0, BAD_ACL), ErrorCode.invalidAcl],
-  ['create with a null list', create('/x', 0, null), ErrorCode.invalidAcl],
+  ['create with a bad mode before a bad ACL', create('bad', 9, BAD_ACL), ErrorCode.badArguments],
+  ['create without a slash before a bad ACL', create('x', 0, BAD_ACL), ErrorCode.badArguments],
+  ['create with a NUL before a bad ACL', create('/\0', 0, BAD_ACL), ErrorCode.badArguments],
+  ['create with a bad ACL before the parent', create('/no/x', 0, BAD_ACL), ErrorCode.invalidAcl],
+  ['create with a null ACL', create('/x', 0, null), ErrorCode.invalidAcl],
   ['create without a parent before bad syntax', create('/no/..', 0), ErrorCode.noNode],
   ['create that does not start with a slash', create('open/x'), ErrorCode.noNode],
   ['create without permission before bad syntax', create('/locked/..', 0), ErrorCode.noAuth],
   ['create with a bad path', create('/open/..', 0), ErrorCode.badArguments],
   ['create that ends with a slash', create('/open/', 0), ErrorCode.badArguments],
   ['create of the root', create('/'), ErrorCode.nodeExists],
-  ['create of what exists', create('/open/child'), ErrorCode.nodeExists],
-  ['create without permission of what exists', create('/locked/child'), ErrorCode.noAuth],
+  ['create of an existing znode', create('/open/child'), ErrorCode.nodeExists],
+  ['create without permission of an existing znode', create('/locked/child'), ErrorCode.noAuth],
   ['create under an ephemeral', create('/ephemeral/x'), ErrorCode.noChildrenForEphemerals],
   ['delete without a slash', remove('open'), ErrorCode.badArguments],
   ['delete of the root', remove('/'), ErrorCode.badArguments],
@@ -68,18 +66,18 @@ const CASES: readonly (readonly [string, WriteRequest, ErrorCode])[] = [
   ['delete of /zookeeper/config', remove('/zookeeper/config'), ErrorCode.badArguments],
   ['delete without a parent', remove('/no/x'), ErrorCode.noNode],
   ['delete without permission before existence', remove('/locked/no'), ErrorCode.noAuth],
-  ['delete of what is missing', remove('/open/no'), ErrorCode.noNode],
-  ['delete of a malformed path is a missing one', remove('/open/'), ErrorCode.noNode],
+  ['delete of a missing znode', remove('/open/no'), ErrorCode.noNode],
+  ['delete of a malformed path', remove('/open/'), ErrorCode.noNode],
   ['delete with a wrong version before children', remove('/open', 5), ErrorCode.badVersion],
   ['delete of a parent', remove('/open', 0), ErrorCode.notEmpty],
   ['setData of a bad path', setData('/open/', 'x'), ErrorCode.badArguments],
-  ['setData of what is missing', setData('/no', 'x', 5), ErrorCode.noNode],
+  ['setData of a missing znode', setData('/no', 'x', 5), ErrorCode.noNode],
   ['setData without permission before version', setData('/locked', 'x', 5), ErrorCode.noAuth],
   ['setData with a wrong version', setData('/open', 'x', 5), ErrorCode.badVersion],
   ['setData of the config znode', setData('/zookeeper/config', 'x'), ErrorCode.noAuth],
-  ['setAcl of a bad path before a bad list', setAcl('x', null), ErrorCode.badArguments],
-  ['setAcl with a bad list before existence', setAcl('/no', BAD_ACL), ErrorCode.invalidAcl],
-  ['setAcl of what is missing', setAcl('/no', OPEN_ACL_UNSAFE), ErrorCode.noNode],
+  ['setAcl of a bad path before a bad ACL', setAcl('x', null), ErrorCode.badArguments],
+  ['setAcl with a bad ACL before existence', setAcl('/no', BAD_ACL), ErrorCode.invalidAcl],
+  ['setAcl of a missing znode', setAcl('/no', OPEN_ACL_UNSAFE), ErrorCode.noNode],
   [
     'setAcl without permission before version',
     setAcl('/locked', OPEN_ACL_UNSAFE, 5),
@@ -93,7 +91,7 @@ for (const [what, request, expected] of CASES) {
   });
 }
 
-test('a change of the membership is refused whatever it asks for', () => {
+test('reconfig is always rejected', () => {
   const names = { joiningServers: null, leavingServers: '3', newMembers: null };
   const request: WriteRequest = { type: OpCode.reconfig, ...names, configVersion: -1 };
   assert.equal(errOf(setUp().propose(request)), ErrorCode.reconfigDisabled);
@@ -113,19 +111,19 @@ for (const [what, path, version, expected] of CHECK_CASES) {
 }
 
 for (const request of [create('/'), remove('/'), setData('x', ''), setAcl('x', null)]) {
-  test(`the session is checked before all else, op ${request.type}`, () => {
+  test(`the session is checked first, op ${request.type}`, () => {
     for (const sessionError of [ErrorCode.sessionExpired, ErrorCode.sessionMoved]) {
       assert.equal(errOf(setUp().propose(request, { sessionError })), sessionError);
     }
   });
 }
 
-test('only a bad create mode is found before the session', () => {
+test('only the create mode is checked before the session', () => {
   const sessionError = ErrorCode.sessionMoved;
   assert.equal(errOf(setUp().propose(create('/x', 7), { sessionError })), ErrorCode.badArguments);
 });
 
-test('each permission opens its operation and no other', () => {
+test('each permission allows only its own operation', () => {
   const operations: readonly (readonly [number, WriteRequest])[] = [
     [Perms.create, create('/p/new')],
     [Perms.delete, remove('/p/child')],
@@ -146,12 +144,12 @@ test('each permission opens its operation and no other', () => {
   }
 });
 
-test('a caller with the right id passes', () => {
+test('a caller with a matching id is allowed', () => {
   const ids = [{ scheme: 'ip', id: '9.9.9.9' }];
   assert.equal(errOf(setUp().propose(setData('/locked', 'x'), { ids })), ErrorCode.ok);
 });
 
-test('skipAcl drops the permissions but not the validity of lists', () => {
+test('skipAcl skips permission checks but still validates ACLs', () => {
   const driver = setUp(true);
   assert.equal(errOf(driver.propose(setData('/locked', 'x'))), ErrorCode.ok);
   assert.equal(errOf(driver.propose(setAcl('/locked', []))), ErrorCode.invalidAcl);
@@ -166,7 +164,7 @@ test('setData and setAcl state the version after the change', () => {
   assert.ok(acl.type === OpCode.setAcl && acl.aversion === 1);
 });
 
-test('auth in a list becomes the caller in the transaction', () => {
+test("the auth scheme expands to the caller's ids in the transaction", () => {
   const id = { scheme: 'digest', id: 'ann:hash' };
   const txn = setUp().propose(create('/mine', 0, BAD_ACL), { ids: [id] });
   assert.ok(txn.type === OpCode.create2);
@@ -189,7 +187,7 @@ for (const [before, after] of [
   });
 }
 
-test('a session that may own no ephemeral may write everything else', () => {
+test('a session that cannot own ephemerals can still create other znodes', () => {
   const ephemeralError = ErrorCode.sessionExpired;
   for (const flags of [1, 3]) {
     assert.equal(errOf(setUp().propose(create('/x', flags), { ephemeralError })), ephemeralError);

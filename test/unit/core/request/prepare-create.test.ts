@@ -40,7 +40,7 @@ test('a sequential znode may be named by its number alone', () => {
   assert.equal(pathOf(driver, '/q/', CreateMode.persistentSequential), '/q/0000000000');
 });
 
-test('sequential creates on their way do not collide', () => {
+test('pending sequential creates do not collide', () => {
   const driver = new TreeDriver();
   const paths = [1, 2, 3].map(() => {
     const txn = driver.propose(create('/n', CreateMode.ephemeralSequential));
@@ -49,26 +49,26 @@ test('sequential creates on their way do not collide', () => {
   assert.deepEqual(paths, ['/n0000000000', '/n0000000001', '/n0000000002']);
 });
 
-test('an ephemeral belongs to the session that asks', () => {
+test('an ephemeral belongs to the requesting session', () => {
   const driver = new TreeDriver();
   driver.write(create('/e', CreateMode.ephemeral));
   assert.ok(driver.tree.get('/e')?.ephemeralOwner.equals(SESSION));
 });
 
-test('a create states the number of creates that the parent has seen', () => {
+test("a create transaction carries the parent's create count", () => {
   const driver = new TreeDriver();
   driver.write(create('/a'));
   const txn = driver.propose(create('/b'));
   assert.ok(txn.type === OpCode.create2 && txn.parentCversion === 2);
 });
 
-test('create keeps its op code, so that the answer has the right form', () => {
+test('create keeps its op code, which determines the response format', () => {
   const driver = new TreeDriver();
   const result = driver.write({ ...create('/a'), type: OpCode.create });
   assert.deepEqual([result.type, result.stat], [OpCode.create, null]);
 });
 
-test('a container is made by its own operation whatever the flags', () => {
+test('only createContainer creates a container, regardless of the flags', () => {
   const driver = new TreeDriver();
   driver.write({ ...create('/c', CreateMode.container), type: OpCode.createContainer });
   assert.equal(ownerKind(driver.tree.get('/c')?.ephemeralOwner ?? SESSION), 'container');
@@ -76,7 +76,7 @@ test('a container is made by its own operation whatever the flags', () => {
   assert.equal(ownerKind(driver.tree.get('/plain')?.ephemeralOwner ?? SESSION), 'none');
 });
 
-test('a znode with a time to live takes its mode and its TTL', () => {
+test('createTtl honors the mode and the TTL', () => {
   const driver = new TreeDriver();
   const request = { ...create('/t', CreateMode.persistentWithTtl), type: OpCode.createTtl };
   driver.write({ ...request, ttlMs: 1000 });
@@ -89,7 +89,7 @@ for (const [flags, ttlMs] of [
   [CreateMode.persistentWithTtl, 0],
   [CreateMode.persistentWithTtl, -1],
   [CreateMode.persistentWithTtl, 2 ** 40],
-  // ZooKeeper lets the next one pass and cannot apply what it makes of it.
+  // ZooKeeper accepts the next case and then fails to apply the transaction.
   [CreateMode.persistent, -1],
   [CreateMode.persistent, 1000],
   [CreateMode.ephemeral, 1000],
@@ -100,7 +100,7 @@ for (const [flags, ttlMs] of [
   });
 }
 
-test('containers and TTL znodes may have children, ephemerals on their way may not', () => {
+test('pending containers can have children, but pending ephemerals cannot', () => {
   const driver = new TreeDriver();
   driver.propose({ ...create('/c', CreateMode.container), type: OpCode.createContainer });
   assert.equal(errOf(driver.propose(create('/c/x'))), ErrorCode.ok);
@@ -108,7 +108,7 @@ test('containers and TTL znodes may have children, ephemerals on their way may n
   assert.equal(errOf(driver.propose(create('/e/x'))), ErrorCode.noChildrenForEphemerals);
 });
 
-test('a counter of creates that wraps does the same on its way and in the tree', () => {
+test('the create counter wraps the same way in the overlay and in the tree', () => {
   for (const isPipelined of [false, true]) {
     const image = new TreeImage();
     for (const node of new TreeDriver().tree.all()) {
@@ -129,12 +129,12 @@ test('a counter of creates that wraps does the same on its way and in the tree',
   }
 });
 
-test('a path is no longer than what the engine hashes as a whole', () => {
+test("a path longer than V8's hash limit is rejected", () => {
   const driver = new TreeDriver();
   const longest = `/${'x'.repeat(PATH_LENGTH_MAX - 1)}`;
   assert.equal(pathOf(driver, longest, CreateMode.persistent), longest);
   assert.equal(errOf(driver.propose(create(`${longest}x`))), ErrorCode.badArguments);
-  // With its suffix it is too long.
+  // The sequence suffix makes the path too long.
   const sequential = create(longest.slice(0, -5), CreateMode.persistentSequential);
   assert.equal(errOf(driver.propose(sequential)), ErrorCode.badArguments);
 });

@@ -1,4 +1,4 @@
-/** What becomes of the creates in a multi: there the mode counts, not the op code. */
+/** Creates in a multi, where the mode determines the type regardless of the op code. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
@@ -20,7 +20,7 @@ function kindOf(op: CreateRequest): readonly [txn: number, owner: string] {
   return [result.results?.[0]?.type ?? 0, ownerKind(node.ephemeralOwner)];
 }
 
-test('a create2 is a create: another server could not apply it', () => {
+test('create2 becomes create, because ZooKeeper servers could not apply it', () => {
   assert.deepEqual(kindOf(createAs(OpCode.create2, CreateMode.persistent)), [
     OpCode.create,
     'none',
@@ -29,7 +29,7 @@ test('a create2 is a create: another server could not apply it', () => {
   assert.deepEqual(kindOf(sequential), [OpCode.create, 'session']);
 });
 
-test('the mode of a container makes one, and no other mode does', () => {
+test('only the container mode creates a container', () => {
   const container = [OpCode.createContainer, 'container'];
   for (const type of [OpCode.create, OpCode.create2, OpCode.createContainer, OpCode.createTtl]) {
     assert.deepEqual(kindOf(createAs(type, CreateMode.container, 5)), container);
@@ -38,7 +38,7 @@ test('the mode of a container makes one, and no other mode does', () => {
   assert.deepEqual(kindOf(ephemeral), [OpCode.create, 'session']);
 });
 
-test('a TTL counts with a mode that has one', () => {
+test('a TTL applies only with a TTL mode', () => {
   const withTtl = createAs(OpCode.createTtl, CreateMode.persistentWithTtl, 5);
   assert.deepEqual(kindOf(withTtl), [OpCode.createTtl, 'ttl']);
   assert.deepEqual(kindOf(createAs(OpCode.createTtl, CreateMode.persistent, 5)), [
@@ -47,13 +47,13 @@ test('a TTL counts with a mode that has one', () => {
   ]);
 });
 
-test('a mode with a TTL and no TTL spoils the whole request, and leaves nothing behind', () => {
+test('a TTL mode without a TTL fails the whole request and has no effect', () => {
   const driver = new TreeDriver();
   const bad = createAs(OpCode.create, CreateMode.persistentSequentialWithTtl);
   const txn = driver.propose(multi(create('/b'), bad));
   assert.deepEqual(txn, { type: OpCode.error, err: ErrorCode.marshallingError });
   assert.equal(errOf(driver.propose(create('/b'))), ErrorCode.ok);
-  // What failed before it was looked at has its own error.
+  // If an earlier operation fails first, its error is reported instead.
   const first = driver.propose(multi(create('/b'), bad));
   assert.equal(first.type, OpCode.multi);
 });

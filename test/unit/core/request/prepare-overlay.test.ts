@@ -1,6 +1,4 @@
-/**
- * Requests that are on their way see each other: sessions, multis, and what is applied meanwhile.
- */
+/** Pending requests see each other's effects, including sessions, multis and partial commits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../../node/core/request/error-code.ts';
@@ -38,7 +36,7 @@ test('a create sees the create before it', () => {
   assert.equal(errOf(driver.propose(create('/a/b'))), ErrorCode.ok);
 });
 
-test('a delete sees the children on their way', () => {
+test('a delete sees pending children', () => {
   const driver = new TreeDriver();
   driver.write(create('/a'));
   driver.propose(create('/a/b'));
@@ -48,7 +46,7 @@ test('a delete sees the children on their way', () => {
   assert.equal(errOf(driver.propose(create('/a/b'))), ErrorCode.noNode);
 });
 
-test('versions count up on their way', () => {
+test('pending writes increment the version', () => {
   const driver = new TreeDriver();
   driver.write(create('/a'));
   driver.propose(setData('/a', '1', 0));
@@ -56,14 +54,14 @@ test('versions count up on their way', () => {
   assert.equal(errOf(driver.propose(setData('/a', '2', 1))), ErrorCode.ok);
 });
 
-test('a list on its way guards what comes after it', () => {
+test('a pending ACL applies to later requests', () => {
   const driver = new TreeDriver();
   driver.write(create('/a'));
   driver.propose(setAcl('/a', READ_ACL_UNSAFE));
   assert.equal(errOf(driver.propose(setData('/a', 'x'))), ErrorCode.noAuth);
 });
 
-test('what is applied is read from the tree, what is not still stands', () => {
+test('applied changes are read from the tree, and pending ones stay in the overlay', () => {
   const driver = new TreeDriver();
   driver.propose(create('/a'));
   driver.propose(setData('/a', '1'));
@@ -74,7 +72,7 @@ test('what is applied is read from the tree, what is not still stands', () => {
   assert.equal(errOf(driver.propose(setData('/a', '2', 1))), ErrorCode.ok);
 });
 
-test('after a reset nothing is on its way', () => {
+test('a reset discards all pending changes', () => {
   const driver = new TreeDriver();
   driver.propose(create('/a'));
   driver.propose(create('/e', 1));
@@ -84,7 +82,7 @@ test('after a reset nothing is on its way', () => {
   assert.deepEqual(pathsOf(driver.propose(CLOSE)), []);
 });
 
-test('closeSession lists, sorted, committed ephemerals and those on their way, but no deleted ones', () => {
+test('closeSession lists committed and pending ephemerals, sorted, but not deleted ones', () => {
   const driver = new TreeDriver();
   driver.write(create('/kept', 1));
   driver.write(create('/deleted', 1));
@@ -102,7 +100,7 @@ test('closeSession lists, sorted, committed ephemerals and those on their way, b
   assert.equal(driver.tree.ephemeralsCount, 1);
 });
 
-test('an ephemeral that another session has taken over does not go with the first', () => {
+test('an ephemeral recreated by another session is not deleted with the first session', () => {
   const driver = new TreeDriver();
   driver.write(create('/lock', 1));
   driver.propose(remove('/lock'), { session: OTHER_SESSION });
@@ -111,7 +109,7 @@ test('an ephemeral that another session has taken over does not go with the firs
   assert.deepEqual(pathsOf(driver.propose(CLOSE, { session: OTHER_SESSION })), ['/lock']);
 });
 
-test('what a closing session owned is gone for those that come after', () => {
+test('later requests do not see the ephemerals of a closing session', () => {
   const driver = new TreeDriver();
   driver.write(create('/p'));
   driver.write(create('/p/e', 1));
@@ -123,7 +121,7 @@ test('what a closing session owned is gone for those that come after', () => {
   assert.equal(driver.tree.get('/p'), undefined);
 });
 
-test('a session that expires is closed in spite of its error', () => {
+test('closeSession succeeds for an expired session', () => {
   const sessionError = ErrorCode.sessionExpired;
   assert.deepEqual(pathsOf(new TreeDriver().propose(CLOSE, { sessionError })), []);
 });
@@ -145,7 +143,7 @@ test('the operations of a multi see each other', () => {
   );
 });
 
-test('a check states the version as ZooKeeper does, one more', () => {
+test('a check transaction carries the version plus one, as in ZooKeeper', () => {
   const driver = new TreeDriver();
   const txn = driver.propose(multi(create('/a'), check('/a', 0)));
   assert.ok(txn.type === OpCode.multi);
@@ -163,7 +161,7 @@ function multiOf(errs: readonly number[]): Txn {
   return { type: OpCode.multi, txns: errs.map((err) => ({ type: OpCode.error, err })) };
 }
 
-test('an empty multi is one, even of a session that is gone', () => {
+test('an empty multi succeeds, even for an expired session', () => {
   const sessionError = ErrorCode.sessionExpired;
   assert.deepEqual(new TreeDriver().propose(multi(), { sessionError }), multiOf([]));
 });
@@ -174,7 +172,7 @@ test('the session is checked in every operation of a multi', () => {
   assert.deepEqual(txn, multiOf([ErrorCode.sessionMoved, ErrorCode.runtimeInconsistency]));
 });
 
-test('a failed multi leaves what was on its way before it as it was', () => {
+test('a failed multi leaves earlier pending changes intact', () => {
   const driver = new TreeDriver();
   driver.write(create('/q'));
   driver.propose(create('/q/n-', 2));
@@ -198,12 +196,12 @@ function container(path: string): WriteRequest {
   return { ...create(path, CreateMode.container), type: OpCode.createContainer };
 }
 
-/** What the leader asks when a container or TTL znode is due in the tree that it has applied. */
+/** The request that the leader issues when a container or TTL znode expires in its applied tree. */
 function expire(path: string): WriteRequest {
   return { type: OpCode.deleteContainer, path };
 }
 
-test('a container stays when a child is on its way', () => {
+test('a container with a pending child is not deleted', () => {
   const driver = new TreeDriver();
   driver.write(container('/k'));
   driver.write(create('/k/a'));
@@ -214,7 +212,7 @@ test('a container stays when a child is on its way', () => {
   assert.notEqual(driver.tree.get('/k/b'), undefined);
 });
 
-test('nothing is made below a container that is about to go', () => {
+test('nothing can be created below a container with a pending delete', () => {
   const driver = new TreeDriver();
   driver.write(container('/k'));
   assert.equal(errOf(driver.propose(expire('/k'))), ErrorCode.ok);
@@ -225,7 +223,7 @@ test('nothing is made below a container that is about to go', () => {
   assert.equal(driver.tree.get('/k')?.numChildren, 0);
 });
 
-test('a TTL znode stays when a write on its way prolongs its life', () => {
+test('a TTL znode is not deleted if a pending write extends its life', () => {
   const driver = new TreeDriver();
   const flags = CreateMode.persistentWithTtl;
   driver.write({ ...create('/t', flags), type: OpCode.createTtl, ttlMs: 1 });
@@ -235,7 +233,7 @@ test('a TTL znode stays when a write on its way prolongs its life', () => {
   assert.equal(errOf(driver.propose(expire('/t'))), ErrorCode.ok);
 });
 
-test('the znode above a container that is about to go may go as well', () => {
+test('the parent of a container with a pending delete can be deleted', () => {
   const driver = new TreeDriver();
   driver.write(create('/a'));
   driver.write(container('/a/k'));

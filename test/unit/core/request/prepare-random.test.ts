@@ -1,4 +1,4 @@
-/** Random requests: against a dumb model, and pipelined against one at a time. */
+/** Random requests, compared with a simple model, and pipelined compared with sequential. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
@@ -32,7 +32,7 @@ function modelView(tree: DataTree): unknown {
 }
 
 for (let seed = 1; seed <= 40; seed += 1) {
-  test(`prepare and apply do what the model does, seed ${seed}`, () => {
+  test(`prepare and apply match the model, seed ${seed}`, () => {
     const prng = new Prng(seed);
     const driver = new TreeDriver();
     const model = new ModelTree();
@@ -63,7 +63,7 @@ for (let seed = 1; seed <= 40; seed += 1) {
   });
 }
 
-/** A tree whose root has seen creates enough that its counter may wrap. */
+/** A tree whose root's create counter may be about to wrap. */
 function wornTree(prng: Prng): DataTree {
   const cversion = prng.pick([0, 2147483640, -5]);
   const image = new TreeImage();

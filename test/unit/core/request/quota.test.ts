@@ -42,7 +42,7 @@ class Server {
     return this.write({ type: OpCode.delete, path, version: -1 });
   }
 
-  /** What zkCli's setquota does. */
+  /** Sets a quota like zkCli's setquota. */
   quota(path: string, limits: string): void {
     let parent = '/zookeeper/quota';
     for (const name of path.slice(1).split('/')) {
@@ -59,7 +59,7 @@ class Server {
   }
 }
 
-test('limits are read as zkCli writes them, also behind the odd equals sign', () => {
+test("limits are parsed in zkCli's format, including its stray equals sign", () => {
   const text = 'count=3,bytes=-1=;byteHardLimit=9;countHardLimit=4';
   assert.deepEqual(parseQuota(Buffer.from(text)), {
     count: 3,
@@ -72,7 +72,7 @@ test('limits are read as zkCli writes them, also behind the odd equals sign', ()
   assert.deepEqual(parseQuota(Buffer.from('count=x,,;=,\xff')), none);
 });
 
-test('stats count the znode itself and all below, and follow every change', () => {
+test('stats cover the znode and its descendants, and track every change', () => {
   const server = new Server();
   server.create('/a', '12');
   server.create('/a/b', '345');
@@ -87,7 +87,7 @@ test('stats count the znode itself and all below, and follow every change', () =
   assert.equal(server.tree.get('/zookeeper/quota/a/zookeeper_stats')?.version, 0);
 });
 
-test('a hard limit refuses and a soft one does not', () => {
+test('a hard limit rejects writes and a soft limit does not', () => {
   const server = new Server();
   server.create('/soft');
   server.quota('/soft', 'count=1,bytes=1');
@@ -116,7 +116,7 @@ test('without the limits znode, or with enforceQuota=false, nothing is refused',
   assert.equal(server.create('/a/b'), ErrorCode.ok);
 });
 
-test('without the stats znode nothing is refused: a quota is made in two steps', () => {
+test('nothing is rejected until the stats znode exists', () => {
   const server = new Server();
   server.create('/a');
   server.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=0;countHardLimit=0');
@@ -124,7 +124,7 @@ test('without the stats znode nothing is refused: a quota is made in two steps',
   assert.equal(server.create('/a/b', '1'), ErrorCode.ok);
 });
 
-test('a tree that is loaded knows its quotas and counts anew', () => {
+test('a loaded tree finds its quotas and recounts their usage', () => {
   const server = new Server();
   server.create('/a');
   server.quota('/a', 'count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=2');
@@ -135,7 +135,7 @@ test('a tree that is loaded knows its quotas and counts anew', () => {
   assert.equal(Buffer.from(stats?.data ?? []).toString(), 'count=2,bytes=0');
 });
 
-test('a quota on a znode with very many children, set and loaded', () => {
+test('a quota can be set and loaded on a znode with 150,000 children', () => {
   const server = new Server();
   server.create('/w');
   for (let i = 0; i < 150_000; i += 1) server.create(`/w/${i}`);
@@ -144,7 +144,7 @@ test('a quota on a znode with very many children, set and loaded', () => {
   assert.equal(copyOf(server.tree).get('/w')?.numChildren, 150_000);
 });
 
-test('a quota elsewhere costs a deep path nothing of its depth squared', () => {
+test('an unrelated quota does not make writes to a deep path quadratic', () => {
   const path = '/a'.repeat(3000);
   const server = new Server();
   for (let at = 2; at <= path.length; at += 2) server.create(path.slice(0, at));
@@ -160,7 +160,7 @@ test('a quota elsewhere costs a deep path nothing of its depth squared', () => {
   assert.ok(withQuota < 5 * without + 200, `${withQuota} ms instead of ${without} ms`);
 });
 
-test('a megabyte of limits is read once', () => {
+test('a megabyte of limits is parsed only once', () => {
   const server = new Server();
   server.create('/a');
   server.quota('/a', `count=99999999,bytes=-1;${','.repeat(1_000_000)}`);
@@ -169,7 +169,7 @@ test('a megabyte of limits is read once', () => {
   assert.ok(processorMs() - startedMs < 3_000);
 });
 
-test('a quota that comes and goes costs nothing of what stands below', () => {
+test('recreating a quota does not scan its subtree', () => {
   const server = new Server();
   server.create('/w');
   for (let i = 0; i < 20_000; i += 1) server.create(`/w/${i}`, 'x');

@@ -13,19 +13,19 @@ function entry(scheme: string, id: string, perms: number = Perms.all): Acl {
 const HOST = { scheme: 'ip', id: '10.1.2.3' };
 const ANN = { scheme: 'digest', id: 'ann:hash' };
 
-test('world:anyone admits everybody to what the entry permits', () => {
+test('world:anyone grants its permissions to everyone', () => {
   const acl = [entry('world', 'anyone', Perms.read)];
   assert.equal(checkAcl(acl, Perms.read, [HOST]), true);
   assert.equal(checkAcl(acl, Perms.write, [HOST]), false);
   assert.equal(checkAcl(acl, Perms.read, []), true);
 });
 
-test('one of several wanted permissions is enough', () => {
+test('any one of the requested permissions is enough', () => {
   const acl = [entry('world', 'anyone', Perms.admin)];
   assert.equal(checkAcl(acl, Perms.read | Perms.admin, [HOST]), true);
 });
 
-test('a digest id matches as a whole', () => {
+test('a digest id must match exactly', () => {
   const acl = [entry('digest', 'ann:hash')];
   assert.equal(checkAcl(acl, Perms.read, [HOST, ANN]), true);
   assert.equal(checkAcl(acl, Perms.read, [{ scheme: 'digest', id: 'ann:other' }]), false);
@@ -38,12 +38,12 @@ test('permissions of several matching entries add up', () => {
   assert.equal(checkAcl(acl, Perms.delete, [HOST, ANN]), false);
 });
 
-test('super passes every list', () => {
+test('super is allowed by every ACL', () => {
   const acl = [entry('digest', 'ann:hash', Perms.read)];
   assert.equal(checkAcl(acl, Perms.admin, [HOST, { scheme: 'super', id: '' }]), true);
 });
 
-test('an empty list forbids nothing', () => {
+test('an empty ACL allows everything', () => {
   assert.equal(checkAcl([], Perms.write, []), true);
 });
 
@@ -82,23 +82,23 @@ for (const text of [
   'g::1',
   '1:2:3:4:5:6:7::8',
 ]) {
-  test(`${JSON.stringify(text)} is no address`, () => {
-    // Eight groups leave nothing for `::` to stand for.
+  test(`${JSON.stringify(text)} is not a valid address`, () => {
+    // With eight groups, `::` has no group to represent.
     assert.equal(rangeBits(text), null);
   });
 }
 
-test('a list is stored as it is when it is valid', () => {
+test('a valid ACL is stored unchanged', () => {
   const acl = [entry('world', 'anyone'), entry('ip', '10.0.0.0/8'), entry('digest', 'a:b')];
   assert.deepEqual(fixupAcl(acl, [HOST]), acl);
 });
 
-test('equal entries are stored once', () => {
+test('duplicate entries are stored once', () => {
   const acl = [entry('world', 'anyone'), entry('ip', '::1'), entry('world', 'anyone')];
   assert.deepEqual(fixupAcl(acl, [HOST]), acl.slice(0, 2));
 });
 
-test('auth becomes the ids that the connection has proven', () => {
+test("auth expands to the connection's authenticated ids", () => {
   const bob = { scheme: 'digest', id: 'bob:hash' };
   assert.deepEqual(fixupAcl([entry('auth', '', Perms.read)], [HOST, ANN, ANYONE, bob]), [
     { perms: Perms.read, id: ANN },
@@ -109,17 +109,17 @@ test('auth becomes the ids that the connection has proven', () => {
 const INVALID: Readonly<Record<string, readonly Acl[] | null>> = {
   'that is null': null,
   'that is empty': [],
-  'with auth where nothing is proven': [entry('auth', '')],
+  'with auth on an unauthenticated connection': [entry('auth', '')],
   'with an unknown scheme': [entry('world', 'anyone'), entry('kerberos', 'x')],
-  'with somebody else in the world': [entry('world', 'ann')],
+  'with a world id other than anyone': [entry('world', 'ann')],
   'with a digest without a hash': [entry('digest', 'ann')],
   'with a digest with an empty hash': [entry('digest', 'ann:')],
   'with a digest of three parts': [entry('digest', 'ann:b:c')],
-  'with an address that is none': [entry('ip', '10.0.0')],
+  'with an invalid address': [entry('ip', '10.0.0')],
   'with super': [entry('super', 'x')],
 };
 for (const [what, acl] of Object.entries(INVALID)) {
-  test(`a list ${what} is invalid`, () => {
+  test(`an ACL ${what} is invalid`, () => {
     assert.equal(fixupAcl(acl, [HOST, { scheme: 'super', id: '' }]), ErrorCode.invalidAcl);
   });
 }
@@ -131,14 +131,14 @@ test('hashes are masked and other ids are not', () => {
   ]);
 });
 
-test('a digest id of very many colons costs no more than its length', () => {
+test('a digest id with many colons is validated in linear time', () => {
   const startedMs = processorMs();
   const result = fixupAcl([entry('digest', `${':'.repeat(200_000)}x`)], []);
   assert.equal(result, ErrorCode.invalidAcl);
   assert.ok(processorMs() - startedMs < 2_000);
 });
 
-test('a digest id is two texts, and colons at the end do not count', () => {
+test('a digest id has two parts, and trailing colons are ignored', () => {
   for (const id of ['a:b', ':b', 'a:b::', '::b:', ':', '', 'a::b', 'a', 'a:']) {
     const isValid = ['a:b', ':b', 'a:b::'].includes(id);
     const acl = [entry('digest', id)];
@@ -146,11 +146,11 @@ test('a digest id is two texts, and colons at the end do not count', () => {
   }
 });
 
-test('a list of very many addresses costs its length once, however often it is asked', () => {
+test('an ACL with many addresses is indexed only once', () => {
   const acl = Array.from({ length: 30_000 }, (_, i) => entry('ip', `10.9.${i >> 8}.${i & 255}`));
   const startedMs = processorMs();
   for (let i = 0; i < 2_000; i += 1) {
-    // Each request that a learner forwards brings ids of its own.
+    // Each request that a learner forwards has a new array of ids.
     assert.equal(checkAcl(acl, Perms.read, [{ scheme: 'ip', id: '10.8.0.1' }]), false);
   }
   assert.ok(processorMs() - startedMs < 5_000);

@@ -20,7 +20,7 @@ function statAt(tree: DataTree, path: string) {
   return statOf(node);
 }
 
-test('a fresh tree has four znodes and the stats that ZooKeeper shows', () => {
+test('a fresh tree has four znodes, with the same stats as in ZooKeeper', () => {
   const tree = new DataTree();
   assert.deepEqual(
     Array.from(tree.all(), (node) => node.path),
@@ -67,7 +67,7 @@ test('plain create returns the path only', () => {
   assert.deepEqual([result.type, result.path, result.stat], [OpCode.create, '/a', null]);
 });
 
-test('a delete raises the cversion that clients see and the pzxid of the parent', () => {
+test("a delete raises the parent's client-visible cversion and its pzxid", () => {
   const tree = new DataTree();
   tree.apply(header(1), createTxn('/a', 1));
   const before = statAt(tree, '/').cversion;
@@ -106,7 +106,7 @@ test('setAcl touches the aversion and nothing else', () => {
   assert.deepEqual(tree.get('/a')?.acl, acl);
 });
 
-test('equal access control lists are held once', () => {
+test('equal ACLs are stored once', () => {
   const tree = new DataTree();
   const acl = () => [{ perms: 31, id: { scheme: 'digest', id: 'a:b' } }];
   tree.apply(header(1), { ...createTxn('/a', 1), acl: acl() });
@@ -116,7 +116,7 @@ test('equal access control lists are held once', () => {
   assert.deepEqual(tree.get('/b')?.acl, acl());
 });
 
-test('a list goes with the last znode that carries it', () => {
+test('an ACL is released with the last znode that uses it', () => {
   const tree = new DataTree();
   const own = tree.aclListCount;
   const acl = () => [{ perms: 1, id: { scheme: 'digest', id: 'a:b' } }];
@@ -129,7 +129,7 @@ test('a list goes with the last znode that carries it', () => {
   assert.equal(tree.aclListCount, own);
 });
 
-test('lists that differ only in where one text ends are kept apart', () => {
+test('ACLs that differ only in a string boundary are distinct', () => {
   const tree = new DataTree();
   const acl = (scheme: string, id: string) => [{ perms: 1, id: { scheme, id } }];
   tree.apply(header(1), { ...createTxn('/a', 1), acl: acl('x', '1,y') });
@@ -155,7 +155,7 @@ test('containers and TTL znodes do not show their markers', () => {
   assert.equal(tree.ephemeralsCount, 0);
 });
 
-test('closeSession deletes what it lists and what else the session owns', () => {
+test("closeSession deletes the listed paths and the session's other ephemerals", () => {
   const tree = new DataTree();
   tree.apply(header(1), { type: OpCode.createSession, timeoutMs: 4000 });
   tree.apply(header(2), createTxn('/a', 1, true));
@@ -215,7 +215,7 @@ const FAILED_MULTIS: Readonly<Record<string, readonly SingleTxn[]>> = {
     { type: OpCode.error, err: -110 },
     { type: OpCode.error, err: -2 },
   ],
-  'as a leader running Apache code leaves it': [
+  'in the form that a ZooKeeper leader sends': [
     createTxn('/a', 1),
     { type: OpCode.error, err: -110 },
     createTxn('/b', 2),
@@ -242,7 +242,7 @@ for (const [how, txns] of Object.entries(FAILED_MULTIS)) {
   });
 }
 
-test('a listener hears each change after it, in the order of the operations', () => {
+test('a listener is called after each change, in operation order', () => {
   const tree = new DataTree();
   const heard: string[] = [];
   const note =
@@ -269,7 +269,7 @@ test('a listener hears each change after it, in the order of the operations', ()
   ]);
 });
 
-test('setConfig puts the configuration in place with version -1', () => {
+test('setConfig writes the configuration with version -1', () => {
   const tree = new DataTree();
   tree.setConfig('server.1=h:1:2;3\nversion=100000000', 0x100000000);
   const node = tree.get('/zookeeper/config');
@@ -281,17 +281,17 @@ test('setConfig puts the configuration in place with version -1', () => {
 });
 
 const DIVERGED: Readonly<Record<string, SingleTxn>> = {
-  'creates what is there': createTxn('/a', 3),
+  'creates an existing znode': createTxn('/a', 3),
   'creates under a missing parent': createTxn('/x/y', 1),
-  'deletes what is not there': { type: OpCode.delete, path: '/x' },
+  'deletes a missing znode': { type: OpCode.delete, path: '/x' },
   'deletes a parent': { type: OpCode.delete, path: '/a' },
-  'sets the data of what is not there': {
+  'sets the data of a missing znode': {
     type: OpCode.setData,
     path: '/x',
     data: null,
     version: 1,
   },
-  'sets the ACL of what is not there': { type: OpCode.setAcl, path: '/x', acl: [], aversion: 1 },
+  'sets the ACL of a missing znode': { type: OpCode.setAcl, path: '/x', acl: [], aversion: 1 },
 };
 for (const [what, txn] of Object.entries(DIVERGED)) {
   test(`a transaction that ${what} is a divergence`, () => {

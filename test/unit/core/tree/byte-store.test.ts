@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
 import { ByteStore } from '../../../../node/core/tree/table/byte-store.ts';
 
-/** Owners with entries of a known filling. */
+/** Owners whose entries are filled with a known byte. */
 class Owners {
   readonly entries = new Map<number, { at: number; length: number; fill: number }>();
   moves = 0;
   readonly store = new ByteStore((owner, at) => {
     const entry = this.entries.get(owner);
-    assert.ok(entry !== undefined, 'only what is in use moves');
+    assert.ok(entry !== undefined, 'only live entries move');
     entry.at = at;
     this.moves += 1;
   });
@@ -41,7 +41,7 @@ class Owners {
     }
   }
 
-  /** Bytes of the arrays behind the entries. */
+  /** Total size of the arrays that hold the entries. */
   get arrays(): number {
     const arrays = new Set(Array.from(this.entries.values(), ({ at }) => this.store.arrayOf(at)));
     let bytes = 0;
@@ -51,7 +51,7 @@ class Owners {
 }
 
 for (let seed = 1; seed <= 5; seed += 1) {
-  test(`every owner keeps its bytes while entries come, go and move, seed ${seed}`, () => {
+  test(`entries keep their bytes through allocation, freeing and compaction, seed ${seed}`, () => {
     const prng = new Prng(seed);
     const owners = new Owners();
     for (let step = 0; step < 60_000; step += 1) {
@@ -65,7 +65,7 @@ for (let seed = 1; seed <= 5; seed += 1) {
   });
 }
 
-test('memory follows what is in use', () => {
+test('memory is proportional to the bytes in use', () => {
   const owners = new Owners();
   for (let round = 0; round < 20; round += 1) {
     for (let owner = 0; owner < 20_000; owner += 1) owners.put((owner * 7) % 20_000, 92, round);
@@ -77,7 +77,7 @@ test('memory follows what is in use', () => {
   assert.ok(owners.arrays < (full / 10) * 1.35 + 400_000, `${owners.arrays} for ${full / 10}`);
 });
 
-test('an entry with a chunk to itself is always given out as the same array', () => {
+test('an entry in a dedicated chunk is always returned as the same array', () => {
   const owners = new Owners();
   owners.put(1, 10_000, 7);
   owners.put(2, 100, 8);

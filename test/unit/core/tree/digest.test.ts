@@ -58,14 +58,14 @@ const STEPS: readonly (readonly [number, Txn, bigint])[] = [
   [0x10000000a, { type: OpCode.delete, path: '/box' }, 5566552576n],
   [0x10000000b, create('/app/x', null, true, 2), 6242748077n],
   [0x200000001, { type: OpCode.closeSession, paths: ['/app/x', '/app/é€'] }, 6385127792n],
-  // The counter of created children wraps.
+  // The create counter wraps.
   [0x200000002, create('/app/max', null, false, 2147483647), 9648415052n],
   [0x200000003, create('/app/wrapped', null, false, -2147483648), 10883281397n],
-  // A session that lists a path which is gone.
+  // A closeSession that lists a missing path.
   [0x200000004, { type: OpCode.closeSession, paths: ['/app/gone'] }, 8949583797n],
 ];
 
-test('the digest follows that of Apache ZooKeeper through every kind of transaction', () => {
+test("the digest matches ZooKeeper's after every kind of transaction", () => {
   const tree = new DataTree();
   assert.equal(treeDigest(tree), 1371985504n);
   let timeMs = 1_700_000_000_000;
@@ -77,7 +77,7 @@ test('the digest follows that of Apache ZooKeeper through every kind of transact
   }
 });
 
-test('stats follow those of Apache ZooKeeper', () => {
+test("stats match ZooKeeper's", () => {
   const tree = new DataTree();
   let timeMs = 1_700_000_000_000;
   for (const [zxid, txn] of STEPS) {
@@ -104,7 +104,7 @@ test('stats follow those of Apache ZooKeeper', () => {
   );
 });
 
-test('UTF-8 is what the platform makes of the text', () => {
+test('encodeUtf8 matches TextEncoder', () => {
   for (const text of ['', 'plain', 'é', '€', '😀 x', '\ud800', 'a\udc00b', '\u07ff\u0800\uffff']) {
     assert.deepEqual(encodeUtf8(text), new TextEncoder().encode(text), JSON.stringify(text));
   }

@@ -31,7 +31,7 @@ function record(path: string, ephemeralOwner = NO_SESSION): ZnodeRecord {
   };
 }
 
-test('the image of a tree is that tree', () => {
+test('an image of a tree rebuilds the same tree', () => {
   const driver = new TreeDriver();
   driver.write({ type: -10, timeoutMs: 5000 });
   driver.write(create('/a'));
@@ -45,7 +45,7 @@ test('the image of a tree is that tree', () => {
   assert.deepEqual(loaded.ephemeralsOf(SESSION), ['/a/b']);
 });
 
-test('a loaded tree goes on from its zxid', () => {
+test('a loaded tree continues from its zxid', () => {
   const image = new TreeImage();
   image.addNode(record('/'));
   const driver = new TreeDriver(image.finish(100));
@@ -54,7 +54,7 @@ test('a loaded tree goes on from its zxid', () => {
   assert.equal(driver.tree.get('/')?.cversion, 8);
 });
 
-test('znodes of ZooKeeper itself that the image lacks are as in a fresh tree', () => {
+test('special znodes missing from an image get their initial values', () => {
   const image = new TreeImage();
   image.addNode(record('/'));
   image.addNode(record('/zookeeper'));
@@ -66,8 +66,8 @@ test('znodes of ZooKeeper itself that the image lacks are as in a fresh tree', (
 
 const BAD: Readonly<Record<string, readonly [RegExp, (image: TreeImage) => void]>> = {
   'a znode before its parent': [/parent/, (image) => image.addNode(record('/a/b'))],
-  'a znode twice': [/twice/, (image) => image.addNode(record('/'))],
-  'a path that is none': [/relative/, (image) => image.addNode(record('/..'))],
+  'a duplicate znode': [/twice/, (image) => image.addNode(record('/'))],
+  'an invalid path': [/relative/, (image) => image.addNode(record('/..'))],
   'an empty path': [/empty/, (image) => image.addNode(record(''))],
   'a child of an ephemeral': [
     /child of an ephemeral/,
@@ -76,7 +76,7 @@ const BAD: Readonly<Record<string, readonly [RegExp, (image: TreeImage) => void]
       image.addNode(record('/e/f'));
     },
   ],
-  'a session twice': [
+  'a duplicate session': [
     /twice/,
     (image) => {
       image.addSession(OTHER_SESSION, 1);
@@ -102,7 +102,7 @@ test('an image without a root is refused', () => {
   assert.throws(() => new TreeImage().finish(1), BadTreeImageError);
 });
 
-test('a finished image takes nothing more', () => {
+test('a finished image rejects further znodes', () => {
   const image = new TreeImage();
   image.addNode(record('/'));
   image.finish(1);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
 import { PathTrie } from '../../../../node/core/tree/watches/path-trie.ts';
 
-/** By comparing whole ancestors. */
+/** Reference implementation that compares whole ancestor paths. */
 function membersAbove(members: ReadonlySet<string>, path: string): readonly string[] {
   const found: string[] = [];
   for (let at = path; at !== ''; at = at.slice(0, at.lastIndexOf('/'))) {
@@ -13,7 +13,7 @@ function membersAbove(members: ReadonlySet<string>, path: string): readonly stri
   return found;
 }
 
-test('the members above a path are those that a search of its ancestors finds', () => {
+test('above() matches a search through all ancestors', () => {
   const prng = new Prng(7);
   const trie = new PathTrie();
   const members = new Set<string>();
@@ -42,7 +42,7 @@ test('the members above a path are those that a search of its ancestors finds', 
   assert.equal(trie.longestAbove('/a'), null);
 });
 
-test('what is not a member is not found above itself, nor the root', () => {
+test('non-members, including the root, are never returned', () => {
   const trie = new PathTrie();
   trie.add('/a/b');
   trie.delete('/a');

@@ -15,7 +15,7 @@ for (const path of [
   '/a/b c/d',
   '/\ufeff',
 ]) {
-  test(`${JSON.stringify(path)} is a path`, () => {
+  test(`${JSON.stringify(path)} is a valid path`, () => {
     assert.equal(validatePath(path, false), null);
   });
 }
@@ -36,18 +36,18 @@ const BAD = [
 ];
 const BAD_UNITS = ['\0', '\u0001', '\u001f', '\u007f', '\u009f', '\ud800', '\udfff', '\uf8ff'];
 for (const path of [...BAD, ...BAD_UNITS.map((unit) => `/a${unit}`), '/\ufff0', '/\uffff']) {
-  test(`${JSON.stringify(path)} is no path`, () => {
+  test(`${JSON.stringify(path)} is not a valid path`, () => {
     assert.notEqual(validatePath(path, false), null);
   });
 }
 
-test('a sequential path may end with a slash or a dot, as its suffix follows', () => {
+test('a sequential path may end with a slash or a dot, because a suffix follows', () => {
   assert.equal(validatePath('/queue/', true), null);
   assert.equal(validatePath('/queue/.', true), null);
   assert.notEqual(validatePath('/queue//', true), null);
 });
 
-test('a path names its parent and itself', () => {
+test('parentOf and nameOf split a path', () => {
   assert.deepEqual([parentOf('/a/b'), nameOf('/a/b')], ['/a', 'b']);
   assert.deepEqual([parentOf('/a'), nameOf('/a')], ['/', 'a']);
   assert.deepEqual([parentOf('/'), nameOf('/')], ['/', '']);

@@ -1,4 +1,4 @@
-/** The digest that a tree keeps along is the one that a walk over it makes. */
+/** The incrementally maintained digest equals the recomputed one. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { crc32 as zlibCrc32 } from 'node:zlib';
@@ -24,7 +24,7 @@ function assertTrue(tree: DataTree, what: string): void {
 }
 
 describe('the digest of a tree', () => {
-  it('is true after every transaction, and of an image of the tree', () => {
+  it('is correct after every transaction, and in a copy of the tree', () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const prng = new Prng(seed);
       const driver = new TreeDriver();
@@ -39,7 +39,7 @@ describe('the digest of a tree', () => {
     }
   });
 
-  it('is true after a fuzzy snapshot was brought to its zxid', () => {
+  it('is correct after a fuzzy snapshot is replayed', () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const prng = new Prng(seed);
       const driver = new TreeDriver();
@@ -61,7 +61,7 @@ describe('the digest of a tree', () => {
     }
   });
 
-  it('leaves out what each peer sets alone', () => {
+  it('excludes the znodes that each server writes locally', () => {
     const tree = new DataTree();
     const before = tree.digest.text;
     tree.setConfig('server.1=a:1:2:participant', 7);
@@ -69,7 +69,7 @@ describe('the digest of a tree', () => {
     assertTrue(tree, 'with a configuration');
   });
 
-  it('does not see what changes in memory alone, but verify does', () => {
+  it('is unchanged by memory corruption, which verify detects', () => {
     const driver = new TreeDriver();
     driver.tree.apply(header(1), {
       type: 1,
@@ -90,8 +90,8 @@ describe('the digest of a tree', () => {
   });
 });
 
-describe('a log of digests', () => {
-  it('has the last ones all, and each 128th for longer', () => {
+describe('the digest log', () => {
+  it('keeps all recent digests, and every 128th for longer', () => {
     const log = new DigestLog();
     const { digest } = new DataTree();
     const last = 128 * (CHECKPOINTS_MAX + 3) + 5;
@@ -110,11 +110,11 @@ describe('a log of digests', () => {
   });
 });
 
-it('the sum carries over its halves', () => {
+it('digestText joins the two halves of the sum', () => {
   assert.equal(digestText(1, 0xffffffff), '00000001ffffffff');
 });
 
-it("CRC-32 is the platform's", () => {
+it("CRC-32 matches zlib's", () => {
   const prng = new Prng(9);
   for (let length = 0; length < 70; length += 1) {
     const data = Uint8Array.from({ length }, () => prng.below(256));

@@ -8,7 +8,7 @@ import { SessionIdGenerator } from '../../../../node/core/tree/sessions/session-
 import { sessionPassword } from '../../../../node/core/tree/sessions/session-password.ts';
 import { ClientBench } from '../../../helpers/clients/client-bench.ts';
 
-/** What java.util.Random makes of these ids (OpenJDK 17). */
+/** The output of java.util.Random for these ids (OpenJDK 17). */
 const PASSWORDS: readonly (readonly [bigint, string])[] = [
   [0x100abcdef120000n, '9c4f63baf93e340eda515fa06afeb902'],
   [1n, '054cc74a37327db215e702e20c73f005'],
@@ -16,7 +16,7 @@ const PASSWORDS: readonly (readonly [bigint, string])[] = [
   [-1n, '20f62cb5648dc2d771471c8a2486a9ee'],
 ];
 for (const [id, password] of PASSWORDS) {
-  test(`the password of session ${id.toString(16)} is Java's`, () => {
+  test(`the password of session ${id.toString(16)} matches Java's`, () => {
     const bytes = sessionPassword(SessionId.fromBigInt(id));
     assert.equal(Buffer.from(bytes).toString('hex'), password);
   });
@@ -37,7 +37,7 @@ test('the count carries into the upper half', () => {
   assert.equal(generator.next().toString(), '0x100000100000000');
 });
 
-test('the id of a session that lives is passed over', () => {
+test('the id of a live session is skipped', () => {
   const bench = new ClientBench();
   const generator = new SessionIdGenerator(1, bench.clock.wallMs());
   const taken = generator.next();
@@ -45,16 +45,16 @@ test('the id of a session that lives is passed over', () => {
   assert.equal(bench.caller().session.toString(), generator.next().toString());
 });
 
-test('no session has the id that marks a container, nor 0', () => {
+test('the container marker and 0 are never used as session ids', () => {
   assert.equal(new SessionIdGenerator(128, 0).next().toString(), '0x8000000000000001');
   assert.equal(new SessionIdGenerator(0, 0).next().toString(), '0x1');
 });
 
-test('a sid that would mark TTL znodes is refused', () => {
+test('a sid that collides with the TTL marker is rejected', () => {
   assert.throws(() => new SessionIdGenerator(255, 1), InvariantError);
 });
 
-test('owners are told apart', () => {
+test('ownerKind distinguishes sessions from markers', () => {
   assert.equal(ownerKind(new SessionId(0, 0)), 'none');
   assert.equal(ownerKind(new SessionId(0, 1)), 'session');
   assert.equal(ownerKind(CONTAINER_OWNER), 'container');

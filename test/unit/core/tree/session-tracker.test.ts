@@ -27,7 +27,7 @@ test('a timeout that ends on a tick is rounded up to the next', () => {
   assert.equal(tracker.nextDeadlineMs(), 4000);
 });
 
-test('sessions that expire together are reported together, the next ones first', () => {
+test('sessions are reported by expiry bucket, earliest first', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 9000, 0);
   tracker.track(B, 2500, 0);
@@ -39,7 +39,7 @@ test('sessions that expire together are reported together, the next ones first',
   ]);
 });
 
-test('an expired session is reported once, and may write until its end is proposed', () => {
+test('an expired session is reported once, and can write until its close is proposed', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.check(A, 1);
@@ -55,7 +55,7 @@ test('an expired session is reported once, and may write until its end is propos
   assert.equal(tracker.isClosing(A), true);
 });
 
-test('a touch starts the timeout again', () => {
+test('a touch restarts the timeout', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 2000, 0);
   assert.equal(tracker.touch(A, null, 1500), true);
@@ -63,7 +63,7 @@ test('a touch starts the timeout again', () => {
   assert.deepEqual(ids(tracker.expired(4000)), [`${A}`]);
 });
 
-test('a touch may bring its own timeout', () => {
+test('a touch can override the timeout', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 2000, 0);
   tracker.touch(A, 9500, 0);
@@ -92,7 +92,7 @@ test('sessions expire by deadline, then by id', () => {
   assert.deepEqual(ids(tracker.expired(60000)), [`${new SessionId(9, 9)}`, `${A}`, `${B}`, `${C}`]);
 });
 
-test('time in which nobody could be heard is given back, and is not rounded up each time', () => {
+test('postpone extends the deadlines without rounding them up each time', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.track(B, 3000, 0);
@@ -115,7 +115,7 @@ test('a closed session does not expire', () => {
   assert.deepEqual([tracker.size, ids(tracker.expired(60000))], [1, [`${B}`]]);
 });
 
-test('the first server to ask owns the session, another one is refused', () => {
+test('the first server to be checked owns the session, and others are rejected', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   assert.equal(tracker.check(A, 1), ErrorCode.ok);
@@ -132,11 +132,11 @@ test('a session that moved is refused through its old server', () => {
   assert.equal(tracker.check(A, 1), ErrorCode.sessionMoved);
 });
 
-test('an unknown session has expired', () => {
+test('an unknown session counts as expired', () => {
   assert.equal(new SessionTracker(TICK).check(A, 1), ErrorCode.sessionExpired);
 });
 
-test('a cleared tracker knows nobody', () => {
+test('clear removes all sessions', () => {
   const tracker = new SessionTracker(TICK);
   tracker.track(A, 1000, 0);
   tracker.clear();

@@ -18,7 +18,7 @@ class Bench {
   private readonly ages = new TxnAges();
   private readonly preparer = new Preparer(this.tree, { skipAcl: false });
 
-  /** The wall clock of the transaction says nothing about its age. */
+  /** Uses a misleading wall-clock time, which must not affect the age. */
   write(request: WriteRequest, atMs = 0): number {
     const zxid = this.tree.lastZxid + 1;
     const session = NO_SESSION;
@@ -43,7 +43,7 @@ function create(path: string, type: 1 | 19 | 21 = 1, ttlMs = 0): WriteRequest {
 
 const remove = (path: string): WriteRequest => ({ type: OpCode.delete, path, version: -1 });
 
-test('a container is due when its last child is gone, not before it had one', () => {
+test('a container expires when its last child is deleted, but not before it had one', () => {
   const bench = new Bench();
   bench.write(create('/c', OpCode.createContainer));
   assert.deepEqual(bench.due(1e9), []);
@@ -53,7 +53,7 @@ test('a container is due when its last child is gone, not before it had one', ()
   assert.deepEqual(bench.due(0), ['/c']);
 });
 
-test('a container that was never used is due after its time where there is one', () => {
+test('an unused container expires after neverUsedMs, if that is set', () => {
   const bench = new Bench();
   bench.write(create('/c', OpCode.createContainer), 1000);
   bench.write({ type: OpCode.setData, path: '/c', data: null, version: -1 }, 1400);
@@ -61,7 +61,7 @@ test('a container that was never used is due after its time where there is one',
   assert.deepEqual(bench.due(1501, { neverUsedMs: 500 }), ['/c']);
 });
 
-test('a TTL znode is due when it was not modified for its time and has no children', () => {
+test('a TTL znode expires when it is unmodified for its TTL and has no children', () => {
   const bench = new Bench();
   bench.write(create('/t', OpCode.createTtl, 100), 1000);
   assert.deepEqual(bench.due(1100), []);
@@ -72,20 +72,20 @@ test('a TTL znode is due when it was not modified for its time and has no childr
   assert.deepEqual(bench.due(9999), []);
 });
 
-test('the longest time to live is kept, too', () => {
+test('the maximum TTL is honored', () => {
   const bench = new Bench();
   bench.write(create('/t', OpCode.createTtl, TTL_MAX_MS), 7);
   assert.deepEqual(bench.due(7 + TTL_MAX_MS), []);
   assert.deepEqual(bench.due(8 + TTL_MAX_MS), ['/t']);
 });
 
-test('no more are due at once than the limit', () => {
+test('a scan returns at most the requested number of paths', () => {
   const bench = new Bench();
   for (let i = 0; i < 5; i += 1) bench.write(create(`/t${i}`, OpCode.createTtl, 1));
   assert.deepEqual(bench.due(100, { dueMax: 2 }), ['/t0', '/t1']);
 });
 
-test('a scan goes on where it was, also when znodes come and go, and then begins again', () => {
+test('a scan resumes where it stopped despite creates and deletes, then restarts', () => {
   const bench = new Bench();
   for (let i = 0; i < 5; i += 1) bench.write(create(`/t${i}`, OpCode.createTtl, 1));
   const scan = new TransientScan(bench.tree, { neverUsedMs: 0 });
@@ -100,7 +100,7 @@ test('a scan goes on where it was, also when znodes come and go, and then begins
   assert.deepEqual(next(), ['/t1', '/t3']);
 });
 
-test('the deletion is refused when a child has come, or the path is another znode now', () => {
+test('deleteContainer is rejected if a child was added or the znode was replaced', () => {
   const bench = new Bench();
   const { tree } = bench;
   const purge = (path: string): WriteRequest => ({ type: OpCode.deleteContainer, path });

@@ -7,12 +7,12 @@ const SEEDS = 10;
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
 
-/** From a burst within a millisecond to a silence of weeks. */
+/** Ranges from bursts within a millisecond to pauses of weeks. */
 function pause(prng: Prng, longestMs: number): number {
   return prng.oneIn(4) ? 0 : prng.below(1 + prng.below(1 + prng.below(longestMs)));
 }
 
-/** Nothing is older than it is, and nothing younger by more than is said. */
+/** An age is never overestimated, and is underestimated only within the documented bound. */
 function check(ages: TxnAges, zxid: number, trueAgeMs: number, nowMs: number): void {
   const ageMs = ages.ageOf(zxid, nowMs);
   const facts = `zxid ${zxid}: ${ageMs} for ${trueAgeMs}`;
@@ -20,7 +20,7 @@ function check(ages: TxnAges, zxid: number, trueAgeMs: number, nowMs: number): v
   assert.ok(trueAgeMs - ageMs <= Math.max(100, trueAgeMs / 100), `too young: ${facts}`);
 }
 
-test('ages are those of a list of all times, within what is allowed', () => {
+test('ages match an exact record within the error bound', () => {
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const prng = new Prng(seed);
     const longestMs = prng.pick([50, 1000, 60_000, 10 * HOUR_MS, 2 ** 31]);
@@ -30,7 +30,7 @@ test('ages are those of a list of all times, within what is allowed', () => {
     let zxid = 0;
     for (let txn = 0; txn < 8000; txn += 1) {
       nowMs += pause(prng, longestMs);
-      // Several transactions are applied together, and an epoch begins now and then.
+      // Several transactions are applied together, and occasionally a new epoch starts.
       const first = zxid + (prng.oneIn(500) ? 2 ** 32 : 1);
       zxid = first + prng.below(3);
       for (let each = first; each <= zxid; each += 1) times.set(each, nowMs);
@@ -44,12 +44,12 @@ test('ages are those of a list of all times, within what is allowed', () => {
   }
 });
 
-test('twenty years fit, also when they were as busy as they could be', () => {
+test('twenty years of continuous writes fit in the point limit', () => {
   const ages = new TxnAges();
   const endMs = 20 * YEAR_MS;
   const times: [number, number][] = [];
   let nowMs = 0;
-  // What would be thinned out anyway is left out here.
+  // Skip the points that would be thinned out anyway.
   for (let zxid = 1; nowMs < endMs; zxid += 1) {
     nowMs += Math.max(100, Math.floor((endMs - nowMs) / 400));
     ages.applied(zxid, nowMs);
@@ -60,7 +60,7 @@ test('twenty years fit, also when they were as busy as they could be', () => {
   for (const [zxid, atMs] of times) check(ages, zxid, nowMs - atMs, nowMs);
 });
 
-test('a transaction that nobody has told of is new', () => {
+test('an unknown transaction has age 0', () => {
   const ages = new TxnAges();
   assert.equal(ages.ageOf(1, 5000), 0);
   ages.applied(3, 1000);
@@ -68,10 +68,10 @@ test('a transaction that nobody has told of is new', () => {
   assert.equal(ages.ageOf(1, 5000), 4000);
   assert.equal(ages.ageOf(4, 5000), 0);
   for (const zxid of [3, 2]) ages.applied(zxid, 2000);
-  assert.deepEqual(ages.points, [{ zxid: 3, atMs: 1000 }], 'what is known stays as it is');
+  assert.deepEqual(ages.points, [{ zxid: 3, atMs: 1000 }], 'existing points are unchanged');
 });
 
-test('what comes after a cut is new, what was before keeps its age', () => {
+test('a cut resets the age of later transactions and keeps earlier ones', () => {
   const ages = new TxnAges();
   for (const zxid of [10, 20, 30]) ages.applied(zxid, zxid * 100);
   ages.cut(30);

@@ -32,7 +32,7 @@ function populated(): TreeDriver {
   return driver;
 }
 
-test('a walk of a tree at rest yields every znode once, parents first', () => {
+test('a walk of an idle tree yields every znode once, parents first', () => {
   const { tree } = populated();
   assert.deepEqual(rest(tree.startWalk()), copyOf(tree));
 });
@@ -49,7 +49,7 @@ test('a walk has the zxid and the sessions of its start', () => {
   );
 });
 
-test('a znode that changes before its turn is yielded as it was, after its ancestors', () => {
+test('a znode changed before it is visited is yielded unchanged, after its ancestors', () => {
   const driver = populated();
   const before = copyOf(driver.tree);
   const walk = driver.tree.startWalk();
@@ -62,7 +62,7 @@ test('a znode that changes before its turn is yielded as it was, after its ances
   assert.deepEqual(byPath(walked), byPath(before));
 });
 
-test('what is created after the start is not yielded, nor is its mark on the parent', () => {
+test('a walk omits znodes created after its start, and their effect on the parent', () => {
   const driver = populated();
   const before = copyOf(driver.tree);
   const walk = driver.tree.startWalk();
@@ -70,7 +70,7 @@ test('what is created after the start is not yielded, nor is its mark on the par
   assert.deepEqual(byPath(rest(walk)), byPath(before));
 });
 
-test('a znode that is deleted and created again is yielded as the first one', () => {
+test('a deleted and recreated znode is yielded in its original state', () => {
   const driver = populated();
   const before = copyOf(driver.tree);
   const walk = driver.tree.startWalk();
@@ -81,7 +81,7 @@ test('a znode that is deleted and created again is yielded as the first one', ()
   assert.deepEqual(byPath([...before.slice(1)]), byPath(rest(walk)));
 });
 
-test('the configuration put in place during a walk is not seen by it', () => {
+test('a walk does not see a configuration written after its start', () => {
   const { tree } = populated();
   const before = copyOf(tree);
   const walk = tree.startWalk();
@@ -89,7 +89,7 @@ test('the configuration put in place during a walk is not seen by it', () => {
   assert.deepEqual(byPath(rest(walk)), byPath(before));
 });
 
-test('a closed walk yields nothing and costs the tree nothing', () => {
+test('a closed walk yields nothing and is detached from the tree', () => {
   const driver = populated();
   const walk = driver.tree.startWalk();
   walk.close();

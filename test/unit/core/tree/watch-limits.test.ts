@@ -1,4 +1,4 @@
-/** What watches may take of the memory: who is refused, and that all of it is given back. */
+/** Memory limits for watches: which watches are rejected, and that all memory is released. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { WatcherType } from '../../../../node/core/request/requests.ts';
@@ -10,7 +10,7 @@ import {
 import { WatchTable } from '../../../../node/core/tree/watches/watches.ts';
 import { create, TreeDriver } from '../../../helpers/tree/tree-driver.ts';
 
-/** Of a path with two characters that nobody else watches. */
+/** The cost of the only watch on a two-character path. */
 const ONE = WATCH_BYTES + WATCHED_PATH_BYTES + 2;
 const watcher = () => ({ deliver: () => undefined });
 
@@ -19,22 +19,22 @@ function tableFor(own: number, all: number): WatchTable {
   return new WatchTable(() => undefined, limits);
 }
 
-test('a connection has so many watches and no more; another one still has its own', () => {
+test('watches are limited per connection and in total', () => {
   const watches = tableFor(3, 5);
   const [first, second] = [watcher(), watcher()];
   for (const path of ['/a', '/b', '/c']) assert.equal(watches.addData(path, first), true);
   assert.equal(watches.addData('/d', first), false);
   assert.equal(watches.addChild('/a', first), false);
   assert.equal(watches.hasWatch('/d', WatcherType.any, first), false);
-  assert.equal(watches.addData('/a', first), true, 'it has that one already');
+  assert.equal(watches.addData('/a', first), true, 'the watch already exists');
   assert.equal(watches.addPersistent('/a', first, true), true, 'in one more mode');
   assert.equal(watches.addChild('/d', second), true);
   assert.equal(watches.addData('/d', second), true);
-  assert.equal(watches.addData('/e', second), false, 'all together have too many');
+  assert.equal(watches.addData('/e', second), false, 'the total limit is reached');
   assert.deepEqual([watches.count, watches.bytes], [5, 5 * ONE]);
 });
 
-test('who watches what others watch takes no room for the path', () => {
+test('a path with several watchers counts once toward the total', () => {
   const watches = tableFor(10, 20);
   const clients = [watcher(), watcher(), watcher()] as const;
   for (const client of clients) watches.addData('/a', client);
@@ -45,7 +45,7 @@ test('who watches what others watch takes no room for the path', () => {
   }
 });
 
-test('whoever leaves with many watches makes room at once for who comes back', () => {
+test('the watches of a closed connection are purged to make space for new ones', () => {
   const watches = tableFor(4, 4);
   const [before, after] = [watcher(), watcher()];
   const paths = ['/a', '/b', '/c', '/d'];
@@ -63,7 +63,7 @@ test('long paths count by their length', () => {
   assert.deepEqual([watches.count, watches.bytes], [0, 0]);
 });
 
-test('a path that nobody can create is not watched', () => {
+test('a path that is too long to create cannot be watched', () => {
   const watches = tableFor(10_000, 20_000);
   const longest = `/${'x'.repeat(PATH_LENGTH_MAX - 1)}`;
   assert.equal(watches.addData(longest, watcher()), true);
@@ -81,7 +81,7 @@ test('a persistent watch is in both tables or in none', () => {
   assert.equal(watches.hasWatch('/a', WatcherType.persistent, client), true);
 });
 
-test('what fires, is removed or goes with its connection makes room', () => {
+test('memory is released when a watch fires, is removed, or loses its connection', () => {
   const driver = new TreeDriver();
   const watches = tableFor(2, 4);
   driver.tree.listener = watches;
@@ -97,7 +97,7 @@ test('what fires, is removed or goes with its connection makes room', () => {
   assert.deepEqual([watches.count, watches.bytes], [0, 0]);
 });
 
-test('setting watches again says when not all of them are set', () => {
+test('setWatches reports when it cannot set all watches', () => {
   const driver = new TreeDriver();
   const none: string[] = [];
   const lists = { dataWatches: none, childWatches: none, recursiveWatches: none };

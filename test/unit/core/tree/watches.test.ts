@@ -18,7 +18,7 @@ import {
 } from '../../../helpers/tree/tree-driver.ts';
 import { NAME_OF, Recorder, setUp } from '../../../helpers/tree/watch-recorder.ts';
 
-test('a data watch on a missing path hears of its creation', () => {
+test('a data watch on a missing path fires when it is created', () => {
   const { driver, watches, client } = setUp();
   watches.addData('/a', client);
   driver.write(create('/a'));
@@ -34,7 +34,7 @@ test('a watch fires once', () => {
   assert.equal(watches.count, 0);
 });
 
-test('a child watch hears of children that come and go, and of nothing else', () => {
+test('a child watch fires only when a child is created or deleted', () => {
   const { driver, watches, client, next } = setUp('/a');
   watches.addChild('/a', client);
   driver.write(setData('/a', '1'));
@@ -55,7 +55,7 @@ test('the children of the root can be watched', () => {
   assert.deepEqual(client.heard, ['childrenChanged / 1']);
 });
 
-test('a deletion is told once to a connection with both watches, and uses up both', () => {
+test('a delete sends one event to a connection with both watches, and consumes both', () => {
   const { driver, watches, client, next } = setUp('/a');
   const childOnly = new Recorder();
   watches.addData('/a', client);
@@ -67,7 +67,7 @@ test('a deletion is told once to a connection with both watches, and uses up bot
   assert.equal(watches.count, 0);
 });
 
-test('a deletion is told to the watchers of the znode before those of the parent', () => {
+test("a delete notifies the znode's watchers before the parent's", () => {
   const { driver, watches, client, next } = setUp('/a', '/a/b');
   watches.addChild('/a', client);
   watches.addData('/a/b', client);
@@ -82,7 +82,7 @@ test('setAcl fires nothing', () => {
   assert.deepEqual(client.heard, []);
 });
 
-test('an event comes with the list of the znode that it names', () => {
+test('an event carries the ACL of its znode', () => {
   const { driver, watches, client } = setUp();
   const [mine, other] = [listOf('127.0.0.1'), listOf('127.0.0.0/8')];
   driver.write(create('/p', 0, mine));
@@ -101,7 +101,7 @@ test('an event comes with the list of the znode that it names', () => {
   assert.deepEqual(client.lists, [other, mine, other, other, mine]);
 });
 
-test('what setWatches tells is not guarded', () => {
+test('events synthesized by setWatches carry no ACL', () => {
   const { driver, watches, client } = setUp('/a');
   const nothing = {
     existWatches: [],
@@ -126,7 +126,7 @@ test('a multi fires for each effect', () => {
   assert.deepEqual(client.heard, [`created /a ${next}`, `childrenChanged / ${next}`]);
 });
 
-test('the end of a session fires for its ephemerals', () => {
+test('closing a session fires the watches on its ephemerals', () => {
   const { driver, watches, client } = setUp();
   driver.write(create('/e', 1));
   watches.addData('/e', client);
@@ -134,7 +134,7 @@ test('the end of a session fires for its ephemerals', () => {
   assert.deepEqual(client.heard, ['deleted /e 2']);
 });
 
-test('a closed connection hears nothing more and others still do', () => {
+test('a closed connection gets no more events, and others still do', () => {
   const { driver, watches, client, next } = setUp('/a');
   const other = new Recorder();
   for (const watcher of [client, other]) {
@@ -157,7 +157,7 @@ test('the same watch set twice counts once', () => {
   assert.deepEqual(watches.summary, { connections: 1, paths: 2, watches: 2 });
 });
 
-test('setWatches tells what changed meanwhile and sets the rest', () => {
+test('setWatches fires the watches on changed znodes and sets the rest', () => {
   const { driver, watches, client } = setUp('/same', '/changed', '/children', '/quiet');
   const relativeZxid = driver.tree.lastZxid;
   driver.write(setData('/changed', 'x'));
@@ -194,7 +194,7 @@ test('setWatches tells what changed meanwhile and sets the rest', () => {
   ]);
 });
 
-test('a persistent watch stays and hears of data and children', () => {
+test('a persistent watch fires repeatedly for data and child changes', () => {
   const { driver, watches, client, next } = setUp('/a');
   watches.addPersistent('/a', client, false);
   driver.write(setData('/a', '1'));
@@ -208,7 +208,7 @@ test('a persistent watch stays and hears of data and children', () => {
   ]);
 });
 
-test('a recursive watch hears of everything below it but never of children', () => {
+test('a recursive watch fires for its whole subtree, but never with childrenChanged', () => {
   const { driver, watches, client, next } = setUp('/a');
   watches.addPersistent('/a', client, true);
   driver.write(create('/a/b'));
@@ -224,7 +224,7 @@ test('a recursive watch hears of everything below it but never of children', () 
   ]);
 });
 
-test('recursive watches on paths of equal and of other lengths end each for itself', () => {
+test('nested and sibling recursive watches are removed independently', () => {
   const { driver, watches, client, next } = setUp('/a', '/b', '/a/b', '/a/b/c');
   for (const path of ['/', '/a', '/b', '/a/b']) watches.addPersistent(path, client, true);
   driver.write(setData('/a/b/c', '1'));
@@ -236,7 +236,7 @@ test('recursive watches on paths of equal and of other lengths end each for itse
   assert.deepEqual(client.heard, [`dataChanged /a/b/c ${next}`, `dataChanged /a/b/c ${next + 1}`]);
 });
 
-test('one event for a connection whose watches in several modes match', () => {
+test('a connection gets one event even if several of its watch modes match', () => {
   const { driver, watches, client, next } = setUp('/a');
   watches.addData('/a', client);
   watches.addPersistent('/a', client, false);
@@ -250,7 +250,7 @@ test('one event for a connection whose watches in several modes match', () => {
   assert.equal(watches.count, 0);
 });
 
-test('setWatches finds the root under its empty name', () => {
+test('setWatches treats the empty path as the root', () => {
   const { driver, watches, client } = setUp();
   watches.setWatches(
     {
@@ -293,7 +293,7 @@ test('setWatches2 keeps persistent watches set and replays nothing', () => {
   ]);
 });
 
-test('a watch is removed by its kind, and only that', () => {
+test('removeWatch removes only the given kind of watch', () => {
   const { driver, watches, client } = setUp('/a');
   watches.addData('/a', client);
   watches.addChild('/a', client);
@@ -316,7 +316,7 @@ test('a watch is removed by its kind, and only that', () => {
   assert.equal(watches.count, 0);
 });
 
-test('reports name data watches by path and by connection, and no watches on children', () => {
+test('reports list data watches by path and by connection, and omit child watches', () => {
   const { watches, client } = setUp('/a', '/b');
   const other = new Recorder();
   watches.addData('/a', client);
@@ -335,7 +335,7 @@ test('reports name data watches by path and by connection, and no watches on chi
   ]);
 });
 
-test('the table tells how many watchers each change has hit, and of no change that hit none', () => {
+test('the table reports the number of triggered watchers, unless it is zero', () => {
   const driver = new TreeDriver();
   const fired: (readonly [string | undefined, number])[] = [];
   const watches = new WatchTable((type, watchers) => fired.push([NAME_OF[type], watchers]));
@@ -352,7 +352,7 @@ test('the table tells how many watchers each change has hit, and of no change th
   ]);
 });
 
-test('recursive watches at every depth of a path cost no more than the path', () => {
+test('a trigger is linear in the path length with recursive watches at every depth', () => {
   const names = Array.from({ length: 8_000 }, () => '/a');
   const path = names.join('');
   const index = new WatchIndex<string>(new WatchBudget<string>(LIMITS));

@@ -17,7 +17,7 @@ function tableWithParents(): ZnodeTable {
   return table;
 }
 
-test('a table finds what is in it and nothing else, as it grows and shrinks', () => {
+test('a table finds exactly its own paths as it grows and shrinks', () => {
   const prng = new Prng(5);
   const table = tableWithParents();
   const present = new Map<string, number>();
@@ -39,7 +39,7 @@ test('a table finds what is in it and nothing else, as it grows and shrinks', ()
   assert.equal(table.size, present.size + PARENTS.length + 1);
 });
 
-test('what only looks like the path of a znode is none', () => {
+test('malformed variants of an existing path are not found', () => {
   const table = tableWithParents();
   assert.notEqual(table.find('/p/ÿ/Ā中'), NO_ROW);
   for (const path of ['', 'p', 'p/ÿ', '//p', '/p/', '/p//ÿ', '/p/ÿ/', '/ÿ', '/p/Ā中', '//']) {
@@ -47,7 +47,7 @@ test('what only looks like the path of a znode is none', () => {
   }
 });
 
-test('names are hashed with the key, the parent, their length and all their bits', () => {
+test("a name's hash depends on the key, the parent, the length and every bit", () => {
   const of = (name: string, parent = 0, key = PUBLIC_KEY): number =>
     hashName(key, parent, name, 0, name.length);
   const all = ['a', 'b', 'ab', 'ba', 'a\0', 'š', 'abc', 'abcd', ''].map((name) => of(name));

@@ -1,6 +1,4 @@
-/**
- * A peer that has forgotten: what it says, what of it is counted, and how it gets its vote back.
- */
+/** An amnesiac peer: what it sends, what is counted, and how it regains its vote. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -16,7 +14,7 @@ import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 const FORGETFUL = { hasVote: false };
 
 describe('a peer without a vote', () => {
-  it('neither votes nor follows a vote', () => {
+  it('neither votes nor adopts another vote', () => {
     const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
     assert.deepEqual(driver.start(), [
       'role: looking',
@@ -29,14 +27,14 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('elects nobody by itself, be it the only one', () => {
+  it('does not elect itself, even as the only participant', () => {
     const driver = new PeerDriver({ participants: 1, log: '1.1-2', hasVote: false });
     driver.start();
     driver.after(10_000);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('leads for no vote from before it forgot', () => {
+  it('does not lead on votes cast before it lost its data', () => {
     const driver = new PeerDriver({ log: '1.1-2', hasVote: false });
     driver.start();
     const mine = { leader: 1, zxid: parseZxid('1.2'), peerEpoch: 1, state: PeerState.following };
@@ -44,12 +42,12 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('promises what does not count', () => {
+  it('sends a promise that is not counted', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     assert.deepEqual(driver.promised(2), ['send 5: ACKEPOCH current epoch -1, last 1.2']);
   });
 
-  it('acknowledges once others have committed what was proposed after its UPTODATE', () => {
+  it('sends ACKs once the others commit a proposal made after its UPTODATE', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.serving(2);
     driver.said(say('PROPOSAL 2.1'));
@@ -66,7 +64,7 @@ describe('a peer without a vote', () => {
     assert.deepEqual(driver.durable(), ['send 5: ACK 2.3']);
   });
 
-  it('learns nothing from a COMMIT of what was proposed before', () => {
+  it('does not regain its vote from the COMMIT of an earlier proposal', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.promised(2);
     driver.said({ type: 'diff', zxid: parseZxid('1.2') }, newLeader(2), say('PROPOSAL 2.1'));
@@ -76,7 +74,7 @@ describe('a peer without a vote', () => {
     assert.equal(driver.peer.history.hasVote, false);
   });
 
-  it('begins anew with the next leader', () => {
+  it('starts over with the next leader', () => {
     const driver = new LearnerDriver({ log: '1.1-2', hasVote: false });
     driver.serving(2);
     driver.said(say('PROPOSAL 2.1'));
@@ -86,7 +84,7 @@ describe('a peer without a vote', () => {
   });
 });
 
-describe('a medium that has lost what was acknowledged', () => {
+describe('a peer whose disk lost acknowledged data', () => {
   const told = (acknowledged: string) => ({
     ...leaderInfo(2),
     acknowledged: parseZxid(acknowledged),
@@ -99,15 +97,15 @@ describe('a medium that has lost what was acknowledged', () => {
     return [...driver.said(told(acknowledged)), ...driver.durable()];
   }
 
-  it('costs the vote, before anything is promised', () => {
+  it('gives up its vote before it promises anything', () => {
     const [first, ...others] = introduced('1.3');
     assert.equal(first, 'append #1: no vote (known committed: 0.0)');
     assert.doesNotMatch(others.join(), /promise|ACKEPOCH/);
-    // The epoch had been joined, and it was acknowledged.
+    // The peer had joined this epoch and acknowledged its NEWLEADER.
     assert.equal(introduced('2.0')[0], 'append #1: no vote (known committed: 0.0)');
   });
 
-  it('is known to the leader before it counts anything', () => {
+  it('reports that to the leader before anything is counted', () => {
     const driver = new LearnerDriver({ log: '1.1-2' });
     driver.follow();
     driver.connect();
@@ -122,12 +120,12 @@ describe('a medium that has lost what was acknowledged', () => {
     assert.equal(first.message.hasVote, false);
   });
 
-  it('is not one that has it all', () => {
+  it('is not confused with a peer that has all its data', () => {
     const promise = 'append #1: promise 2 (known committed: 0.0)';
     for (const known of ['1.2', '1.0']) assert.equal(introduced(known)[0], promise);
   });
 
-  it('is found by a leader that remembers, also when it leads for the second time', () => {
+  it('is detected by a leader that remembers its ACKs, even in a second term', () => {
     const driver = new PeerDriver({ log: '1.1-2' });
     driver.established();
     driver.propose('2.1');
@@ -136,7 +134,7 @@ describe('a medium that has lost what was acknowledged', () => {
     driver.propose('2.2');
     driver.ack(20, '2.2');
     driver.step({ type: 'linkDown', link: 20, reason: 'gone' });
-    // 2.2 was acknowledged and is not committed: nothing rests on it.
+    // 2.2 was acknowledged but is not committed, so nothing depends on it.
     const message = { type: 'learnerInfo', sid: 2, acceptedEpoch: 2, isObserver: false } as const;
     driver.step({ type: 'linkAccepted', link: 21 });
     const outputs = driver.peer.step(driver.nowMs, {
@@ -153,14 +151,14 @@ describe('a medium that has lost what was acknowledged', () => {
 });
 
 describe('a leader', () => {
-  it('founds no epoch with a peer that has forgotten', () => {
+  it('does not establish an epoch with an amnesiac peer', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
     assert.deepEqual(driver.learner(20, 2, 0, false, FORGETFUL), []);
     assert.deepEqual(driver.learner(30, 3, 1), ['append #1: promise 2 (known committed: 0.0)']);
   });
 
-  it('does not count its ACK of NEWLEADER', () => {
+  it("does not count an amnesiac peer's ACK of NEWLEADER", () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.elect();
     driver.learner(20, 2, 0, false, FORGETFUL);
@@ -175,7 +173,7 @@ describe('a leader', () => {
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('gives up when only such a peer is left', () => {
+  it('steps down when only an amnesiac peer is left', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.established();
     driver.learner(30, 3, 0, false, FORGETFUL);
@@ -193,7 +191,7 @@ describe('a leader', () => {
 describe('the first start', () => {
   const empty = { leader: 2, zxid: 0, peerEpoch: 0 };
 
-  it('takes every participant, and gives each its vote', () => {
+  it('requires every participant, and gives each its vote', () => {
     const driver = new PeerDriver(FORGETFUL);
     driver.elect();
     assert.deepEqual(driver.learner(20, 2, 0, false, FORGETFUL), []);
@@ -210,7 +208,7 @@ describe('the first start', () => {
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('gives a follower its vote as it joins, where there is nothing yet', () => {
+  it('gives a follower its vote as it joins an empty leader', () => {
     const driver = new LearnerDriver(FORGETFUL);
     assert.deepEqual(driver.promised(1), ['send 5: ACKEPOCH current epoch 0, last 0.0']);
     assert.deepEqual(driver.said({ type: 'diff', zxid: 0 }, newLeader(1)), [
@@ -218,7 +216,7 @@ describe('the first start', () => {
     ]);
   });
 
-  it('gives none to a peer that finds transactions at its leader', () => {
+  it('gives no vote to a peer whose leader has transactions', () => {
     const driver = new LearnerDriver(FORGETFUL);
     driver.promised(1);
     driver.said({ type: 'diff', zxid: 0 }, say('PROPOSAL 1.1'), say('COMMIT 1.1'));
@@ -228,7 +226,7 @@ describe('the first start', () => {
     assert.equal(driver.peer.history.hasVote, false);
   });
 
-  it('is none as soon as somebody has transactions', () => {
+  it('is ruled out as soon as any peer has transactions', () => {
     const driver = new PeerDriver(FORGETFUL);
     driver.start();
     driver.hear(2, empty);
@@ -239,7 +237,7 @@ describe('the first start', () => {
     ]);
   });
 
-  it('needs the word of an operator with db.autocreate=false', () => {
+  it('requires operator action with db.autocreate=false', () => {
     const driver = new PeerDriver({ ...FORGETFUL, config: { mayStartEmpty: false } });
     assert.match(driver.start().join(), /votes for 1 at none/);
     driver.hear(2, empty);
@@ -247,7 +245,7 @@ describe('the first start', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('was interrupted: a vote without a transaction is no obstacle to another one', () => {
+  it('can be retried after an interruption that left a vote but no transactions', () => {
     const driver = new PeerDriver({ currentEpoch: 1 });
     driver.elect();
     driver.learner(20, 2, 1, false, FORGETFUL);

@@ -1,4 +1,4 @@
-/** Whether a peer on a degraded board stands in an election. */
+/** Whether a peer on a degraded board is a candidate in elections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';

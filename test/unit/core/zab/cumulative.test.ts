@@ -1,6 +1,4 @@
-/**
- * One ACK and one COMMIT for many transactions between Picket peers, one for each with Apache's.
- */
+/** Picket peers use cumulative ACKs and COMMITs; ZooKeeper peers get one per transaction. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Trailer } from '../../../../node/core/zab/messages.ts';
@@ -15,14 +13,14 @@ import {
 
 const PICKET: Trailer = { isCumulative: true };
 
-it('stands in the trailer', () => {
+it('support for cumulative ACKs is announced in the trailer', () => {
   assert.deepEqual(decodeTrailer(encodeTrailer(PICKET)), PICKET);
   const lie = encodeTrailer({ isCumulative: 1 } as unknown as Trailer);
   assert.deepEqual(decodeTrailer(lie), {});
 });
 
 describe('a leader', () => {
-  /** What leaves for peer 2 when one ACK makes three proposals committed. */
+  /** The messages sent to peer 2 when one ACK commits three proposals. */
   function commits(trailer: Trailer): string[] {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.established(trailer);
@@ -31,7 +29,7 @@ describe('a leader', () => {
     return driver.ack(20, '2.3').filter((output) => output.startsWith('send 20'));
   }
 
-  it('sends the last COMMIT only to a learner that takes it for all', () => {
+  it('sends only the last COMMIT to a learner that supports cumulative COMMITs', () => {
     assert.deepEqual(commits(PICKET), ['send 20: COMMIT 2.3']);
     assert.deepEqual(
       commits({}),
@@ -54,7 +52,7 @@ describe('a follower', () => {
     return driver;
   }
 
-  it('acknowledges what became durable together once, or each to an Apache leader', () => {
+  it('sends one ACK per flush, or one per transaction to a ZooKeeper leader', () => {
     assert.deepEqual(serving(PICKET).durable(), ['send 5: ACK 2.3']);
     assert.deepEqual(
       serving({}).durable(),
@@ -67,12 +65,12 @@ describe('a follower', () => {
     assert.deepEqual(driver.durable(driver.lastToken - 1), ['send 5: ACK 2.2']);
   });
 
-  it('applies all up to the COMMIT, and halts where an Apache leader leaves one out', () => {
+  it('applies everything up to a COMMIT, but halts if a ZooKeeper leader skips one', () => {
     assert.deepEqual(serving(PICKET).said(say('COMMIT 2.2')), ['apply 2.1-2']);
     assert.match(serving({}).said(say('COMMIT 2.2')).join(), /HALT/);
   });
 
-  it('halts at a COMMIT of what is committed, or was not proposed', () => {
+  it('halts on a COMMIT of an already committed or never proposed zxid', () => {
     for (const zxid of ['1.6', '2.4']) {
       assert.match(
         serving(PICKET)

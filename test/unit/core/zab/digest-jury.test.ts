@@ -1,4 +1,4 @@
-/** Who is right when trees differ: a quorum, and without one nobody. */
+/** When trees differ, a quorum decides which digest is correct. Without one, it is undecided. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DigestJury } from '../../../../node/core/zab/digest-jury.ts';
@@ -13,12 +13,12 @@ const diverged = (sids: readonly number[], digest = 'a', zxid = 128) => [
 ];
 
 describe('reports of one zxid', () => {
-  it('that agree bring about nothing', () => {
+  it('produce no verdict if they agree', () => {
     const three = jury(3);
     for (const sid of [1, 2, 3]) assert.deepEqual(three.report(sid, 128, 'a'), []);
   });
 
-  it('are judged when a quorum agrees, whoever comes first', () => {
+  it('produce a verdict once a quorum agrees, in any order', () => {
     const late = jury(3);
     assert.deepEqual(late.report(1, 128, 'a'), []);
     assert.deepEqual(late.report(2, 128, 'a'), []);
@@ -29,21 +29,21 @@ describe('reports of one zxid', () => {
     assert.deepEqual(early.report(3, 128, 'a'), diverged([1]));
   });
 
-  it('have no say in those of another', () => {
+  it('do not affect another zxid', () => {
     const three = jury(3);
     three.report(1, 128, 'a');
     assert.deepEqual(three.report(2, 256, 'b'), []);
     assert.deepEqual(three.report(2, 128, 'a'), []);
   });
 
-  it('of a minority that agrees with itself are no quorum', () => {
+  it('from an agreeing minority are not a quorum', () => {
     const five = jury(5);
     for (const sid of [1, 2]) five.report(sid, 128, 'b');
     for (const sid of [3, 4]) assert.deepEqual(five.report(sid, 128, 'a'), []);
     assert.deepEqual(five.report(5, 128, 'a'), diverged([1, 2]));
   });
 
-  it('of observers are judged and not counted', () => {
+  it('from observers are checked but not counted', () => {
     const three = jury(3, 2);
     for (const sid of [4, 5]) assert.deepEqual(three.report(sid, 128, 'b'), []);
     assert.deepEqual(three.report(1, 128, 'a'), []);
@@ -57,7 +57,7 @@ describe('without a quorum', () => {
     [2, 'b'],
   ] as const;
 
-  it('two that differ are named once, and nobody is condemned', () => {
+  it('two different digests are reported once as undecided', () => {
     const two = jury(2);
     assert.deepEqual(two.report(1, 128, 'a'), []);
     const ruling = { type: 'undecided', zxid: 128, digests: new Map(split) };
@@ -65,7 +65,7 @@ describe('without a quorum', () => {
     assert.deepEqual(two.report(2, 128, 'b'), []);
   });
 
-  it('a case waits for voters that may still report, and is named when it is dropped', () => {
+  it('a comparison waits for the remaining voters, and is reported when it is evicted', () => {
     const three = jury(3);
     for (const [sid, digest] of split) assert.deepEqual(three.report(sid, 128, digest), []);
     const later = [];

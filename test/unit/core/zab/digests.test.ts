@@ -1,4 +1,4 @@
-/** Digests on the wire and in the core: who is told, and what a peer does whose tree is suspect. */
+/** Digest messages: their encoding, who receives them, and a peer whose tree may be corrupt. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../../node/core/prng.ts';
@@ -25,19 +25,19 @@ function encode(message: ZabMessage): Buffer {
   return encodeMessage(new JuteWriter(), message).take();
 }
 
-describe('the wire', () => {
-  it('carries a report to the leader and a verdict to the learner, not the other way', () => {
+describe('the codec', () => {
+  it('accepts reports only from learners and verdicts only from the leader', () => {
     assert.deepEqual(decodeFromLearner(encode(report)), report);
     assert.deepEqual(decodeFromLeader(encode(verdict)), verdict);
     assert.throws(() => decodeFromLeader(encode(report)), JuteError);
     assert.throws(() => decodeFromLearner(encode(verdict)), JuteError);
   });
 
-  it('says in the trailer that digests are compared', () => {
+  it('announces digest comparison in the trailer', () => {
     assert.deepEqual(decodeTrailer(encodeTrailer({ digests: 1 })), { digests: 1 });
   });
 
-  it('takes nothing for a digest that is none', () => {
+  it('rejects malformed digests', () => {
     const prng = new Prng(3);
     for (let i = 0; i < 2000; i += 1) {
       const bytes = Uint8Array.from({ length: prng.below(30) }, () => prng.below(256));
@@ -51,7 +51,7 @@ describe('the wire', () => {
 });
 
 describe('a learner', () => {
-  /** Serving under a leader that says `digests` of itself. */
+  /** A learner that serves under a leader whose trailer has `digests`. */
   function serving(digests: number | undefined): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6' });
     driver.follow();
@@ -64,7 +64,7 @@ describe('a learner', () => {
     return driver;
   }
 
-  it('reports to a leader that compares, and to no other', () => {
+  it('reports digests only to a leader that supports them', () => {
     const toLeader = { type: 'toLeader', message: report } as const;
     assert.deepEqual(serving(1).step(toLeader), [`send 5: DIGEST 2.128 ${digest}`]);
     assert.deepEqual(serving(2).step(toLeader), []);
@@ -72,15 +72,17 @@ describe('a learner', () => {
   });
 });
 
-describe('a peer whose tree is suspect', () => {
+describe('a peer whose tree may be corrupt', () => {
   function suspect(): LearnerDriver {
     return new LearnerDriver({ log: '1.1-6', committed: '1.6', mustResync: true });
   }
 
-  it('makes its promise with its true history, and takes no difference', () => {
+  it('promises with its real history, but rejects a DIFF', () => {
     const driver = suspect();
     assert.deepEqual(driver.promised(2), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
-    assert.deepEqual(driver.said(say('DIFF 1.6')).slice(0, 1), ['close 5: its tree is suspect']);
+    assert.deepEqual(driver.said(say('DIFF 1.6')).slice(0, 1), [
+      "close 5: this server's tree may be corrupt",
+    ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     driver.connect(2);
     assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
@@ -94,7 +96,7 @@ describe('a peer whose tree is suspect', () => {
     assert.equal(driver.peer.mustResync, false);
   });
 
-  it('does not lead, with the best history either', () => {
+  it('does not lead, even with the most recent history', () => {
     const driver = suspect();
     driver.start();
     for (const from of [2, 3]) {

@@ -1,4 +1,4 @@
-/** Fast leader election, one input at a time: what is voted, to whom, and when it is over. */
+/** Fast leader election, one input at a time: the votes, their recipients, and the decision. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
@@ -24,7 +24,7 @@ const worse = { leader: 2, zxid: parseZxid('1.5'), peerEpoch: 1 };
 const same = { leader: 1, zxid: parseZxid('1.6'), peerEpoch: 1 };
 
 describe('the order of votes', () => {
-  it('goes by epoch, then zxid, then sid', () => {
+  it('is by epoch, then zxid, then sid', () => {
     const votes = [
       { peerEpoch: 1, zxid: 5, leader: 1 },
       { peerEpoch: 1, zxid: 5, leader: 2 },
@@ -45,19 +45,19 @@ describe('the order of votes', () => {
     assert.equal(isMoreRecent(of(5, '5.100'), of(6, '4.50')), false);
     assert.equal(isMoreRecent(of(5, '5.2'), of(5, '5.1')), true);
     assert.equal(isMoreRecent(of(5, '5.1'), of(5, '5.1')), false);
-    // Where an epoch began that both have joined is nothing more than the leader has.
+    // The start of an epoch that both have joined is not more recent than the leader.
     assert.equal(isMoreRecent(of(5, '5.0'), of(5, '4.9')), false);
     assert.equal(isMoreRecent(of(6, '6.0'), of(5, '5.9')), true);
   });
 });
 
-describe('a peer that begins to look', () => {
-  it('votes for itself and tells every other participant', () => {
+describe('a peer that enters LOOKING', () => {
+  it('votes for itself and notifies every other participant', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     assert.deepEqual(driver.start(), ['role: looking', `notify 2: ${MINE}`, `notify 3: ${MINE}`]);
   });
 
-  it('votes with currentEpoch, whatever the epoch of its last transaction', () => {
+  it('votes with currentEpoch, regardless of the epoch of its last transaction', () => {
     const driver = new PeerDriver({ log: '1.1-6', currentEpoch: 4 });
     const text = 'LOOKING votes for 1 at 1.6 of epoch 4, round 1';
     assert.deepEqual(driver.start(), ['role: looking', `notify 2: ${text}`, `notify 3: ${text}`]);
@@ -73,7 +73,7 @@ describe('a peer that begins to look', () => {
     ]);
   });
 
-  it('leads at once when it is a quorum by itself', () => {
+  it('leads immediately if it is a quorum by itself', () => {
     const driver = new PeerDriver({ participants: 1, log: '1.1-6' });
     assert.deepEqual(driver.start(), [
       'role: looking',
@@ -82,7 +82,7 @@ describe('a peer that begins to look', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('repeats its vote after 200 ms, then after twice as long each time, up to the limit', () => {
+  it('resends its vote after 200 ms, then with exponential backoff up to the limit', () => {
     const driver = looking();
     const repeats: number[] = [];
     while (driver.nowMs < 9000) {
@@ -94,8 +94,8 @@ describe('a peer that begins to look', () => {
   });
 });
 
-describe('the vote of another looking peer', () => {
-  it('that is better is adopted and passed on', () => {
+describe('a vote from another LOOKING peer', () => {
+  it('is adopted and broadcast if it is better', () => {
     const driver = looking(5);
     const text = 'LOOKING votes for 3 at 1.7 of epoch 1, round 1';
     assert.deepEqual(
@@ -104,33 +104,33 @@ describe('the vote of another looking peer', () => {
     );
   });
 
-  it('that is worse changes nothing, but its sender is told of the better one, once', () => {
-    // It may have begun to look only now and may have missed the vote that was said before.
+  it('is answered once with the better vote if it is worse', () => {
+    // The sender may have just entered LOOKING and missed the earlier vote.
     const driver = looking();
     assert.deepEqual(driver.hear(2, worse), [`notify 2: ${MINE}`]);
     assert.deepEqual(driver.hear(2, worse), []);
   });
 
-  it('for the same peer is not answered', () => {
+  it('is not answered if it is for the same candidate', () => {
     assert.deepEqual(looking().hear(2, same), []);
   });
 
-  it('with zxid -1 is ignored: a peer without a history elects nobody', () => {
+  it('is ignored if its zxid is -1, which marks a peer without a vote', () => {
     assert.deepEqual(looking().hear(3, { ...better, zxid: -1, electionEpoch: 9 }), []);
   });
 
-  it('of an earlier round is answered and not counted', () => {
+  it('is answered but not counted if it is from an earlier round', () => {
     const driver = looking();
     driver.hear(2, { ...worse, electionEpoch: 5 });
     const answer = 'notify 3: LOOKING votes for 1 at 1.6 of epoch 1, round 5';
     assert.deepEqual(driver.hear(3, same), [answer]);
-    assert.equal(driver.peer.deadlineMs, 1200, 'no quorum is held open');
+    assert.equal(driver.peer.deadlineMs, 1200, 'no quorum is pending');
   });
 
-  it('of a later round clears what was heard and is compared with the own history', () => {
+  it('clears the received votes if it is from a later round', () => {
     const driver = looking();
     driver.hear(3, better);
-    // The best of the old round is gone, so of 1.5 and the own 1.6 the own one wins.
+    // The old round's best vote is discarded, so this peer's 1.6 beats 1.5.
     const mine = 'LOOKING votes for 1 at 1.6 of epoch 1, round 2';
     assert.deepEqual(driver.hear(2, { ...worse, electionEpoch: 2 }), [
       `notify 2: ${mine}`,
@@ -139,31 +139,31 @@ describe('the vote of another looking peer', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('for a peer that is no participant is ignored', () => {
+  it('is ignored if its candidate is not a participant', () => {
     const driver = new PeerDriver({ observers: 1, log: '1.1-6' });
     driver.start();
     assert.deepEqual(driver.hear(2, { ...better, leader: 4 }), []);
   });
 
-  it('from an observer is answered and never counted', () => {
+  it('is answered but never counted if it is from an observer', () => {
     const driver = new PeerDriver({ observers: 2, log: '1.1-6' });
     driver.start();
     assert.deepEqual(driver.hear(4, { ...NO_VOTE, electionEpoch: 9 }), [`notify 4: ${MINE}`]);
     assert.deepEqual(driver.hear(5, same), [`notify 5: ${MINE}`]);
-    assert.equal(driver.peer.deadlineMs, 1200, 'two observers and itself are no quorum');
+    assert.equal(driver.peer.deadlineMs, 1200, 'two observers and this peer are not a quorum');
   });
 
-  it('from a stranger is answered once for each time it may ask', () => {
+  it('is answered with a rate limit if it is from an unknown server', () => {
     const driver = looking();
     assert.deepEqual(driver.hear(9, worse), [`notify 9: ${MINE}`]);
-    // A stranger that takes this peer for a participant answers the answer.
+    // An unknown server that considers this peer a participant responds to the response.
     assert.deepEqual(driver.wait(5).hear(9, worse), []);
     assert.deepEqual(driver.wait(195).hear(9, worse), [`notify 9: ${MINE}`]);
   });
 });
 
 describe('a quorum of equal votes', () => {
-  it('is held open for 200 ms and then final', () => {
+  it('becomes final after 200 ms', () => {
     const driver = looking(5);
     assert.deepEqual(driver.hear(2, same), []);
     assert.deepEqual(driver.hear(3, same), []);
@@ -173,17 +173,17 @@ describe('a quorum of equal votes', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('gives way to a better vote that comes in that time', () => {
+  it('is overridden by a better vote within that time', () => {
     const driver = looking(5);
     driver.hear(2, same);
     driver.hear(3, same);
     driver.wait(100).hear(4, { ...better, leader: 4 });
     driver.after(100);
     assert.equal(driver.peer.state, PeerState.looking);
-    assert.equal(driver.peer.deadlineMs, 1600, 'only the repetition is due');
+    assert.equal(driver.peer.deadlineMs, 1600, 'only the resend is due');
   });
 
-  it('is final at once when all participants agree', () => {
+  it('is final immediately when all participants agree', () => {
     const driver = looking();
     driver.hear(2, same);
     assert.deepEqual(driver.hear(3, same), []);
@@ -210,7 +210,7 @@ describe('a participant whose connection is lost', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('is not waited for when it was lost before the vote', () => {
+  it('is not waited for if it disconnected before the vote', () => {
     const driver = looking();
     lose(driver, 3);
     assert.equal(driver.peer.state, PeerState.looking);
@@ -218,7 +218,7 @@ describe('a participant whose connection is lost', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('is waited for again when it is back, or has been heard of', () => {
+  it('is waited for again once it reconnects or sends a vote', () => {
     const back = looking();
     lose(back, 3);
     back.step({ type: 'electionLink', sid: 3, isUp: true });
@@ -231,7 +231,7 @@ describe('a participant whose connection is lost', () => {
     assert.equal(heard.peer.state, PeerState.looking);
   });
 
-  it('makes no quorum by being away', () => {
+  it('does not count toward a quorum', () => {
     const driver = looking(5);
     for (const sid of [3, 4, 5]) lose(driver, sid);
     driver.hear(2, same);
@@ -239,18 +239,18 @@ describe('a participant whose connection is lost', () => {
   });
 });
 
-describe('votes of peers that have settled', () => {
+describe('votes of peers that have a leader', () => {
   const formed = { leader: 3, zxid: parseZxid('1.2'), peerEpoch: 7, electionEpoch: 4 };
   const following = { ...formed, state: PeerState.following };
   const leading = { ...formed, state: PeerState.leading };
 
-  it('are joined when a quorum and the leader itself say so', () => {
+  it('are adopted when a quorum and the leader itself confirm them', () => {
     const driver = looking();
     assert.deepEqual(driver.hear(2, following), []);
     assert.deepEqual(driver.hear(3, leading), ['dial 3, attempt 1']);
   });
 
-  it('are not joined while the leader has not said that it leads', () => {
+  it('are not adopted until the leader reports that it leads', () => {
     const driver = looking(5);
     assert.deepEqual(driver.hear(2, following), []);
     assert.deepEqual(driver.hear(4, following), []);
@@ -271,7 +271,7 @@ describe('votes of peers that have settled', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('need only the same leader when one comes from before version 1', () => {
+  it('need only the same leader if one has notification version 0', () => {
     const driver = looking();
     driver.hear(2, { ...following, peerEpoch: 0, version: 0 });
     assert.deepEqual(driver.hear(3, leading), ['dial 3, attempt 1']);
@@ -286,7 +286,7 @@ describe('votes of peers that have settled', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('that name this peer as leader count in its own round only', () => {
+  it('that name this peer as leader count only in its current round', () => {
     const stale = { ...same, state: PeerState.following, electionEpoch: 4 };
     const driver = looking();
     driver.hear(2, stale);
@@ -294,21 +294,21 @@ describe('votes of peers that have settled', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('and votes of looking peers do not mix (ZOOKEEPER-3537)', () => {
+  it('are not mixed with votes of LOOKING peers (ZOOKEEPER-3537)', () => {
     const driver = looking(5);
     const early = { ...better, electionEpoch: 1 };
     driver.hear(4, early);
-    // A later round: what was heard in the first counts no more.
+    // A later round: the votes from the first round no longer count.
     driver.hear(2, { ...worse, electionEpoch: 5 });
     driver.hear(5, { ...early, state: PeerState.following });
     driver.hear(3, { ...early, state: PeerState.leading });
-    assert.equal(driver.peer.state, PeerState.looking, '4 has not said that it follows');
+    assert.equal(driver.peer.state, PeerState.looking, '4 has not reported that it follows');
     driver.hear(4, { ...early, state: PeerState.following });
     assert.equal(driver.peer.state, PeerState.following);
   });
 });
 
-describe('a settled peer', () => {
+describe('a peer that has a leader', () => {
   function follower(sid = 1, observers = 0): PeerDriver {
     const driver = new PeerDriver({ sid, observers, log: '1.1-6' });
     driver.start();
@@ -320,38 +320,38 @@ describe('a settled peer', () => {
     return driver;
   }
 
-  it('tells one that is looking where the ensemble is', () => {
+  it('reports the leader to a LOOKING peer', () => {
     assert.deepEqual(follower().hear(2, { ...worse, electionEpoch: 9 }), [
       'notify 2: FOLLOWING votes for 3 at 1.7 of epoch 1, round 1',
     ]);
   });
 
-  it('does not answer one that has settled', () => {
+  it('does not answer another peer that has a leader', () => {
     assert.deepEqual(follower().hear(2, { ...better, state: PeerState.following }), []);
   });
 
-  it('does not answer one that has settled outside the ensemble, either', () => {
+  it('gets no answer from a LOOKING peer if it is an observer', () => {
     const driver = new PeerDriver({ observers: 1, log: '1.1-6' });
     driver.start();
-    // An observer that has found the leader answers a peer that is still looking. An answer to
-    // that answer would go on at the speed of the network until this peer finds the leader too.
+    // An observer that has found the leader responds to a peer that is still LOOKING. Answering
+    // that response would loop at network speed until this peer finds the leader too.
     assert.deepEqual(driver.hear(4, { ...better, state: PeerState.observing }), []);
   });
 
-  it('answers nobody when it is an observer: its vote is counted nowhere', () => {
+  it('does not answer if it is an observer, whose vote is never counted', () => {
     assert.deepEqual(follower(4, 1).hear(2, { ...worse, electionEpoch: 9 }), []);
   });
 });
 
-describe('an observer that is looking', () => {
-  it('does not answer votes of earlier rounds: the answer would be answered, for ever', () => {
+describe('a LOOKING observer', () => {
+  it('does not answer votes from earlier rounds, which would loop forever', () => {
     const driver = new PeerDriver({ sid: 4, observers: 1 });
     driver.start();
     driver.hear(1, { ...same, electionEpoch: 9 });
     assert.deepEqual(driver.hear(2, worse), []);
   });
 
-  it('asks again every two seconds at the latest, for nobody tells it of a new leader', () => {
+  it('polls at least every two seconds, because it is not notified of a new leader', () => {
     const driver = new PeerDriver({ sid: 4, observers: 1 });
     driver.start();
     for (let seconds = 0; seconds < 30; seconds += 1) driver.after(1000);

@@ -1,17 +1,17 @@
-/** A peer has announced that it stops: nobody waits for it. */
+/** After a peer's dying gasp, the others do not wait for it. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import { LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
-/** The run that is announced to be over. */
+/** The incarnation that sends the dying gasp. */
 const BOOT = 'run-1';
 
 function stops(driver: PeerDriver, sid: number, boot = BOOT): string[] {
   return driver.step({ type: 'failStop', sid, boot, reason: 'power' });
 }
 
-/** Peer 1 follows peer 2, whose present run is `boot`. */
+/** Peer 1 follows peer 2, whose current incarnation is `boot`. */
 function following(boot: string | null = BOOT): LearnerDriver {
   const driver = new LearnerDriver({ log: '1.1-2' });
   driver.serving(2, boot === null ? {} : { boot });
@@ -26,9 +26,9 @@ function leading(boot = BOOT): PeerDriver {
 }
 
 describe('when its leader stops, a follower', () => {
-  it('looks for another at once', () => {
+  it('starts an election immediately', () => {
     assert.deepEqual(stops(following(), 2), [
-      'close 5: leader 2 stops: power',
+      'close 5: leader 2 is stopping: power',
       'role: looking',
       'notify 2: LOOKING votes for 1 at 1.2 of epoch 2, round 2',
       'notify 3: LOOKING votes for 1 at 1.2 of epoch 2, round 2',
@@ -42,7 +42,7 @@ describe('when its leader stops, a follower', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('waits for it if it was heard of since', () => {
+  it('waits for it if it has voted since', () => {
     const driver = following();
     stops(driver, 2);
     driver.hear(2, { leader: 2, zxid: 0, peerEpoch: 0 });
@@ -50,7 +50,7 @@ describe('when its leader stops, a follower', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('stays when it is another that stops, or another run of it', () => {
+  it('ignores a dying gasp from another peer or another incarnation', () => {
     for (const [sid, boot] of [
       [3, BOOT],
       [1, BOOT],
@@ -62,27 +62,27 @@ describe('when its leader stops, a follower', () => {
     }
   });
 
-  it('stays when the leader has not said which run it is, as Apache does not', () => {
+  it('ignores a dying gasp if the leader sent no incarnation, as with ZooKeeper', () => {
     assert.deepEqual(stops(following(null), 2), []);
   });
 });
 
 describe('when a follower stops, its leader', () => {
-  it('goes on with the quorum that is left', () => {
+  it('continues if a quorum is left', () => {
     const driver = leading();
     driver.joined(30, 3, driver.peer.history.last);
-    assert.deepEqual(stops(driver, 2), ['close 20: it stops: power']);
+    assert.deepEqual(stops(driver, 2), ['close 20: it is stopping: power']);
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('gives up at once when none is left', () => {
+  it('steps down immediately if no quorum is left', () => {
     assert.deepEqual(stops(leading(), 2).slice(0, 2), [
-      'close 20: it stops: power',
+      'close 20: it is stopping: power',
       'role: looking',
     ]);
   });
 
-  it('keeps it when another of its runs is meant, or the leader itself', () => {
+  it('ignores a dying gasp from another incarnation or from itself', () => {
     for (const [sid, boot] of [
       [2, 'run-0'],
       [1, BOOT],

@@ -1,11 +1,11 @@
-/** A leader that is asked to let another lead. */
+/** Leadership transfer, leader side. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { NO_VOTE, PeerState } from '../../../../node/core/zab/election/vote.ts';
 import type { Trailer } from '../../../../node/core/zab/messages.ts';
 import { type DriverOptions, LearnerDriver, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
-const REASON = 'leadership goes over: shutdown';
+const REASON = 'leadership transfer: shutdown';
 
 function established(options: DriverOptions = {}): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', ...options });
@@ -19,7 +19,7 @@ function handOver(driver: PeerDriver, forMs = 5000): string[] {
 
 const LAST = 'no more proposals';
 
-/** It looks for a leader, and does not stand. */
+/** The outputs of entering LOOKING without being a candidate. */
 const looks = (...links: number[]): string[] => [
   ...links.map((link) => `close ${link}: ${REASON}`),
   'role: looking',
@@ -27,12 +27,12 @@ const looks = (...links: number[]): string[] => [
   'notify 3: LOOKING votes for nobody, round 2',
 ];
 
-describe('leadership goes over by an election', () => {
-  it('at once when a follower has everything', () => {
+describe('a leadership transfer by election', () => {
+  it('starts immediately if a follower has everything', () => {
     assert.deepEqual(handOver(established()), [LAST, ...looks(20)]);
   });
 
-  it('when what was proposed is committed, and a follower has it', () => {
+  it('waits until all proposals are committed and a follower has them', () => {
     const driver = established();
     driver.propose('2.1');
     assert.deepEqual(handOver(driver), [LAST]);
@@ -40,7 +40,7 @@ describe('leadership goes over by an election', () => {
     assert.deepEqual(driver.ack(20, '2.1'), ['send 20: COMMIT 2.1', 'apply 2.1', ...looks(20)]);
   });
 
-  it('also when the own medium is the last to have it', () => {
+  it("also completes if the leader's own write finishes last", () => {
     const driver = established();
     driver.propose('2.1');
     handOver(driver);
@@ -50,7 +50,7 @@ describe('leadership goes over by an election', () => {
     assert.ok(outputs.includes('apply 2.1'));
   });
 
-  it('not to a follower that lacks the last transaction', () => {
+  it('waits for a follower that lacks the last transaction', () => {
     const driver = established();
     driver.joined(30, 3, driver.peer.history.last);
     driver.propose('2.1');
@@ -61,14 +61,14 @@ describe('leadership goes over by an election', () => {
     assert.deepEqual(driver.ack(30, '2.1'), looks(30));
   });
 
-  it('not to an observer', () => {
+  it('does not count an observer', () => {
     const driver = established({ observers: 1 });
     driver.joined(40, 4, driver.peer.history.last, true);
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
     assert.deepEqual(handOver(driver), [LAST]);
   });
 
-  it('after a second, whoever has what', () => {
+  it('starts after one second in any case', () => {
     const driver = established();
     driver.propose('2.1');
     handOver(driver);
@@ -79,10 +79,10 @@ describe('leadership goes over by an election', () => {
   });
 });
 
-describe('leadership goes over to a successor', () => {
+describe('a leadership transfer to a successor', () => {
   const ABLE: Trailer = { followsSuccessor: true };
 
-  /** Peer 2 on link 20, which can be told, has been told. */
+  /** A leader that has sent SUCCESSOR to peer 2 on link 20. */
   function announced(): PeerDriver {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.established(ABLE);
@@ -96,7 +96,7 @@ describe('leadership goes over to a successor', () => {
   const dialled = (driver: PeerDriver): string[] =>
     driver.step({ type: 'linkUp', attempt: 1, link: 6 });
 
-  it('when a quorum has promised the epoch, and all is committed', () => {
+  it('completes when a quorum has promised the epoch and everything is committed', () => {
     const driver = announced();
     driver.propose('2.1');
     assert.deepEqual(driver.durable(3), ['dial 2, attempt 1']);
@@ -113,17 +113,17 @@ describe('leadership goes over to a successor', () => {
     assert.equal(driver.peer.leaderSid, 2);
   });
 
-  it('not before the own promise is durable, and there is a link to the successor', () => {
+  it("waits for the leader's own durable promise and its link to the successor", () => {
     const driver = announced();
     assert.deepEqual(driver.ack(20, '3.0'), []);
     assert.deepEqual(driver.durable(3), ['dial 2, attempt 1']);
     assert.deepEqual(dialled(driver).slice(1), [LAST, 'send 20: SUCCEED 1.6', 'role: looking']);
-    // Over that link it is found out soon that the successor hangs.
+    // The link lets this peer detect a hung successor quickly.
     for (let i = 0; i < 21; i += 1) driver.after(50);
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('also when the successor cannot be dialled: it may be a moment late', () => {
+  it('completes even if dialing the successor fails, because it may just be late', () => {
     const driver = announced();
     driver.ack(20, '3.0');
     driver.durable(3);
@@ -135,7 +135,7 @@ describe('leadership goes over to a successor', () => {
     ]);
   });
 
-  it('and nothing is proposed meanwhile', () => {
+  it('drops proposals in its final phase', () => {
     const driver = announced();
     driver.propose('2.1');
     driver.durable(3);
@@ -144,7 +144,7 @@ describe('leadership goes over to a successor', () => {
     assert.deepEqual(driver.propose('2.2'), []);
   });
 
-  it('by an election if the promises do not come', () => {
+  it('falls back to an election if the promises do not arrive', () => {
     const driver = announced();
     driver.durable(3);
     driver.propose('2.1');
@@ -156,7 +156,7 @@ describe('leadership goes over to a successor', () => {
     assert.ok(driver.ack(20, '2.1').includes('notify 3: LOOKING votes for nobody, round 2'));
   });
 
-  it('not on a promise that was made before the follower came again', () => {
+  it('does not count a promise that a follower made before it reconnected', () => {
     const driver = new PeerDriver({ log: '1.1-6', participants: 5 });
     driver.elect();
     for (const sid of [2, 3, 4]) driver.learner(sid * 10, sid, 1, false, ABLE);
@@ -168,7 +168,7 @@ describe('leadership goes over to a successor', () => {
     driver.durable(3);
     dialled(driver);
     for (const link of [20, 30]) driver.ack(link, '3.0');
-    // Its disk is another one: it is brought up to date, and would promise the epoch to anybody.
+    // Its disk was replaced: it is synchronized, and could promise the epoch to any other peer.
     driver.step({ type: 'linkDown', link: 30, reason: 'reset' });
     driver.learner(31, 3, 0, false, { ...ABLE, hasVote: false });
     driver.ackEpoch(31, -1, '0.0');
@@ -179,7 +179,7 @@ describe('leadership goes over to a successor', () => {
     assert.ok(driver.after(250).includes('notify 3: LOOKING votes for nobody, round 2'));
   });
 
-  it('by an election if the successor goes', () => {
+  it('falls back to an election if the successor disconnects', () => {
     const driver = announced();
     driver.joined(30, 3, driver.peer.history.last);
     driver.durable(3);
@@ -188,7 +188,7 @@ describe('leadership goes over to a successor', () => {
   });
 });
 
-describe('a peer that has handed over', () => {
+describe('a peer that has transferred leadership', () => {
   it('votes for others', () => {
     const driver = established();
     handOver(driver);
@@ -199,21 +199,21 @@ describe('a peer that has handed over', () => {
     assert.equal(driver.peer.leaderSid, 3);
   });
 
-  it('brings a candidate that begins anew into its round', () => {
+  it('brings a restarted candidate into its round', () => {
     const driver = established();
     handOver(driver);
     const zxid = driver.peer.history.last;
-    // Of 2 and 3 the one has lost its memory of rounds, and the other is gone.
+    // Peer 3 has restarted and lost its round, and peer 2 is offline.
     const outputs = driver.hear(3, { leader: 3, zxid, peerEpoch: 2, electionEpoch: 1 });
     const text = 'LOOKING votes for 3 at 1.6 of epoch 2, round 2';
     assert.deepEqual(outputs, [`notify 2: ${text}`, `notify 3: ${text}`]);
-    // A vote for somebody else says nothing of whether that one is there.
+    // A vote for a third peer does not show that that peer is online.
     assert.deepEqual(driver.hear(3, { leader: 2, zxid, peerEpoch: 2, electionEpoch: 1 }), [
       `notify 3: ${text}`,
     ]);
   });
 
-  it('stands again when a quorum refuses and says so again', () => {
+  it('becomes a candidate again when a quorum repeatedly declines to lead', () => {
     const driver = established();
     handOver(driver, 30_000);
     const nobody = { ...NO_VOTE, electionEpoch: 2 };
@@ -226,7 +226,7 @@ describe('a peer that has handed over', () => {
     ]);
   });
 
-  it('votes for a candidate, whoever refuses', () => {
+  it('keeps voting for a candidate even if others decline', () => {
     const driver = established();
     handOver(driver, 30_000);
     const { last } = driver.peer.history;
@@ -235,7 +235,7 @@ describe('a peer that has handed over', () => {
     assert.deepEqual([driver.hear(3, nobody), driver.hear(3, nobody)], [[], []]);
   });
 
-  it('stands again when its time is over, and not before', () => {
+  it('becomes a candidate again exactly at untilMs', () => {
     const driver = established();
     handOver(driver, 5000);
     const untilMs = driver.nowMs + 5000;
@@ -255,8 +255,8 @@ describe('a peer that has handed over', () => {
   });
 });
 
-describe('nothing is handed over', () => {
-  it('by a peer that is alone', () => {
+describe('a transfer request is ignored', () => {
+  it('by the only participant', () => {
     const driver = new PeerDriver({ participants: 1 });
     driver.elect();
     driver.durable();
@@ -274,7 +274,7 @@ describe('nothing is handed over', () => {
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('before there is something to hand over', () => {
+  it('by a leader that is not established yet', () => {
     const driver = new PeerDriver({ log: '1.1-6' });
     driver.discovered();
     assert.deepEqual(handOver(driver), []);

@@ -1,4 +1,6 @@
-/** A peer's history: contiguous, cut only above what is committed, its window bounded. */
+/**
+ * A peer's history is contiguous, is truncated only above `committed`, and has a bounded window.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { InvariantError } from '../../../../node/core/invariant.ts';
@@ -26,7 +28,7 @@ function broken(name: string): (error: unknown) => boolean {
 }
 
 describe('history', () => {
-  it('lets go of large transactions, not only of many', () => {
+  it('evicts transactions by size as well as by count', () => {
     const limits = { entriesMax: 100, bytesMax: 1000 };
     const large = history({}, limits);
     for (let counter = 1; counter <= 200; counter += 1) {
@@ -39,7 +41,7 @@ describe('history', () => {
     assert.equal(large.entriesAfter(z('1.199')).length, 1);
   });
 
-  it('takes the next counter of an epoch or the first of a later one', () => {
+  it('accepts the next counter of an epoch or the first of a later one', () => {
     const cases: ReadonlyArray<readonly [string, string, boolean]> = [
       ['0.0', '1.1', true],
       ['1.1', '1.2', true],
@@ -51,7 +53,7 @@ describe('history', () => {
       ['1.7', '2.2', false],
       ['1.7', '2.0', false],
       ['2.1', '1.2', false],
-      // A snapshot taken where an epoch begins.
+      // A snapshot taken at the start of an epoch.
       ['2.0', '2.1', true],
     ];
     for (const [last, next, expected] of cases) {
@@ -61,13 +63,13 @@ describe('history', () => {
     assert.throws(() => one.append(entry('1.4')), broken('history is contiguous'));
   });
 
-  it('ends with its last transaction, or with the snapshot it begins with', () => {
+  it('ends at its last transaction, or at its base snapshot', () => {
     assert.equal(zxidText(history({}).last), '0.0');
     assert.equal(zxidText(history({ base: '3.7' }).last), '3.7');
     assert.equal(zxidText(history({ base: '3.7', log: '3.8 4.1-2' }).last), '4.2');
   });
 
-  it('knows what it contains', () => {
+  it('finds contained zxids and floors', () => {
     const one = history({ base: '1.2', log: '1.3-4 3.1' });
     const held = ['1.2', '1.3', '1.4', '3.1'];
     for (const text of ['0.0', '1.1', '1.2', '1.3', '1.4', '1.5', '2.0', '3.0', '3.1', '3.2']) {
@@ -81,16 +83,16 @@ describe('history', () => {
     );
   });
 
-  it('gives the entries after a point of its window, and refuses one before it', () => {
+  it('returns the entries after a zxid in its window, and rejects an earlier zxid', () => {
     const one = history({ base: '1.2', log: '1.3-4 3.1' });
     assert.equal(entriesText(one.entriesAfter(z('1.2'))), '1.3-4 3.1');
     assert.equal(entriesText(one.entriesAfter(z('2.0'))), '3.1');
     assert.equal(entriesText(one.entriesAfter(z('3.1'))), '');
-    const name = 'entries are asked for inside the window';
+    const name = 'requested entries are inside the window';
     assert.throws(() => one.entriesAfter(z('1.1')), broken(name));
   });
 
-  it('commits in order and says once what became so', () => {
+  it('commits in order and returns each newly committed entry once', () => {
     const one = history({ log: '1.1-4', committed: '1.1' });
     assert.equal(one.outstanding, 3);
     assert.equal(one.nextUncommitted?.zxid, z('1.2'));
@@ -99,11 +101,11 @@ describe('history', () => {
     assert.deepEqual(one.commitTo(z('1.1')), []);
     assert.deepEqual([one.committed, one.confirmed, one.outstanding], [z('1.3'), z('1.3'), 1]);
     assert.equal(entriesText(one.commitTo(z('9.9'))), '1.4');
-    assert.equal(zxidText(one.committed), '1.4', 'never beyond what there is');
+    assert.equal(zxidText(one.committed), '1.4', 'never beyond the last entry');
     assert.equal(one.nextUncommitted, undefined);
   });
 
-  it('truncates to any point above committed, and to no other', () => {
+  it('truncates only uncommitted transactions', () => {
     for (const to of ['1.2', '1.3', '1.4', '2.1', '2.2', '5.0']) {
       const one = history({ log: '1.1-4 2.1-2', committed: '1.2' });
       one.truncateTo(z(to));
@@ -115,19 +117,19 @@ describe('history', () => {
     const one = history({ log: '1.1-4', committed: '1.2' });
     assert.throws(
       () => one.truncateTo(z('1.1')),
-      broken('only what is not committed is truncated'),
+      broken('only uncommitted transactions are truncated'),
     );
   });
 
-  it('forgets epochs that began in what is cut away', () => {
+  it('drops epochs that started in the truncated part', () => {
     const one = history({ log: '1.1-3 2.1', currentEpoch: 2 });
     one.joinEpoch(3, z('2.1'));
     one.joinEpoch(4, z('2.1'));
     assert.equal(one.baseOfEpoch(4), z('2.1'));
     one.truncateTo(z('1.3'));
     assert.deepEqual([one.baseOfEpoch(3), one.baseOfEpoch(4)], [undefined, undefined]);
-    assert.equal(one.currentEpoch, 4, 'what was joined stays joined');
-    assert.throws(() => one.joinEpoch(4, z('1.3')), broken('currentEpoch never goes back'));
+    assert.equal(one.currentEpoch, 4, 'currentEpoch is kept');
+    assert.throws(() => one.joinEpoch(4, z('1.3')), broken('currentEpoch never decreases'));
   });
 
   it('is replaced as a whole by a snapshot, which is committed but not confirmed', () => {
@@ -147,7 +149,7 @@ describe('history', () => {
     assert.deepEqual([one.confirmed, one.outstanding], [z('2.5'), 1]);
   });
 
-  it('keeps a window by count, and never drops what is not committed', () => {
+  it('limits its window by count, but never drops uncommitted entries', () => {
     const one = history({ log: '1.1-9' }, { entriesMax: 3, bytesMax: 1000 });
     assert.equal(zxidText(one.windowBase), '0.0');
     one.commitTo(z('1.4'));
@@ -168,13 +170,13 @@ describe('history', () => {
     assert.equal(entriesText(one.commitTo(z('1.5000'))), '1.4998-5000');
   });
 
-  it('keeps a window by bytes', () => {
+  it('limits its window by bytes', () => {
     const one = history({ log: '1.1-9', committed: '1.9' }, { entriesMax: 100, bytesMax: 7 });
     assert.equal(entriesText(one.entriesAfter(one.windowBase)), '1.8-9');
   });
 });
 
-/** The same operations on a plain array: slow, obvious. */
+/** A reference model that uses a plain array. */
 class Model {
   list: HistoryEntry[] = [];
   committed = 0;
@@ -184,7 +186,7 @@ class Model {
   }
 }
 
-it('history is a plain list of transactions, whatever its window forgets', () => {
+it('history matches a plain list of transactions for any window size', () => {
   const prng = new Prng(7);
   for (let round = 0; round < 200; round += 1) {
     const limits = { entriesMax: 1 + prng.below(6), bytesMax: 1000 };

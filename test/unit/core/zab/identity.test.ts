@@ -1,6 +1,4 @@
-/**
- * The agreement on an ensemble id, under crashes, partitions and rollbacks at each of its steps.
- */
+/** Agreement on the ensemble id, with crashes, partitions and downgrades at each step. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { History } from '../../../../node/core/zab/history.ts';
@@ -59,7 +57,7 @@ function agree(seed: number, participants: number, hasRollbacks: boolean): Set<s
 }
 
 for (const hasRollbacks of [false, true]) {
-  it(`all members settle on one id${hasRollbacks ? ', also across rollbacks' : ''}`, () => {
+  it(`all members settle on one id${hasRollbacks ? ', even across downgrades' : ''}`, () => {
     let contested = 0;
     for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
       if (agree(seed, seed % 5 === 0 ? 5 : 3, hasRollbacks).size > 1) contested += 1;
@@ -68,7 +66,7 @@ for (const hasRollbacks of [false, true]) {
   });
 }
 
-it('a leader proves a loss only from its transactions and from epochs that have some', () => {
+it('a leader infers lost writes only from its transactions and from non-empty epochs', () => {
   const loss = (committed: string, options: DriverOptions): string | null => {
     const zxid = lastBeforeLoss(new History(stateOf(options)), parseZxid(committed));
     return zxid === null ? null : zxidText(zxid);

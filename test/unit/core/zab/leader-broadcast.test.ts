@@ -1,4 +1,4 @@
-/** The leader in broadcast: what commits a proposal, who is counted, who is still in touch. */
+/** The leader in broadcast: when a proposal commits, which ACKs count, and learner timeouts. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { InvariantError } from '../../../../node/core/invariant.ts';
@@ -27,7 +27,7 @@ function serving(options: DriverOptions = {}): PeerDriver {
 const committed = (zxid: string): string[] => [`send 20: COMMIT ${zxid}`, `apply ${zxid}`];
 
 describe('a proposal', () => {
-  it('goes to every follower and to the own journal', () => {
+  it("is sent to every follower and to the leader's journal", () => {
     assert.deepEqual(serving({ participants: 5 }).propose('2.1'), [
       'send 20: PROPOSAL 2.1',
       'send 30: PROPOSAL 2.1',
@@ -45,7 +45,7 @@ describe('a proposal', () => {
 
   it('is not made after the last counter of the epoch (ZOOKEEPER-1277)', () => {
     const driver = serving();
-    // 2^32 proposals are too many for a test: the leader is told that it has made them.
+    // A test cannot make 2^32 proposals, so set the leader's counter directly.
     const { leading } = driver.peer;
     assert.ok(leading);
     Object.assign(leading, { lastProposed: makeZxid(2, COUNTER_MAX - 1) });
@@ -69,14 +69,14 @@ describe('a proposal is committed', () => {
     assert.deepEqual(driver.ack(20, '2.1'), committed('2.1'));
   });
 
-  it("not by followers alone where the leader's write is needed and not durable", () => {
+  it("only after the leader's write is durable, if the quorum needs it", () => {
     const driver = serving();
     driver.propose('2.1');
     assert.deepEqual(driver.ack(20, '2.1'), []);
     assert.deepEqual(driver.durable(), committed('2.1'));
   });
 
-  it('by followers alone where they are a quorum', () => {
+  it('by followers alone if they are a quorum', () => {
     const driver = serving({ participants: 5 });
     driver.joined(40, 4, parseZxid('1.2'));
     driver.propose('2.1');
@@ -90,7 +90,7 @@ describe('a proposal is committed', () => {
     ]);
   });
 
-  it('by a majority and not by less', () => {
+  it('only by a majority', () => {
     const driver = serving({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
@@ -99,7 +99,7 @@ describe('a proposal is committed', () => {
     assert.equal(driver.ack(30, '2.1').at(-1), 'apply 2.1');
   });
 
-  it('together with all before it: acknowledgements are cumulative', () => {
+  it('together with all earlier ones, because ACKs are cumulative', () => {
     const driver = serving();
     for (const zxid of ['2.1', '2.2', '2.3']) driver.propose(zxid);
     const tokens = [driver.lastToken - 2, driver.lastToken - 1, driver.lastToken];
@@ -109,7 +109,7 @@ describe('a proposal is committed', () => {
     assert.deepEqual(driver.durable(tokens[2]), committed('2.3'));
   });
 
-  it('never before the one before it', () => {
+  it('in zxid order', () => {
     const driver = serving();
     driver.propose('2.1');
     driver.propose('2.2');
@@ -122,7 +122,7 @@ describe('a proposal is committed', () => {
     ]);
   });
 
-  it('not by an observer, which gets an INFORM', () => {
+  it('without counting observers, which get an INFORM', () => {
     const driver = serving({ observers: 1 });
     driver.joined(40, 4, parseZxid('1.2'), true);
     driver.propose('2.1');
@@ -135,7 +135,7 @@ describe('a proposal is committed', () => {
     ]);
   });
 
-  it('not by a participant that has said it is an observer', () => {
+  it('without counting a participant that connected as an observer', () => {
     const driver = serving({ participants: 5 });
     driver.joined(40, 4, parseZxid('1.2'), true);
     driver.propose('2.1');
@@ -145,17 +145,17 @@ describe('a proposal is committed', () => {
     assert.equal(driver.durable().at(-1), 'apply 2.1');
   });
 
-  it('not by an acknowledgement on a link that has gone', () => {
+  it('without counting an ACK from a closed link', () => {
     const driver = serving({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
     driver.ack(20, '2.1');
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
     assert.deepEqual(driver.ack(30, '2.1'), []);
-    assert.deepEqual(driver.ack(20, '2.1'), [], 'nobody listens on that link');
+    assert.deepEqual(driver.ack(20, '2.1'), [], 'that link is closed');
   });
 
-  it('not by a voter that has not joined the epoch on its present link', () => {
+  it('without counting a voter that has not joined the epoch on its current link', () => {
     const driver = serving({ participants: 5 });
     driver.propose('2.1');
     driver.durable();
@@ -168,15 +168,15 @@ describe('a proposal is committed', () => {
   });
 });
 
-describe('an acknowledgement', () => {
-  it('of what was never proposed costs the link', () => {
+describe('an ACK', () => {
+  it('of a zxid that was never proposed closes the link', () => {
     const driver = serving();
     driver.propose('2.1');
-    const reason = 'ACK of what was never proposed';
+    const reason = 'ACK of a zxid that was never proposed';
     assert.deepEqual(driver.ack(20, '2.2'), [`close 20: ${reason}`]);
   });
 
-  it('of UPTODATE, or of what is committed, says nothing new', () => {
+  it('of UPTODATE or of a committed zxid has no effect', () => {
     const driver = serving();
     assert.deepEqual(driver.ack(20, '2.0'), []);
     assert.deepEqual(driver.ack(20, '1.2'), []);
@@ -184,11 +184,11 @@ describe('an acknowledgement', () => {
 });
 
 describe('sync', () => {
-  it('is done at once when nothing is outstanding', () => {
+  it('completes immediately if nothing is outstanding', () => {
     assert.deepEqual(serving().step({ type: 'sync', token: 7 }), ['sync 7 is done']);
   });
 
-  it('waits for the last proposal of its moment, and no longer', () => {
+  it('waits only for the proposals made before it', () => {
     const driver = serving();
     driver.propose('2.1');
     assert.deepEqual(driver.step({ type: 'sync', token: 7 }), []);
@@ -201,7 +201,7 @@ describe('sync', () => {
 describe('a follower', () => {
   const ping = { type: 'ping', zxid: 0, sessions: [] } as const;
 
-  it('is pinged twice a tick', () => {
+  it('is pinged twice per tick', () => {
     const driver = serving();
     assert.deepEqual(driver.after(99), []);
     assert.deepEqual(driver.after(1), ['send 20: PING 2.0']);
@@ -209,15 +209,15 @@ describe('a follower', () => {
     assert.deepEqual(driver.after(100), ['send 20: PING 2.1']);
   });
 
-  it('hands up the sessions of its pings and its requests', () => {
+  it('has its pings passed to the runtime, and is disconnected for sending SYNC', () => {
     const driver = serving();
     assert.deepEqual(driver.message(20, ping), ['from learner 2 on 20: PING 0.0']);
     assert.deepEqual(driver.message(20, { type: 'sync' }), [
-      'close 20: a learner does not send sync',
+      'close 20: unexpected sync from a learner',
     ]);
   });
 
-  it('may ask for nothing before UPTODATE', () => {
+  it('may not send requests before UPTODATE', () => {
     const driver = serving();
     driver.learner(30, 3, 1);
     const session = new SessionId(0, 1);
@@ -226,7 +226,7 @@ describe('a follower', () => {
     ]);
   });
 
-  it('is closed when it acknowledges nothing for syncLimit, though it answers pings', () => {
+  it('is disconnected if it sends no ACK within syncLimit, even if it answers pings', () => {
     const driver = serving({ participants: 5 });
     driver.propose('2.1');
     driver.ack(30, '2.1');
@@ -236,10 +236,10 @@ describe('a follower', () => {
       if (ms < 900) assert.deepEqual(closed, []);
       for (const link of [20, 30]) driver.message(link, ping);
     }
-    assert.deepEqual(closed, ['close 20: it left a proposal without ACK for syncLimit']);
+    assert.deepEqual(closed, ['close 20: a proposal was not acknowledged within syncLimit']);
   });
 
-  it('that lags but goes on acknowledging stays', () => {
+  it('stays connected if it lags but keeps acknowledging', () => {
     const driver = serving();
     for (let i = 1; i <= 30; i += 1) {
       driver.propose(`2.${i}`);
@@ -250,7 +250,7 @@ describe('a follower', () => {
     }
   });
 
-  it('is closed when it is silent for syncLimit', () => {
+  it('is disconnected if it does not respond within syncLimit', () => {
     const driver = serving({ participants: 5 });
     driver.joined(40, 4, parseZxid('1.2'));
     for (let ms = 0; ms < 1000; ms += 100) {
@@ -258,13 +258,13 @@ describe('a follower', () => {
       for (const link of [30, 40]) driver.message(link, ping);
     }
     assert.deepEqual(driver.after(100), [
-      'close 20: it was silent for 1100 ms',
+      'close 20: no response for 1100 ms',
       'send 30: PING 2.0',
       'send 40: PING 2.0',
     ]);
   });
 
-  it('that receives a large packet is not silent', () => {
+  it('does not time out while a large packet is in transit', () => {
     const driver = serving();
     for (let ms = 0; ms < 3000; ms += 100) {
       assert.deepEqual(driver.after(100), ['send 20: PING 2.0']);
@@ -273,8 +273,8 @@ describe('a follower', () => {
   });
 });
 
-describe('a leader without a quorum in touch', () => {
-  it('gives up within a tick of the last one to go', () => {
+describe('a leader that loses its quorum', () => {
+  it('steps down within a tick', () => {
     const driver = serving();
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
     const text = 'LOOKING votes for 1 at 1.2 of epoch 2, round 2';
@@ -286,14 +286,11 @@ describe('a leader without a quorum in touch', () => {
     assert.equal(driver.peer.isServing, false);
   });
 
-  it('does not count an observer for it', () => {
+  it('does not count an observer toward the quorum', () => {
     const driver = serving({ observers: 1 });
     driver.joined(40, 4, parseZxid('1.2'), true);
     driver.step({ type: 'linkDown', link: 20, reason: 'reset' });
-    assert.equal(
-      driver.after(100)[1],
-      'close 40: no quorum of learners has been heard for too long',
-    );
+    assert.equal(driver.after(100)[1], 'close 40: lost contact with a quorum of learners');
   });
 
   it('keeps its proposals and votes with them', () => {
@@ -306,14 +303,14 @@ describe('a leader without a quorum in touch', () => {
       `notify 2: ${text}`,
       `notify 3: ${text}`,
     ]);
-    assert.deepEqual(driver.durable(), [], 'its own write counts for nobody any more');
+    assert.deepEqual(driver.durable(), [], 'its own write no longer counts');
   });
 });
 
 describe('a peer that stops', () => {
-  it('closes its links and answers nothing more', () => {
+  it('closes its links and ignores all further inputs', () => {
     const driver = serving();
-    assert.deepEqual(driver.step({ type: 'stop' }), ['close 20: this peer stops']);
+    assert.deepEqual(driver.step({ type: 'stop' }), ['close 20: this server is stopping']);
     assert.deepEqual(driver.start(), []);
     assert.deepEqual(driver.ack(20, '2.1'), []);
     assert.equal(driver.peer.deadlineMs, Number.POSITIVE_INFINITY);

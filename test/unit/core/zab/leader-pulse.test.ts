@@ -1,4 +1,4 @@
-/** How often a leader pings, and when it has not heard enough learners to go on. */
+/** How often a leader pings, and when it steps down because too few learners respond. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
@@ -9,9 +9,9 @@ const LOOKS = [
   'notify 2: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
   'notify 3: LOOKING votes for 1 at 1.6 of epoch 2, round 2',
 ];
-const NOT_HEARD = 'no quorum of learners has been heard for too long';
+const NOT_HEARD = 'lost contact with a quorum of learners';
 
-/** Peer 1 leads epoch 2 with peer 2, which says that it takes part in heartbeats. */
+/** Peer 1 leads epoch 2 with peer 2, which supports heartbeats. */
 function established(options: DriverOptions = {}, heartbeatMs = 20): PeerDriver {
   const driver = new PeerDriver({ log: '1.1-6', config: HEARTBEAT, ...options });
   driver.established(heartbeatMs === 0 ? {} : { heartbeatMs });
@@ -26,7 +26,7 @@ function beats(driver: PeerDriver, ms: number): string[] {
 }
 
 describe('a learner is pinged', () => {
-  it('as often as this peer has promised, if it takes part in heartbeats', () => {
+  it('at the announced interval if it supports heartbeats', () => {
     const driver = established();
     assert.deepEqual(driver.after(20), ['send 20: PING 2.0']);
     assert.deepEqual(driver.after(19), []);
@@ -34,7 +34,7 @@ describe('a learner is pinged', () => {
     assert.deepEqual(driver.after(1), ['send 20: PING 2.0']);
   });
 
-  it('twice a tick if it does not', () => {
+  it('twice per tick if it does not support heartbeats', () => {
     const driver = established();
     driver.joined(30, 3, driver.peer.history.last);
     driver.after(100);
@@ -43,20 +43,20 @@ describe('a learner is pinged', () => {
     assert.equal(pings.filter((output) => output === 'send 30: PING 2.0').length, 2);
   });
 
-  it('twice a tick if this peer has no heartbeats', () => {
+  it('twice per tick if the leader has heartbeats disabled', () => {
     const driver = established({ config: { heartbeatMs: 0 } });
     assert.deepEqual(beats(driver, 200), ['send 20: PING 2.0', 'send 20: PING 2.0']);
   });
 });
 
-describe('a leader goes on', () => {
-  it('until no quorum was heard within the limit of heartbeats', () => {
+describe('a leader keeps serving', () => {
+  it('until no quorum has responded within the heartbeat timeout', () => {
     const driver = established();
     beats(driver, 100);
     assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${NOT_HEARD}`, ...LOOKS]);
   });
 
-  it('while something arrives from a quorum', () => {
+  it('while any data arrives from a quorum', () => {
     const driver = established();
     for (let i = 0; i < 5; i += 1) {
       beats(driver, 80);
@@ -65,7 +65,7 @@ describe('a leader goes on', () => {
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('until syncLimit where the learner takes no part in heartbeats', () => {
+  it('until syncLimit if the learner does not support heartbeats', () => {
     const driver = established({}, 0);
     beats(driver, 1000);
     assert.equal(driver.peer.isServing, true);
@@ -73,7 +73,7 @@ describe('a leader goes on', () => {
     assert.equal(driver.peer.isServing, false);
   });
 
-  it('until four of its own beats are missing, however short the limit', () => {
+  it('for at least four heartbeats, however short the timeout', () => {
     const driver = established({ config: { heartbeatMs: 40, heartbeatLimitMs: 50 } });
     beats(driver, 160);
     assert.equal(driver.peer.isServing, true);
@@ -81,16 +81,16 @@ describe('a leader goes on', () => {
     assert.equal(driver.peer.isServing, false);
   });
 
-  it('after a pause of its own: it cannot have heard what it did not read', () => {
+  it('after a stall of its own process, during which it read nothing', () => {
     const driver = established();
     assert.deepEqual(driver.after(500), ['send 20: PING 2.0']);
-    // What has held it up, a large transaction, holds its learners up a little later.
+    // The cause of the stall, such as a large transaction, stalls its learners a little later.
     beats(driver, 100);
     assert.equal(driver.peer.isServing, true);
     assert.deepEqual(driver.after(20), ['send 20: PING 2.0', `close 20: ${NOT_HEARD}`, ...LOOKS]);
   });
 
-  it('not for ever, however often it is held up itself', () => {
+  it('only until syncLimit, however often it stalls', () => {
     const driver = established();
     for (let i = 0; i < 12; i += 1) driver.after(80);
     assert.equal(driver.peer.isServing, true);
@@ -98,7 +98,7 @@ describe('a leader goes on', () => {
     assert.equal(driver.peer.isServing, false);
   });
 
-  it('not on the word of an observer', () => {
+  it('only with responses from voters, not from observers', () => {
     const driver = established({ observers: 1 });
     driver.joined(40, 4, driver.peer.history.last, true);
     for (let i = 0; i < 7 && driver.peer.isServing; i += 1) {
@@ -109,7 +109,7 @@ describe('a leader goes on', () => {
   });
 });
 
-it('LEADERINFO states the heartbeat, and not where there is none', () => {
+it('LEADERINFO announces the heartbeat interval only if heartbeats are enabled', () => {
   for (const heartbeatMs of [20, 0]) {
     const driver = new PeerDriver({ log: '1.1-6', config: { heartbeatMs } });
     driver.elect();

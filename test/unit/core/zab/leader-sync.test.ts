@@ -1,4 +1,4 @@
-/** The leader in synchronisation: what learners get, and when its history is established. */
+/** The leader in synchronization: what learners receive, and when its history is established. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type DriverOptions, PeerDriver } from '../../../helpers/zab/zab-driver.ts';
@@ -24,7 +24,7 @@ describe('the difference', () => {
     ]);
   });
 
-  it('is a SNAP of what is applied, and the rest behind it', () => {
+  it('is a SNAP of the applied tree, followed by the remaining transactions', () => {
     const driver = discovered({ base: '1.2', log: '1.3-6' });
     assert.deepEqual(driver.ackEpoch(20, 1, '1.1'), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
@@ -53,24 +53,24 @@ describe('the difference', () => {
 describe('the history is established', () => {
   const served = ['apply 1.5-6', 'role: leading, leader 1, epoch 2', 'send 20: UPTODATE'];
 
-  it('by the ACK of NEWLEADER of a quorum, and only then is UPTODATE sent', () => {
+  it("by a quorum's ACKs of NEWLEADER, and only then is UPTODATE sent", () => {
     const driver = discovered();
     driver.ackEpoch(20, 1, '1.6');
-    assert.deepEqual(driver.durable(), [], 'the leader alone is no quorum');
+    assert.deepEqual(driver.durable(), [], 'the leader alone is not a quorum');
     assert.equal(driver.peer.isServing, false);
     assert.deepEqual(driver.ack(20, '2.0'), served);
     assert.equal(driver.peer.isServing, true);
     assert.equal(driver.peer.history.confirmed, parseZxid('1.6'));
   });
 
-  it("not before the leader's own epoch is durable", () => {
+  it("only after the leader's own epoch is durable", () => {
     const driver = discovered();
     driver.ackEpoch(20, 1, '1.6');
     assert.deepEqual(driver.ack(20, '2.0'), []);
     assert.deepEqual(driver.durable(), served);
   });
 
-  it('not by the ACK of an observer', () => {
+  it('without counting the ACK of an observer', () => {
     const driver = discovered({ observers: 1 });
     driver.ackEpoch(20, 1, '1.6');
     driver.durable();
@@ -83,7 +83,7 @@ describe('the history is established', () => {
     ]);
   });
 
-  it('not by the ACK of a link that has gone', () => {
+  it('without counting an ACK from a closed link', () => {
     const driver = discovered({ participants: 5 });
     driver.learner(30, 3, 1);
     driver.ackEpoch(20, 1, '1.6');
@@ -94,7 +94,7 @@ describe('the history is established', () => {
     assert.deepEqual(driver.ack(30, '2.0'), []);
   });
 
-  it('not by the ACK of another epoch, nor by that of a proposal', () => {
+  it('without counting the ACK of another epoch or of a proposal', () => {
     const driver = discovered();
     driver.ackEpoch(20, 1, '1.4');
     driver.durable();
@@ -103,27 +103,27 @@ describe('the history is established', () => {
     assert.deepEqual(driver.ack(20, '2.0'), served);
   });
 
-  it('though nothing new is committed: a snapshot that was only taken over is confirmed', () => {
+  it('and confirms an adopted snapshot, even if nothing new is committed', () => {
     const driver = new PeerDriver({ base: '1.6', confirmed: '1.2', currentEpoch: 1 });
     driver.established();
     assert.equal(driver.peer.history.confirmed, parseZxid('1.6'));
   });
 
-  it('or given up after initLimit', () => {
+  it('within initLimit, or the leader gives up', () => {
     const driver = discovered();
     driver.ackEpoch(20, 1, '1.6');
     driver.durable();
     driver.wait(2000);
     const text = 'LOOKING votes for 1 at 1.6 of epoch 2, round 2';
     assert.deepEqual(driver.after(0), [
-      'close 20: no quorum of learners within initLimit in synchronization',
+      'close 20: no quorum of learners within initLimit during synchronization',
       'role: looking',
       `notify 2: ${text}`,
       `notify 3: ${text}`,
     ]);
   });
 
-  it('at once where the leader is the whole ensemble', () => {
+  it('immediately if the leader is the only participant', () => {
     const driver = new PeerDriver({ participants: 1, log: '1.1-2' });
     driver.start();
     assert.deepEqual(driver.durable(), ['append #2: epoch 2 from 1.2 (known committed: 0.0)']);
@@ -131,7 +131,7 @@ describe('the history is established', () => {
   });
 });
 
-describe('a learner that comes late', () => {
+describe('a learner that joins late', () => {
   /** Established with peer 2; 2.1 is committed, 2.2 is not. */
   function serving(options: DriverOptions = {}): PeerDriver {
     const driver = new PeerDriver({ log: '1.1-2', ...options });
@@ -143,7 +143,7 @@ describe('a learner that comes late', () => {
     return driver;
   }
 
-  it('gets what is outstanding without COMMIT, and UPTODATE on its ACK', () => {
+  it('gets outstanding proposals without COMMIT, and UPTODATE after its ACK', () => {
     const driver = serving();
     assert.deepEqual(driver.learner(30, 3, 1), ['send 30: LEADERINFO epoch 2']);
     assert.deepEqual(driver.ackEpoch(30, 1, '1.2'), [
@@ -156,7 +156,7 @@ describe('a learner that comes late', () => {
     assert.deepEqual(driver.ack(30, '2.0'), ['send 30: UPTODATE']);
   });
 
-  it('is an observer: gets no PROPOSAL of what is outstanding, but the INFORM', () => {
+  it('gets an INFORM instead of outstanding proposals if it is an observer', () => {
     const driver = serving({ observers: 1 });
     driver.learner(40, 4, 1, true);
     assert.deepEqual(driver.ackEpoch(40, 1, '2.1'), [
@@ -171,7 +171,7 @@ describe('a learner that comes late', () => {
     ]);
   });
 
-  it('is cut back to what is committed and gets the rest again', () => {
+  it('is truncated to the committed zxid and gets the rest again', () => {
     const driver = serving();
     driver.learner(21, 2, 2);
     assert.deepEqual(driver.ackEpoch(21, -1, '2.2'), [
@@ -181,7 +181,7 @@ describe('a learner that comes late', () => {
     ]);
   });
 
-  it('gets proposals and commits behind NEWLEADER while it synchronises', () => {
+  it('gets proposals and commits after NEWLEADER while it synchronizes', () => {
     const driver = serving();
     driver.learner(30, 3, 1);
     driver.ackEpoch(30, 1, '2.1');
@@ -198,7 +198,7 @@ describe('a learner that comes late', () => {
     ]);
   });
 
-  it('counts from its ACK of NEWLEADER on, for all it has acknowledged (ZOOKEEPER-4685)', () => {
+  it('has all its ACKs counted once it acknowledges NEWLEADER (ZOOKEEPER-4685)', () => {
     const driver = serving();
     driver.learner(30, 3, 1);
     driver.ackEpoch(30, 1, '2.1');
@@ -212,7 +212,7 @@ describe('a learner that comes late', () => {
     ]);
   });
 
-  it('has syncLimit for proposals from its ACK of NEWLEADER on, and not before', () => {
+  it('has its ACK timeout start only when it acknowledges NEWLEADER', () => {
     const driver = serving();
     driver.durable();
     driver.ack(20, '2.2');

@@ -1,5 +1,5 @@
 /**
- * The learner in broadcast: logs, acknowledges, commits in order, and stops when order is broken.
+ * The learner in broadcast: it logs, acknowledges and commits in order, and stops if order breaks.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -38,7 +38,7 @@ describe('a follower', () => {
     assert.deepEqual(driver.durable(4), ['send 5: ACK 2.2']);
   });
 
-  it('logs proposals that have come together as one, and acknowledges each', () => {
+  it('logs a batch of proposals in one append, and acknowledges each', () => {
     const driver = serving();
     const all = 'append #3: 2.1-3 (known committed: 1.2)';
     assert.deepEqual(driver.said(together('2.1', '2.2', '2.3')), [all]);
@@ -54,26 +54,26 @@ describe('a follower', () => {
     assert.deepEqual(driver.durable(), ['send 5: ACK 2.1']);
   });
 
-  it('keeps what is known to be committed with what it logs', () => {
+  it('stores the committed zxid with each append', () => {
     const driver = serving();
     driver.said(say('PROPOSAL 2.1'), say('COMMIT 2.1'));
     assert.deepEqual(driver.said(say('PROPOSAL 2.2')), ['append #4: 2.2 (known committed: 2.1)']);
   });
 
-  it('stops at a COMMIT that is not of its oldest pending transaction', () => {
+  it('halts on a COMMIT that does not match its oldest pending transaction', () => {
     const halt = 'HALT unmatchedCommit: COMMIT does not match the oldest pending transaction';
     const early = serving();
     early.said(say('PROPOSAL 2.1'), say('PROPOSAL 2.2'));
     assert.deepEqual(early.said(say('COMMIT 2.2')), [halt]);
-    assert.deepEqual(early.said(say('COMMIT 2.1')), [], 'a peer that has stopped says nothing');
-    assert.deepEqual(early.durable(), [], 'not even that its write is durable');
+    assert.deepEqual(early.said(say('COMMIT 2.1')), [], 'a halted peer has no outputs');
+    assert.deepEqual(early.durable(), [], 'not even an ACK');
     assert.deepEqual(serving().said(say('COMMIT 2.1')), [halt]);
     const twice = serving();
     twice.said(say('PROPOSAL 2.1'), say('COMMIT 2.1'));
     assert.deepEqual(twice.said(say('COMMIT 2.1')), [halt]);
   });
 
-  it('leaves its leader at a hole, and asks it for a snapshot if it meets it again', () => {
+  it('leaves its leader on a gap, and requests a snapshot when it rejoins', () => {
     const driver = serving();
     const closed = driver.said(say('PROPOSAL 2.2'));
     assert.equal(closed[0], 'close 5: PROPOSAL 0x200000002 does not follow 0x100000002');
@@ -83,7 +83,7 @@ describe('a follower', () => {
     assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last none']);
   });
 
-  it('asks for no snapshot after the next leader has brought it up to date', () => {
+  it('requests no snapshot once the next leader has synchronized it', () => {
     const driver = serving();
     driver.said(say('PROPOSAL 2.2'));
     driver.follow();
@@ -108,7 +108,7 @@ describe('a follower', () => {
     );
   });
 
-  it('passes requests up and answers down', () => {
+  it('forwards requests to the leader and responses to the runtime', () => {
     const driver = serving();
     const session = new SessionId(0, 1);
     const revalidate = { type: 'revalidate', session, timeoutMs: 5 } as const;
@@ -122,16 +122,16 @@ describe('a follower', () => {
     ]);
   });
 
-  it('listens to no link but that of its leader', () => {
+  it("ignores all links except its leader's", () => {
     const driver = serving();
     assert.deepEqual(driver.message(6, say('PROPOSAL 2.1')), []);
     assert.deepEqual(driver.step({ type: 'linkDown', link: 6, reason: 'reset' }), []);
     assert.deepEqual(driver.step({ type: 'linkAccepted', link: 7 }), [
-      'close 7: this peer does not lead',
+      'close 7: this server is not the leader',
     ]);
   });
 
-  it('looks for a leader when the link is down, with all it has logged', () => {
+  it('starts an election with its full log when the link closes', () => {
     const driver = serving();
     driver.said(say('PROPOSAL 2.1'));
     const text = 'LOOKING votes for 1 at 2.1 of epoch 2, round 2';
@@ -140,13 +140,13 @@ describe('a follower', () => {
       `notify 2: ${text}`,
       `notify 3: ${text}`,
     ]);
-    assert.deepEqual(driver.durable(), [], 'the old leader hears of no write any more');
+    assert.deepEqual(driver.durable(), [], 'no ACK is sent to the old leader');
   });
 
-  it('leaves a leader that reconfigures: that is beyond this version', () => {
+  it('leaves a leader that reconfigures, which is not supported', () => {
     const message = { type: 'activate', zxid: 0, designatedLeader: 1, txn: null } as const;
     const [closed] = serving().said(message);
-    assert.match(closed ?? '', /^close 5: the leader reconfigures the ensemble/);
+    assert.match(closed ?? '', /^close 5: the leader is reconfiguring the ensemble/);
   });
 });
 
@@ -160,7 +160,7 @@ describe('an observer', () => {
     assert.deepEqual(driver.durable(), []);
   });
 
-  it('leaves its leader at a hole', () => {
+  it('leaves its leader on a gap', () => {
     const driver = serving({ sid: 4, observers: 1 });
     const outputs = driver.said(say('INFORM 2.2'));
     assert.deepEqual(outputs.slice(0, 2), [

@@ -1,4 +1,4 @@
-/** The learner from the dial to ACKEPOCH. */
+/** The learner, from dialing to ACKEPOCH. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
@@ -14,7 +14,7 @@ function learner(options: DriverOptions = {}): LearnerDriver {
   return new LearnerDriver({ ...OPTIONS, ...options });
 }
 
-/** Going back to LOOKING with its own vote. */
+/** The outputs of returning to LOOKING with a vote for itself. */
 const looks = (round: number): string[] => [
   'role: looking',
   `notify 2: LOOKING votes for 1 at 1.6 of epoch 1, round ${round}`,
@@ -34,7 +34,7 @@ describe('the dial', () => {
     assert.deepEqual(driver.connect(), ['send 5: OBSERVERINFO sid 4, accepted epoch 1']);
   });
 
-  it('is tried again 100 ms after a failure, five times in all', () => {
+  it('is retried 100 ms after a failure, up to five attempts', () => {
     const driver = learner();
     driver.follow();
     for (let attempt = 1; attempt < 5; attempt += 1) {
@@ -45,7 +45,7 @@ describe('the dial', () => {
     assert.deepEqual(driver.step({ type: 'dialFailed', attempt: 5, reason: 'refused' }), looks(2));
   });
 
-  it('that is closed before LEADERINFO has failed: the leader was not ready', () => {
+  it('counts as failed if the link closes before LEADERINFO', () => {
     const driver = learner();
     driver.follow();
     driver.connect();
@@ -54,32 +54,32 @@ describe('the dial', () => {
     assert.deepEqual(driver.connect(2, 6), ['send 6: FOLLOWERINFO sid 1, accepted epoch 1']);
   });
 
-  it('is given up after the connect limit', () => {
+  it('is abandoned after the connect limit', () => {
     const driver = learner();
     driver.follow();
     assert.deepEqual(driver.after(1999), []);
     assert.deepEqual(driver.after(1), looks(2));
   });
 
-  it('of an earlier attempt or role counts for nothing', () => {
+  it('of an earlier attempt or role is ignored', () => {
     const driver = learner();
     driver.follow();
     driver.step({ type: 'dialFailed', attempt: 1, reason: 'refused' });
     driver.after(100);
     assert.deepEqual(driver.step({ type: 'dialFailed', attempt: 1, reason: 'refused' }), []);
-    assert.deepEqual(driver.connect(1, 9), ['close 9: the dial was given up']);
+    assert.deepEqual(driver.connect(1, 9), ['close 9: the connection attempt was abandoned']);
     assert.deepEqual(driver.connect(2, 10), ['send 10: FOLLOWERINFO sid 1, accepted epoch 1']);
     driver.step({ type: 'resign', reason: 'test' });
-    assert.deepEqual(driver.connect(2, 11), ['close 11: the dial was given up']);
+    assert.deepEqual(driver.connect(2, 11), ['close 11: the connection attempt was abandoned']);
     driver.follow();
-    assert.deepEqual(driver.connect(2, 12), ['close 12: the dial was given up']);
+    assert.deepEqual(driver.connect(2, 12), ['close 12: the connection attempt was abandoned']);
     driver.after(100);
     assert.deepEqual(driver.connect(3, 13), ['send 13: FOLLOWERINFO sid 1, accepted epoch 1']);
   });
 });
 
-describe('a leader that was followed in vain', () => {
-  it('is dialled later each time, up to a tick: its votes are answered at once', () => {
+describe('a leader that this peer failed to join', () => {
+  it('is redialed with a growing backoff of up to one tick', () => {
     const driver = learner({ acceptedEpoch: 3 });
     const delays: number[] = [];
     for (let attempt = 1; attempt <= 4; attempt += 1) {
@@ -94,7 +94,7 @@ describe('a leader that was followed in vain', () => {
     assert.deepEqual(delays, [0, 100, 200, 200]);
   });
 
-  it('is dialled at once after it has been followed with success', () => {
+  it('is redialed immediately after a successful join', () => {
     const driver = learner();
     driver.serving(2);
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
@@ -116,26 +116,26 @@ describe('LEADERINFO', () => {
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
-  it('of the epoch that was promised before is no promise again: -1', () => {
+  it('of an already promised epoch is answered with epoch -1', () => {
     const driver = connected({ acceptedEpoch: 2 });
     assert.deepEqual(driver.said(leaderInfo(2)), ['send 5: ACKEPOCH current epoch -1, last 1.6']);
   });
 
-  it('of an older epoch ends the link', () => {
+  it('of an older epoch closes the link', () => {
     const driver = connected({ acceptedEpoch: 3 });
     assert.deepEqual(driver.said(leaderInfo(2)), [
-      "close 5: the leader's epoch 2 is before 3, promised here",
+      "close 5: the leader's epoch 2 is older than the promised epoch 3",
       ...looks(2),
     ]);
   });
 
-  it('comes once', () => {
+  it('closes the link if it arrives twice', () => {
     const driver = connected();
     driver.said(leaderInfo(2));
-    assert.deepEqual(driver.said(leaderInfo(3)), ['close 5: LEADERINFO out of turn', ...looks(2)]);
+    assert.deepEqual(driver.said(leaderInfo(3)), ['close 5: unexpected LEADERINFO', ...looks(2)]);
   });
 
-  it('is promised for good: the promise holds when this leader fails before it is durable', () => {
+  it('leads to a promise that holds even if the leader fails before it is durable', () => {
     const driver = connected();
     driver.said(leaderInfo(5));
     const token = driver.lastToken;
@@ -143,26 +143,26 @@ describe('LEADERINFO', () => {
     driver.follow();
     driver.after(100);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 5']);
-    assert.deepEqual(driver.durable(token), [], 'and acknowledged to nobody');
+    assert.deepEqual(driver.durable(token), [], 'no ACKEPOCH is sent');
     assert.deepEqual(driver.said(leaderInfo(4))[0]?.slice(0, 7), 'close 5');
   });
 });
 
-describe('anything else before its time ends the link', () => {
+describe('an unexpected message closes the link', () => {
   for (const text of ['DIFF 1.6', 'TRUNC 1.6', 'SNAP 1.6', 'PROPOSAL 1.7', 'COMMIT 1.6']) {
     it(`${text} before LEADERINFO`, () => {
       const driver = learner();
       driver.follow();
       driver.connect();
       const [type] = text.split(' ');
-      assert.deepEqual(driver.said(say(text)), [`close 5: ${type} out of turn`, ...looks(2)]);
+      assert.deepEqual(driver.said(say(text)), [`close 5: unexpected ${type}`, ...looks(2)]);
     });
   }
 
-  it('COMMIT before DIFF: it would commit a tail that the leader may be about to cut', () => {
+  it('COMMIT before DIFF, which would commit a tail that the leader may truncate', () => {
     const driver = learner();
     driver.promised(2);
-    assert.equal(driver.said(say('COMMIT 1.6'))[0], 'close 5: COMMIT out of turn');
+    assert.equal(driver.said(say('COMMIT 1.6'))[0], 'close 5: unexpected COMMIT');
   });
 
   it('UPTODATE before NEWLEADER', () => {
@@ -172,31 +172,31 @@ describe('anything else before its time ends the link', () => {
     assert.equal(driver.said({ type: 'upToDate' })[0], `close 5: ${reason}`);
   });
 
-  it('what only a learner says', () => {
+  it('a message that only a learner sends', () => {
     const driver = learner();
     driver.promised(2);
     const message = { type: 'ack', zxid: 0 } as const;
-    assert.equal(driver.said(message)[0], 'close 5: a leader does not send ack');
+    assert.equal(driver.said(message)[0], 'close 5: unexpected ack from the leader');
   });
 });
 
-describe('a silent leader', () => {
-  it('is left after initLimit before UPTODATE', () => {
+describe('an unresponsive leader', () => {
+  it('is abandoned after initLimit before UPTODATE', () => {
     const driver = learner();
     driver.promised(2);
     assert.deepEqual(driver.after(2000), []);
     assert.equal(driver.peer.deadlineMs, driver.nowMs + 1);
-    assert.equal(driver.after(1)[0], 'close 5: leader 2 was silent for 2001 ms');
+    assert.equal(driver.after(1)[0], 'close 5: leader 2 did not respond for 2001 ms');
   });
 
-  it('is left after syncLimit once this peer serves', () => {
+  it('is abandoned after syncLimit once this peer serves', () => {
     const driver = learner();
     driver.serving(2);
     assert.deepEqual(driver.after(1000), []);
-    assert.equal(driver.after(1)[0], 'close 5: leader 2 was silent for 1001 ms');
+    assert.equal(driver.after(1)[0], 'close 5: leader 2 did not respond for 1001 ms');
   });
 
-  it('is not silent while it sends pings, or the bytes of a snapshot', () => {
+  it('does not time out while it sends pings or snapshot bytes', () => {
     const driver = learner();
     driver.serving(2);
     driver.wait(900).message(5, { type: 'ping', zxid: 0, sessions: [] });

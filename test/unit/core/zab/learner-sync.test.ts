@@ -1,4 +1,4 @@
-/** The learner between ACKEPOCH and UPTODATE: nothing acknowledged early, nothing applied early. */
+/** The learner between ACKEPOCH and UPTODATE: nothing is acknowledged or applied early. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { formatZxid } from '../../../../node/core/zxid.ts';
@@ -23,7 +23,7 @@ const acked = ['send 5: ACK 2.0'];
 const following = 'role: following, leader 2, epoch 2';
 
 describe('DIFF', () => {
-  it('that is empty: the epoch is logged, then NEWLEADER acknowledged, then all is applied', () => {
+  it('that is empty: logs the epoch, acknowledges NEWLEADER, then applies everything', () => {
     const driver = promised();
     assert.deepEqual(driver.said(say('DIFF 1.6')), []);
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -47,14 +47,14 @@ describe('DIFF', () => {
     assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-8', following]);
   });
 
-  it('says what is committed: no more than that is applied', () => {
+  it('names the committed zxid, and nothing beyond it is applied', () => {
     const driver = promised();
     driver.said(say('DIFF 1.5'), newLeader(2));
     driver.durable();
     assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5', following]);
   });
 
-  it('with proposals not committed: each is logged behind the epoch, with its own ACK', () => {
+  it('with uncommitted proposals: each is logged after the epoch and acknowledged', () => {
     const driver = promised();
     driver.said(say('DIFF 1.6'), say('PROPOSAL 1.7'), say('COMMIT 1.7'), say('PROPOSAL 1.8'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -66,7 +66,7 @@ describe('DIFF', () => {
     assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-7', following]);
   });
 
-  it('of the same leader again logs no second epoch, but its ACK waits for the disk', () => {
+  it('from the same leader again logs no second epoch, but the ACK waits for the disk', () => {
     const driver = new LearnerDriver({ log: '1.1-6', currentEpoch: 2 });
     driver.follow();
     driver.connect();
@@ -77,7 +77,7 @@ describe('DIFF', () => {
     assert.deepEqual(driver.durable(), acked);
   });
 
-  it('for an observer: no ACK but that of NEWLEADER', () => {
+  it('for an observer: only NEWLEADER is acknowledged', () => {
     const driver = promised({ sid: 4, observers: 1 });
     driver.said(say('DIFF 1.6'), say('PROPOSAL 1.7'), say('COMMIT 1.7'), say('PROPOSAL 1.8'));
     driver.said(newLeader(2));
@@ -88,7 +88,7 @@ describe('DIFF', () => {
 });
 
 describe('TRUNC', () => {
-  it('cuts and goes on from there: truncation, history and epoch in one append', () => {
+  it('logs the truncation, the history and the epoch in one append', () => {
     const driver = promised();
     driver.said(say('TRUNC 1.5'), say('PROPOSAL 2.1'), say('COMMIT 2.1'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -105,7 +105,7 @@ describe('TRUNC', () => {
     assert.equal(closed[1], 'notify 2: LOOKING votes for 1 at 1.6 of epoch 1, round 2');
   });
 
-  it('to the end cuts nothing', () => {
+  it('to the last zxid truncates nothing', () => {
     const driver = promised();
     driver.said(say('TRUNC 1.6'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -113,13 +113,13 @@ describe('TRUNC', () => {
     ]);
   });
 
-  it('below what is known to be committed stops the peer', () => {
+  it('below the committed zxid halts the peer', () => {
     assert.deepEqual(promised().said(say('TRUNC 1.3')), [
       'HALT lostWrites: this server holds acknowledged writes that its ensemble has lost',
     ]);
   });
 
-  it('to (epoch, 0) means behind what that epoch began with', () => {
+  it('to (epoch, 0) keeps the initial history of that epoch', () => {
     const driver = promised({ log: '1.1-6 2.1-2', acceptedEpoch: 1, currentEpoch: 1 });
     driver.said(say('TRUNC 2.0'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -127,7 +127,7 @@ describe('TRUNC', () => {
     ]);
   });
 
-  it('to a transaction that is not here is not rounded down: there may be a hole below it', () => {
+  it('to an unknown zxid is not rounded down, which could leave a gap', () => {
     for (const zxid of ['1.9', '3.0', '4.5']) {
       const driver = new LearnerDriver({
         log: '1.1-6',
@@ -137,13 +137,13 @@ describe('TRUNC', () => {
       });
       driver.promised(5);
       const [closed = '', ...rest] = driver.said(say(`TRUNC ${zxid}`));
-      assert.match(closed, /^close 5: TRUNC to 0x[0-9a-f]+, a point that is not in this log$/);
+      assert.match(closed, /^close 5: TRUNC to 0x[0-9a-f]+, which is not in this log$/);
       assert.deepEqual(rest, []);
     }
   });
 });
 
-describe('a difference that does not fit', () => {
+describe('a difference that does not apply', () => {
   /** The snapshot 1.6 came from a leader that failed before UPTODATE; 1.2 was committed. */
   const unconfirmed: DriverOptions = {
     log: '',
@@ -153,10 +153,10 @@ describe('a difference that does not fit', () => {
     currentEpoch: 1,
   };
 
-  it('makes the learner ask the same leader for a snapshot on a new link, with no promise', () => {
+  it('makes the learner request a snapshot on a new link, without a promise', () => {
     const driver = promised(unconfirmed);
     assert.deepEqual(driver.said(say('TRUNC 1.4')), [
-      'close 5: TRUNC to 0x100000004, a point that is not in this log',
+      'close 5: TRUNC to 0x100000004, which is not in this log',
     ]);
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
     assert.deepEqual(driver.connect(2), ['send 5: FOLLOWERINFO sid 1, accepted epoch 2']);
@@ -166,7 +166,7 @@ describe('a difference that does not fit', () => {
     ]);
   });
 
-  it('is a DIFF that ends before the transaction it named, or leaves it out', () => {
+  it('includes a DIFF that lacks the transaction that it names', () => {
     for (const entries of [[], ['1.7'], ['2.1']]) {
       const driver = promised();
       driver.said(say('DIFF 1.8'), ...entries.map((zxid) => say(`PROPOSAL ${zxid}`)));
@@ -181,21 +181,21 @@ describe('a difference that does not fit', () => {
     }
   });
 
-  it('is no DIFF that names the start of an epoch, which is no transaction', () => {
+  it('does not include a DIFF that names the start of an epoch', () => {
     const driver = promised();
     assert.deepEqual(driver.said(say('DIFF 2.0'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
-  it('is no DIFF that names what the snapshot here holds', () => {
+  it('does not include a DIFF that names a zxid in the local snapshot', () => {
     const driver = promised({ log: '1.5-6', base: '1.4', committed: '1.4' });
     assert.deepEqual(driver.said(say('DIFF 1.3'), newLeader(2)), [
       'append #2: epoch 2 from 1.6 (known committed: 1.4)',
     ]);
   });
 
-  it('is no reason to be vague about a new promise: it goes with the true history', () => {
+  it('does not keep a new promise from carrying the real history', () => {
     const driver = promised(unconfirmed);
     driver.said(say('TRUNC 1.4'));
     driver.step({ type: 'resign', reason: 'test' });
@@ -206,7 +206,7 @@ describe('a difference that does not fit', () => {
     assert.deepEqual(driver.durable(), ['send 5: ACKEPOCH current epoch 1, last 1.6']);
   });
 
-  it('is a hole: PROPOSAL does not follow', () => {
+  it('includes a PROPOSAL that leaves a gap', () => {
     const driver = promised();
     driver.said(say('DIFF 1.9'));
     assert.deepEqual(driver.said(say('PROPOSAL 1.8')), [
@@ -215,16 +215,19 @@ describe('a difference that does not fit', () => {
     assert.deepEqual(driver.after(100), ['dial 2, attempt 2']);
   });
 
-  it('is a DIFF where a snapshot was asked for', () => {
+  it('includes a DIFF after a snapshot was requested', () => {
     const driver = promised(unconfirmed);
     driver.said(say('TRUNC 1.4'));
     driver.after(100);
     driver.connect(2);
     driver.said(leaderInfo(2));
-    assert.equal(driver.said(say('DIFF 1.4'))[0], 'close 5: DIFF where a snapshot was asked for');
+    assert.equal(
+      driver.said(say('DIFF 1.4'))[0],
+      'close 5: received DIFF after requesting a snapshot',
+    );
   });
 
-  it('is asked about five times at most', () => {
+  it('is retried for at most five attempts', () => {
     const driver = promised(unconfirmed);
     for (let attempt = 2; attempt <= 5; attempt += 1) {
       driver.said(say('TRUNC 1.4'));
@@ -243,7 +246,7 @@ describe('SNAP', () => {
     return driver.said(newLeader(2));
   }
 
-  it('is written with what was committed behind it, logged with the epoch, acknowledged', () => {
+  it('is written with the commits that follow it, logged with the epoch, then acknowledged', () => {
     const driver = promised();
     assert.deepEqual(received(driver), ['install #2: 2.3 [tree 2.3] + [2.4] as snapshot 2.4']);
     const logged = driver.step({ type: 'snapshotInstalled', token: 2 });
@@ -258,7 +261,7 @@ describe('SNAP', () => {
     assert.equal(zxidText(driver.peer.history.confirmed), '2.4');
   });
 
-  it('confirms nothing before UPTODATE: its leader may fail, and be wrong', () => {
+  it('confirms nothing before UPTODATE, because the leader may fail', () => {
     const driver = promised();
     received(driver);
     driver.step({ type: 'snapshotInstalled', token: 2 });
@@ -267,7 +270,7 @@ describe('SNAP', () => {
     assert.deepEqual([committed, confirmed], [parseZxid('2.4'), parseZxid('1.4')]);
   });
 
-  it('may be followed by transactions it holds already', () => {
+  it('may be followed by transactions that it already contains', () => {
     const driver = promised();
     driver.said(say('SNAP 2.3'), say('PROPOSAL 2.3'), say('COMMIT 2.3'), say('PROPOSAL 2.4'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -275,10 +278,10 @@ describe('SNAP', () => {
     ]);
   });
 
-  it('lets proposals and commits come while it is written', () => {
+  it('accepts proposals and commits while it is written', () => {
     const driver = promised();
     received(driver);
-    assert.deepEqual(driver.said(say('COMMIT 2.5')), [], 'what is written is settled');
+    assert.deepEqual(driver.said(say('COMMIT 2.5')), [], 'the snapshot contents are fixed');
     assert.deepEqual(driver.said(say('PROPOSAL 2.6')), []);
     assert.deepEqual(driver.step({ type: 'snapshotInstalled', token: 2 }), [
       'adopt #2: snapshot 2.4',
@@ -293,7 +296,7 @@ describe('SNAP', () => {
     assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 2.5', following]);
   });
 
-  it('that is complete after its leader has gone is forgotten', () => {
+  it('is discarded if the link closes before it is written', () => {
     const driver = promised();
     received(driver);
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
@@ -301,7 +304,7 @@ describe('SNAP', () => {
     assert.equal(zxidText(driver.peer.history.last), '1.6');
   });
 
-  it('that lacks what was committed here stops the peer', () => {
+  it('that lacks locally committed transactions halts the peer', () => {
     const driver = promised();
     driver.said(say('SNAP 1.2'), say('PROPOSAL 1.3'), say('COMMIT 1.3'));
     assert.deepEqual(driver.said(newLeader(2)), [
@@ -311,7 +314,7 @@ describe('SNAP', () => {
 });
 
 describe('between NEWLEADER and UPTODATE', () => {
-  /** NEWLEADER has come; nothing is durable. */
+  /** NEWLEADER has arrived; nothing is durable yet. */
   function logging(): LearnerDriver {
     const driver = promised();
     driver.said(say('DIFF 1.6'), newLeader(2));
@@ -334,7 +337,7 @@ describe('between NEWLEADER and UPTODATE', () => {
     assert.deepEqual(driver.said(upToDate), ['send 5: ACK 2.0', 'apply 1.5-6 2.1', following]);
   });
 
-  it('nobody is served', () => {
+  it('no clients are served', () => {
     const driver = logging();
     assert.equal(driver.peer.isServing, false);
     driver.durable();
@@ -343,20 +346,20 @@ describe('between NEWLEADER and UPTODATE', () => {
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('a COMMIT of what was not proposed ends the link', () => {
+  it('a COMMIT of a zxid that was not proposed closes the link', () => {
     const driver = logging();
     const reason = 'COMMIT of 0x200000001, which was not proposed';
     assert.equal(driver.said(say('COMMIT 2.1'))[0], `close 5: ${reason}`);
   });
 
-  it('UPTODATE does not come before the ACK of NEWLEADER', () => {
+  it('UPTODATE before the ACK of NEWLEADER closes the link', () => {
     const reason = 'UPTODATE before the ACK of NEWLEADER';
     assert.equal(logging().said(upToDate)[0], `close 5: ${reason}`);
   });
 
-  it('a second NEWLEADER ends the link (ZOOKEEPER-1324)', () => {
+  it('a second NEWLEADER closes the link (ZOOKEEPER-1324)', () => {
     const driver = logging();
-    const reason = 'NEWLEADER of epoch 2 out of turn';
+    const reason = 'unexpected NEWLEADER of epoch 2';
     assert.equal(driver.said(newLeader(2))[0], `close 5: ${reason}`);
   });
 
@@ -374,7 +377,7 @@ describe('between NEWLEADER and UPTODATE', () => {
     assert.deepEqual(driver.step({ type: 'toLeader', message: { type: 'sync' } }), []);
   });
 
-  it('a write that completes after the leader has gone is acknowledged to nobody', () => {
+  it('a write that completes after the link has closed is not acknowledged', () => {
     const driver = logging();
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     assert.deepEqual(driver.durable(2), []);
@@ -382,20 +385,20 @@ describe('between NEWLEADER and UPTODATE', () => {
 });
 
 describe('NEWLEADER', () => {
-  it('of another epoch than LEADERINFO ends the link', () => {
+  it('with a different epoch than LEADERINFO closes the link', () => {
     const driver = promised();
     driver.said(say('DIFF 1.6'));
-    assert.equal(driver.said(newLeader(3))[0], 'close 5: NEWLEADER of epoch 3 out of turn');
+    assert.equal(driver.said(newLeader(3))[0], 'close 5: unexpected NEWLEADER of epoch 3');
   });
 
-  it('without DIFF, TRUNC or SNAP ends the link', () => {
+  it('without DIFF, TRUNC or SNAP closes the link', () => {
     const reason = 'NEWLEADER before DIFF, TRUNC or SNAP';
     assert.equal(promised().said(newLeader(2))[0], `close 5: ${reason}`);
   });
 
-  it('and a second DIFF end the link', () => {
+  it('is not awaited after a second DIFF, which closes the link', () => {
     const driver = promised();
     driver.said(say('DIFF 1.6'));
-    assert.equal(driver.said(say('DIFF 1.6'))[0], 'close 5: DIFF out of turn');
+    assert.equal(driver.said(say('DIFF 1.6'))[0], 'close 5: unexpected DIFF');
   });
 });

@@ -1,4 +1,4 @@
-/** What a list of voters is as text, and who decides while peers remember different ones. */
+/** The text form of voter lists, and quorums while peers remember different lists. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MembershipMemory } from '../../../../node/core/zab/membership-memory.ts';
@@ -16,7 +16,7 @@ function memory(own: string, remembered: readonly string[], sid = 1) {
 }
 
 describe('a list of voters as text', () => {
-  it('is the same for the same rule, and comes back as it', () => {
+  it('is canonical and parses back to the same rule', () => {
     const groups = new Map([
       [1, [3, 1, 2]],
       [7, [5, 4, 6]],
@@ -34,32 +34,32 @@ describe('a list of voters as text', () => {
     assert.equal(rule?.containsQuorum(new Set([1, 2, 5])), false);
   });
 
-  it('is read from what servers tell each other, without observers and addresses', () => {
+  it('is extracted from a configuration, without observers and addresses', () => {
     const text = 'server.2=b:2888:3888:participant;0.0.0.0:2181\nserver.1=a:1:2:participant\n';
     assert.equal(voterListIn(`${text}server.3=c:1:2:observer;2181\nversion=0`), '1:2');
     assert.equal(voterListIn(`${text}group.1=1\ngroup.2=2\nweight.2=3\nversion=0`), '1|2*3');
     assert.equal(voterListIn('version=0'), null);
   });
 
-  it('is nothing else', () => {
+  it('is rejected if it is malformed', () => {
     for (const text of ['', '1:', ':1', 'a', '1:2\n3', '1,2', '1*'])
       assert.equal(verifierOf(text), null);
   });
 });
 
 describe('a quorum while the lists change', () => {
-  it('is a majority of the own list and of each that is remembered', () => {
+  it("is a majority of the peer's own list and of each remembered list", () => {
     const two = new Set([1, 2]);
     assert.equal(memory('1:2:3', ['1:2:3']).isQuorum(two), true);
     assert.equal(memory('1:2:3', ['1:2:3:4:5']).isQuorum(two), false);
     assert.equal(memory('1:2:3', ['1:2:3:4:5']).isQuorum(new Set([1, 2, 5])), true);
   });
 
-  it('does not count those who remember more than is there', () => {
+  it('excludes peers that lack a majority of a list that they remember', () => {
     const members = memory('1:2:3', ['1:2:3']);
     const two = new Set([1, 2]);
     assert.equal(members.isQuorum(two, new Map([[2, ['1:2:3:4:5']]])), false);
-    // 3 goes without 4 and 5, and then 2 goes without 3.
+    // 3 is excluded because 4 and 5 are missing, and then 2 because 3 is excluded.
     const chain = new Map([
       [2, ['2:3']],
       [3, ['3:4:5']],
@@ -67,7 +67,7 @@ describe('a quorum while the lists change', () => {
     assert.equal(members.isQuorum(new Set([1, 2, 3]), chain), false);
   });
 
-  it('is kept on the medium before it counts, beside the old list until the new one serves', () => {
+  it('requires the new list on disk, and keeps the old one until the new one serves', () => {
     const members = memory('1:2:3', ['1:2']);
     const done: string[] = [];
     members.joins('1:2:3', () => done.push('kept'));
@@ -78,7 +78,7 @@ describe('a quorum while the lists change', () => {
     assert.deepEqual(members.remembered, ['1:2:3']);
   });
 
-  it('is waited for under the next leader too, if the first was lost while it was written', () => {
+  it('waits for the list under the next leader too, if the first failed during the write', () => {
     const members = memory('1:2:3', ['1:2']);
     const done: string[] = [];
     members.joins('1:2:3', () => done.push('first'));
@@ -90,7 +90,7 @@ describe('a quorum while the lists change', () => {
   });
 });
 
-it("a learner states its leader's lower version only for the same voters", () => {
+it("a learner reports its leader's lower version only if the voters are the same", () => {
   const layout = { participants: [1, 2, 3], observers: [], groups: new Map(), weights: new Map() };
   const verifier = createQuorumVerifier({ ...layout, version: 0x100000000 });
   const members = new MembershipMemory(1, verifier, [], () => 0);

@@ -1,6 +1,6 @@
 /**
- * Lists of voters that change from start to start, as `zoo.cfg` files do: however old the file is
- * with which a board comes back, all that is committed is one history.
+ * Voter lists that change between starts, as `zoo.cfg` files do. However outdated a returning
+ * board's file is, all committed transactions form one history.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -12,11 +12,11 @@ const FIRST = Number(PICKET_MEMBERS_FIRST ?? 1);
 const BOARDS = 5;
 
 class Ensemble extends ZabCluster {
-  /** Every list that was in force, the present one last. */
+  /** Every list that has been in force, the current one last. */
   readonly lists: (readonly number[])[] = [];
   private writes = 0;
 
-  /** A server of an earlier version, or Apache's; -1: there is none. */
+  /** The sid of a server that runs ZooKeeper or an earlier Picket version; -1 for none. */
   readonly early: number;
 
   constructor(seed: number, voters: readonly number[], early = -1) {
@@ -43,7 +43,7 @@ class Ensemble extends ZabCluster {
     for (const node of this.nodes.values()) node.voters = voters;
   }
 
-  /** `lastKnown`: the file has no line for boards with a higher number. */
+  /** The file omits boards with a sid above `lastKnown`. */
   restart(sid: number, voters: readonly number[], lastKnown = BOARDS): void {
     this.crash(sid);
     this.node(sid).voters = voters;
@@ -56,7 +56,7 @@ class Ensemble extends ZabCluster {
     this.propose(`w${this.writes}`);
   }
 
-  /** A write is committed, and every board that runs has it. */
+  /** Runs until a write is committed and every board in `among` has it. */
   untilServed(among: readonly number[] = [...this.nodes.keys()], limitMs = 60_000): void {
     const before = this.agreed.length;
     const isServed = (): boolean => {
@@ -71,7 +71,7 @@ class Ensemble extends ZabCluster {
     }
   }
 
-  /** From the present list to this one, as a person or a playbook does it. */
+  /** Changes to this list with a rolling restart, as an operator or a playbook would. */
   change(voters: readonly number[], away: readonly number[] = []): void {
     const present = [...this.nodes.keys()].filter((sid) => !away.includes(sid));
     const before = this.list;
@@ -86,7 +86,7 @@ class Ensemble extends ZabCluster {
     }
   }
 
-  /** Another leads where the leader is to lose its vote: an earlier version would not find it. */
+  /** Replaces a leader that is about to lose its vote, which an earlier version could not find. */
   private replaceLeader(voters: readonly number[], present: readonly number[]): void {
     const leader = this.leaderNode()?.sid;
     if (leader === undefined || voters.includes(leader)) return;
@@ -101,14 +101,14 @@ function without(list: readonly number[], sid: number): number[] {
   return list.filter((other) => other !== sid);
 }
 
-/** One voter more or less than in the list. */
+/** The list with one voter added or removed. */
 function neighbour({ prng }: Ensemble, list: readonly number[]): number[] {
   const others = [1, 2, 3, 4, 5].filter((sid) => !list.includes(sid));
   const grows = others.length > 0 && (list.length <= 3 || prng.oneIn(2));
   return grows ? [...list, prng.pick(others)].sort() : without(list, prng.pick([...list]));
 }
 
-/** Boards come and go with files of any age, while clients write. */
+/** Crashes, partitions and restarts boards with files of any age, while clients write. */
 function disturb(ensemble: Ensemble): void {
   const { prng, lists } = ensemble;
   const sids = [...ensemble.nodes.keys()];
@@ -118,7 +118,7 @@ function disturb(ensemble: Ensemble): void {
     const what = prng.below(4);
     if (what === 0) ensemble.crash(sid);
     else if (what === 1) {
-      // Nothing protects the others from an early server with an old file.
+      // Nothing protects the others from an earlier version with an outdated file.
       const list = sid === ensemble.early ? ensemble.list : prng.pick(lists);
       const last = Math.max(sid, ...list);
       ensemble.restart(sid, list, prng.oneIn(2) ? last : BOARDS);
@@ -128,13 +128,13 @@ function disturb(ensemble: Ensemble): void {
   }
 }
 
-/** Some changes, some of them while a board is away; then files of any age, and order at last. */
+/** Makes some changes, possibly with a board offline; then injects faults, and finally recovers. */
 function live(ensemble: Ensemble): void {
   const { prng } = ensemble;
   for (let change = 1 + prng.below(4); change > 0; change -= 1) {
     const voters = neighbour(ensemble, ensemble.list);
     const spare = ensemble.list.filter((sid) => voters.includes(sid));
-    // An early server joins the others only if all of them are there.
+    // An earlier version only joins the others if all of them are online.
     const canSpare = ensemble.list.length > 3 && voters.length > 3 && ensemble.early === -1;
     const away = canSpare && prng.oneIn(2) ? [prng.pick(spare)] : [];
     for (const sid of away) ensemble.crash(sid);
@@ -148,18 +148,18 @@ function live(ensemble: Ensemble): void {
   ensemble.untilServed();
 }
 
-describe('lists of voters', () => {
-  test('no board that comes back with an old list founds an ensemble of its own', () => {
+describe('voter lists', () => {
+  test('boards that return with an old list never form a second ensemble', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) live(new Ensemble(seed, [1, 2, 3]));
   });
 
-  test('nor does one beside a server that remembers nothing', () => {
+  test('that also holds with a server that does not remember lists', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       live(new Ensemble(seed, [1, 2, 3], 1 + (seed % BOARDS)));
     }
   });
 
-  test('a voter with the longer list of before joins the two that serve without it', () => {
+  test('a voter with the older, longer list joins the two that serve without it', () => {
     const ensemble = new Ensemble(1, [1, 2, 3, 4]);
     ensemble.crash(3);
     for (const sid of [1, 2, 4]) ensemble.restart(sid, [1, 3, 4]);
@@ -168,7 +168,7 @@ describe('lists of voters', () => {
     ensemble.untilServed([1, 3, 4]);
   });
 
-  test('two boards with the list of three cannot decide against the other three of five', () => {
+  test('two boards with the old list of three cannot outvote the other three of five', () => {
     const ensemble = new Ensemble(1, [1, 2, 3]);
     ensemble.change([1, 2, 3, 4]);
     ensemble.change([1, 2, 3, 4, 5]);
@@ -179,8 +179,8 @@ describe('lists of voters', () => {
     ensemble.runFor(20_000);
     assert.equal(ensemble.agreed.length, before);
     for (const sid of [1, 2]) assert.notEqual(ensemble.node(sid).role, 'leading');
-    const said = ensemble.log.filter((line) => line.includes('waits for a majority of both'));
-    assert.match(said.join('\n'), /voters 1, 2, 3, 4, 5, and its zoo\.cfg names 1, 2, 3/);
+    const said = ensemble.log.filter((line) => line.includes('waiting for a majority of both'));
+    assert.match(said.join('\n'), /voters 1, 2, 3, 4, 5, but its zoo\.cfg lists 1, 2, 3/);
   });
 
   for (const [from, to] of [
@@ -201,7 +201,7 @@ describe('lists of voters', () => {
       [2, 3, 4],
     ],
   ] as const) {
-    test(`an ensemble of ${from} that is stopped as a whole starts with ${to}`, () => {
+    test(`an ensemble of ${from} restarts as ${to} after a full shutdown`, () => {
       const ensemble = new Ensemble(2, from);
       for (const sid of ensemble.nodes.keys()) ensemble.crash(sid);
       ensemble.lists.push(to);
@@ -216,7 +216,7 @@ describe('lists of voters', () => {
     });
   }
 
-  test('a list that was never served under is forgotten with the file', () => {
+  test('a list that never served is not remembered', () => {
     const ensemble = new Ensemble(3, [1, 2, 3]);
     ensemble.restart(3, [3, 4, 5]);
     ensemble.runFor(10_000);
@@ -225,14 +225,14 @@ describe('lists of voters', () => {
   });
 });
 
-describe('a new voter with the highest sid does not hold up an election', () => {
-  test('two become three, and one file is still the old one', () => {
+describe('a new voter with the highest sid does not block an election', () => {
+  test('when two voters become three and one file is still outdated', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       const ensemble = new Ensemble(seed, [1, 2]);
       ensemble.restart(3, [1, 2, 3]);
       ensemble.untilServed();
       ensemble.runFor(1000);
-      // Server 1 hears the new voter first.
+      // Server 1 receives the new voter's vote first.
       ensemble.partition(1, 2);
       ensemble.restart(1, [1, 2, 3]);
       ensemble.runFor(ensemble.prng.below(20_000));
@@ -241,7 +241,7 @@ describe('a new voter with the highest sid does not hold up an election', () => 
     }
   });
 
-  test('three become four, and the leader is lost halfway', () => {
+  test('when three voters become four and the leader fails halfway', () => {
     for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
       const ensemble = new Ensemble(seed, [1, 2, 3]);
       const leader = ensemble.leaderNode()?.sid ?? 0;

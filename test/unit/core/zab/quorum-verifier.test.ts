@@ -1,6 +1,6 @@
 /**
- * Quorum verifiers against an oracle that counts the slow way, over every subset of up to seven
- * servers, and the property that everything rests on: two quorums always meet.
+ * Checks quorum verifiers against a slow oracle for every subset of up to seven servers, and checks
+ * that any two quorums intersect.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -37,7 +37,7 @@ function subsets(sids: readonly number[]): Set<number>[] {
   );
 }
 
-/** Follows the words of the definition, with fractions instead of doubled integers. */
+/** Follows the definition literally, with fractions instead of doubled integers. */
 function oracle(groups: number[][], weights: Record<number, number>, set: Set<number>): boolean {
   const weigh = (sids: number[]): number => sids.reduce((sum, sid) => sum + (weights[sid] ?? 1), 0);
   const counting = groups.filter((group) => weigh(group) > 0);
@@ -137,7 +137,7 @@ describe('hierarchical', () => {
     assert.equal(verifier.version, 7);
   });
 
-  it('gives 1 where no weight is set, 0 to those who cannot lead', () => {
+  it('defaults to weight 1, and reports 0 for servers that cannot lead', () => {
     const verifier = createQuorumVerifier(hierarchy([[1, 2, 3]], { 1: 4, 2: 0 }));
     assert.deepEqual(
       [1, 2, 3, 90].map((sid) => verifier.weightOf(sid)),
@@ -172,7 +172,7 @@ describe('hierarchical', () => {
 });
 
 describe('the self-check', () => {
-  it('finds the split of a verifier that is content with half', () => {
+  it('finds disjoint quorums in a verifier that accepts half', () => {
     class HalfVerifier extends MajorityVerifier {
       override containsQuorum(sids: ReadonlySet<number>): boolean {
         return sids.size * 2 >= this.participants.size;

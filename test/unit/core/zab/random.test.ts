@@ -14,7 +14,7 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
   const cluster = new ZabCluster({ seed, participants, observers });
   const { prng } = cluster;
   const sids = [...cluster.nodes.keys()];
-  // Each seed has its own temper, or all of them would explore the same corner.
+  // Vary the fault rate and pace by seed, so that the seeds explore different behavior.
   const faultEvery = 2 + prng.below(12);
   const stepMs = 20 + prng.below(200);
   cluster.startAll();
@@ -50,7 +50,7 @@ function runSeed(seed: number, participants: number, observers: number): ZabClus
   return cluster;
 }
 
-/** Without what a record of the journal has besides. */
+/** Strips the extra fields of a journal record. */
 function entryOf({ zxid, txn }: HistoryEntry): HistoryEntry {
   return { zxid, txn };
 }

@@ -1,4 +1,4 @@
-/** A peer whose journal does not answer neither leads nor stands for election. */
+/** A peer whose journal is stalled neither leads nor is a candidate. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -17,26 +17,26 @@ function established(config: DriverOptions['config'] = STALL): PeerDriver {
   return driver;
 }
 
-/** Time passes; the follower is heard all the while. */
+/** Advances time while the follower stays responsive. */
 function pass(driver: PeerDriver, ms: number): string[] {
   driver.step({ type: 'linkActive', link: 20 });
   return driver.after(ms).filter((output) => !output.includes('PING'));
 }
 
 describe('a leader', () => {
-  it('gives up when its journal has not answered for the limit', () => {
+  it('steps down when its journal has been stalled for the limit', () => {
     const driver = established();
     driver.propose('2.1');
     assert.deepEqual(pass(driver, 299), []);
     assert.deepEqual(pass(driver, 1), [
-      'close 20: its journal has not answered for 300 ms',
+      'close 20: the journal has been stalled for 300 ms',
       'role: looking',
       'notify 2: LOOKING votes for nobody, round 2',
       'notify 3: LOOKING votes for nobody, round 2',
     ]);
   });
 
-  it('looks at its journal as soon as the limit is over', () => {
+  it('checks its journal as soon as the limit expires', () => {
     const driver = established();
     driver.propose('2.1');
     const stalledAtMs = driver.nowMs + 300;
@@ -54,17 +54,17 @@ describe('a leader', () => {
     driver.durable(first);
     assert.deepEqual(pass(driver, 200), []);
     assert.equal(driver.peer.isServing, true);
-    assert.equal(pass(driver, 10)[0], 'close 20: its journal has not answered for 300 ms');
+    assert.equal(pass(driver, 10)[0], 'close 20: the journal has been stalled for 300 ms');
   });
 
-  it('goes on where there is no limit', () => {
+  it('keeps serving if the limit is disabled', () => {
     const driver = established({ stallLimitMs: 0 });
     driver.propose('2.1');
     for (let i = 0; i < 9; i += 1) pass(driver, 100);
     assert.equal(driver.peer.isServing, true);
   });
 
-  it('goes on where it is alone: nobody else could', () => {
+  it('keeps serving if it is the only participant', () => {
     const driver = new PeerDriver({ participants: 1, config: STALL });
     driver.elect();
     driver.durable();
@@ -75,8 +75,8 @@ describe('a leader', () => {
   });
 });
 
-describe('a peer that looks for a leader', () => {
-  it('stands when its journal answers again', () => {
+describe('a LOOKING peer', () => {
+  it('becomes a candidate when its journal recovers', () => {
     const driver = established();
     driver.propose('2.1');
     pass(driver, 300);
@@ -87,7 +87,7 @@ describe('a peer that looks for a leader', () => {
     ]);
   });
 
-  it('does not stand while an older append is on its way', () => {
+  it('is not a candidate while another append is still stalled', () => {
     const driver = established();
     driver.propose('2.1');
     const first = driver.lastToken;
@@ -96,12 +96,12 @@ describe('a peer that looks for a leader', () => {
     pass(driver, 200);
     assert.equal(driver.peer.state, PeerState.looking);
     driver.wait(100);
-    assert.deepEqual(driver.durable(first), [], 'the second append is as late by now');
+    assert.deepEqual(driver.durable(first), [], 'the second append is stalled by now');
     assert.equal(driver.durable().length, 3);
   });
 });
 
-it('a follower stays: it promises nothing that it has not written', () => {
+it('a follower with a stalled journal stays, because it acknowledges nothing unwritten', () => {
   const driver = new LearnerDriver({ log: '1.1-2', config: STALL });
   driver.serving(2);
   driver.said(say('PROPOSAL 2.1'));

@@ -1,4 +1,4 @@
-/** A follower whose leader lets another lead: see core/zab/learner/succession.ts. */
+/** Leadership transfer, follower side: see core/zab/learner/succession.ts. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
@@ -6,7 +6,7 @@ import type { ZabMessage } from '../../../../node/core/zab/messages.ts';
 import { LearnerDriver, leaderInfo, newLeader, say } from '../../../helpers/zab/zab-driver.ts';
 import { parseZxid } from '../../../helpers/zab/zab-text.ts';
 
-describe('a follower whose leader hands over', () => {
+describe('during a leadership transfer, a follower', () => {
   function told(sid: number): LearnerDriver {
     const driver = new LearnerDriver({ log: '1.1-6', sid: 1, committed: '1.6' });
     driver.serving(2);
@@ -18,12 +18,12 @@ describe('a follower whose leader hands over', () => {
 
   const succeed = (zxid: string): ZabMessage => ({ type: 'succeed', zxid: parseZxid(zxid) });
 
-  it('leads when it is the successor, and takes in who came early', () => {
+  it('leads if it is the successor, and admits learners that connected early', () => {
     const driver = told(1);
     assert.deepEqual(driver.durable(), ['send 5: ACK 3.0']);
     assert.deepEqual(driver.learner(30, 3, 3), []);
     assert.deepEqual(driver.said(succeed('1.6')), [
-      'close 5: leader 2 has handed over',
+      'close 5: leader 2 transferred leadership',
       'role: looking',
       'role: leading, leader 1, epoch 3',
       'append #4: epoch 3 from 1.6 (known committed: 1.6)',
@@ -35,11 +35,11 @@ describe('a follower whose leader hands over', () => {
     assert.deepEqual(driver.ackEpoch(30, -1, '1.6'), []);
     assert.ok(driver.propose('3.1').includes('send 30: PROPOSAL 3.1'));
     driver.durable();
-    assert.deepEqual(driver.ack(30, '3.1'), [], 'it counts from its ACK of NEWLEADER on');
+    assert.deepEqual(driver.ack(30, '3.1'), [], 'it counts only after its ACK of NEWLEADER');
     assert.deepEqual(driver.ack(30, '3.0'), ['send 30: COMMIT 3.1', 'apply 3.1']);
   });
 
-  it('asks who comes later what it has', () => {
+  it('waits for the ACKEPOCH of a learner that connects later', () => {
     const driver = told(1);
     driver.durable();
     driver.said(succeed('1.6'));
@@ -47,7 +47,7 @@ describe('a follower whose leader hands over', () => {
     assert.equal(driver.ackEpoch(30, -1, '1.4')[0], 'send 30: DIFF 1.6');
   });
 
-  it('gives its followers time to come, and gives up when they do not', () => {
+  it('gives its followers a grace period, and steps down if they do not join', () => {
     const driver = told(1);
     driver.durable();
     driver.said(succeed('1.6'));
@@ -58,18 +58,18 @@ describe('a follower whose leader hands over', () => {
     assert.ok(passedMs >= 600 && passedMs <= 1600, `${passedMs}`);
   });
 
-  it('follows the successor over a link that is there already', () => {
+  it('follows the successor over the link that it opened in advance', () => {
     const driver = told(3);
     assert.deepEqual(driver.durable(), ['dial 3, attempt 2']);
     assert.deepEqual(driver.step({ type: 'linkUp', attempt: 2, link: 6 }), [
       'send 6: FOLLOWERINFO sid 1, accepted epoch 3',
       'send 5: ACK 3.0',
     ]);
-    // The successor was told first.
+    // The successor received SUCCEED first.
     const early = [leaderInfo(3), say('DIFF 1.6'), newLeader(3), say('PROPOSAL 3.1')];
     for (const message of early) assert.deepEqual(driver.message(6, message), []);
     assert.deepEqual(driver.said(succeed('1.6')), [
-      'close 5: leader 2 has handed over',
+      'close 5: leader 2 transferred leadership',
       'role: looking',
       'send 6: ACKEPOCH current epoch -1, last 1.6',
       'append #4: epoch 3 from 1.6 (known committed: 1.6)',
@@ -84,7 +84,7 @@ describe('a follower whose leader hands over', () => {
     assert.deepEqual(driver.durable(5), ['send 6: ACK 3.1']);
   });
 
-  it('does not wait for a successor that hangs as it would for one that was elected', () => {
+  it('detects a hung successor sooner than a hung elected leader', () => {
     const config = { heartbeatMs: 50, initLimitTicks: 100 };
     const driver = new LearnerDriver({ log: '1.1-6', committed: '1.6', config });
     driver.serving(2);
@@ -97,19 +97,19 @@ describe('a follower whose leader hands over', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('closes the link to a successor that says too much before its time', () => {
+  it('closes the link to a successor that sends too much data early', () => {
     const driver = told(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });
     const txn = new Uint8Array(600_000);
     const proposal: ZabMessage = { type: 'proposal', zxid: parseZxid('3.1'), txn };
     assert.deepEqual(driver.message(6, proposal), []);
-    const reason = 'too much was said ahead of time';
+    const reason = 'the successor sent too much data before the transfer completed';
     assert.deepEqual(driver.message(6, proposal), [`close 6: ${reason}`]);
     assert.equal(driver.said(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
-  it('does not keep its leader waiting for a link that cannot be had', () => {
+  it('does not keep its leader waiting if dialing the successor fails', () => {
     const driver = told(3);
     driver.durable();
     const failed = { type: 'dialFailed', attempt: 2, reason: 'refused' } as const;
@@ -117,7 +117,7 @@ describe('a follower whose leader hands over', () => {
     assert.equal(driver.said(succeed('1.6')).at(-1), 'dial 3, attempt 3');
   });
 
-  it('looks for a leader when it lacks something', () => {
+  it('starts an election if it is behind', () => {
     const driver = told(1);
     driver.durable();
     driver.said(say('PROPOSAL 2.1'));
@@ -125,7 +125,7 @@ describe('a follower whose leader hands over', () => {
     assert.ok(outputs.includes('notify 2: LOOKING votes for 1 at 2.1 of epoch 2, round 2'));
   });
 
-  it('finds the successor when the word of its leader is lost', () => {
+  it('finds the successor if SUCCEED is lost', () => {
     const driver = told(3);
     driver.durable();
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
@@ -136,10 +136,11 @@ describe('a follower whose leader hands over', () => {
     assert.equal(driver.peer.leaderSid, 3);
   });
 
-  it('does not lead an epoch that another has founded meanwhile', () => {
+  it('does not lead an epoch that another peer has established in the meantime', () => {
     const driver = told(1);
     driver.durable();
-    // Its leader fails, and a quorum that was not told yet founds the epoch 3 under peer 2.
+    // Its leader fails, and a quorum that never received SUCCESSOR establishes epoch 3 under peer
+    // 2.
     driver.step({ type: 'linkDown', link: 5, reason: 'reset' });
     driver.follow();
     driver.connect(2);
@@ -147,7 +148,7 @@ describe('a follower whose leader hands over', () => {
     driver.durable();
     driver.said({ type: 'upToDate' });
     assert.equal(driver.peer.epoch, 3);
-    // That one hands over in its turn, and this peer has come too late to be told to whom.
+    // That leader also transfers leadership, but this peer joined too late to receive SUCCESSOR.
     driver.said(succeed('1.6'));
     assert.equal(driver.peer.state, PeerState.looking);
   });
@@ -157,7 +158,7 @@ describe('a follower whose leader hands over', () => {
     assert.deepEqual(driver.said({ type: 'successor', sid: 3, epoch: 3 }), []);
   });
 
-  it('goes back when the successor turns out to look for a leader', () => {
+  it('starts an election if the successor turns out to be LOOKING', () => {
     const driver = told(3);
     driver.durable();
     driver.step({ type: 'linkUp', attempt: 2, link: 6 });

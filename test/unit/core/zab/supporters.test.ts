@@ -1,11 +1,11 @@
-/** A leader that waits for the voters that have elected it, while they change their minds. */
+/** A new leader that waits for the voters that elected it, while they change their votes. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { PeerState } from '../../../../node/core/zab/election/vote.ts';
 import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
 describe('a leader that is not established', () => {
-  it('gives up when the voters that are left are no quorum (ZOOKEEPER-3109)', () => {
+  it('gives up when the remaining voters are not a quorum (ZOOKEEPER-3109)', () => {
     const driver = elected();
     driver.hear(2, { leader: 3 });
     assert.equal(driver.peer.state, PeerState.leading);
@@ -14,14 +14,14 @@ describe('a leader that is not established', () => {
     assert.equal(outputs[0], 'role: looking');
   });
 
-  it('gives up when they look again in another round, though they vote for it', () => {
+  it('gives up when they are LOOKING in a later round, even if they vote for it', () => {
     const driver = elected();
     driver.hear(2, { leader: 1, electionEpoch: 2 });
     const outputs = driver.hear(3, { leader: 1, electionEpoch: 2 });
     assert.ok(outputs.includes('role: looking'), `${outputs}`);
   });
 
-  it('waits for those that have not settled yet: they say again what they have said', () => {
+  it('waits for voters that are still resending the same vote', () => {
     const driver = elected();
     for (let i = 0; i < 3; i += 1) {
       driver.hear(2, { leader: 1 });
@@ -36,7 +36,7 @@ describe('a leader that is not established', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('goes on with those that have connected, whatever the others do', () => {
+  it('continues with the voters that have connected, regardless of the others', () => {
     const driver = elected();
     driver.hear(2, { leader: 3 });
     driver.learner(20, 2, 0);
@@ -44,7 +44,7 @@ describe('a leader that is not established', () => {
     assert.equal(driver.peer.state, PeerState.leading);
   });
 
-  it('does not count the connection of one that looks again, though it is not down yet', () => {
+  it('does not count the still open link of a voter that is LOOKING again', () => {
     const driver = elected();
     driver.hear(3, { leader: 3 });
     driver.learner(20, 2, 0);
@@ -53,7 +53,7 @@ describe('a leader that is not established', () => {
     assert.equal(driver.peer.state, PeerState.looking);
   });
 
-  it('counts no connection that has not said whose it is', () => {
+  it('does not count a link that has not sent FOLLOWERINFO', () => {
     const driver = elected();
     driver.step({ type: 'linkAccepted', link: 20 });
     driver.hear(2, { leader: 3 });
@@ -62,7 +62,7 @@ describe('a leader that is not established', () => {
   });
 });
 
-it('an established leader stays, whoever is looking: it has its own limit for silence', () => {
+it('an established leader ignores LOOKING peers and relies on its heartbeat timeout', () => {
   const driver = new PeerDriver();
   driver.established();
   driver.step({ type: 'linkDown', link: 20, reason: 'reset' });

@@ -1,9 +1,9 @@
-/** A session waits for the answer to its sync before that to the write behind it. */
+/** A session expects the response to its sync before the response to a later write. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { PeerDriver } from '../../../helpers/zab/zab-driver.ts';
 
-it('answers a sync before what was proposed behind it, if both are committed at once', () => {
+it('answers a sync before later proposals, even if they commit together', () => {
   const driver = new PeerDriver({ log: '1.1-6' });
   driver.established({ isCumulative: true });
   driver.propose('2.1');

@@ -1,6 +1,6 @@
 /**
- * DIFF, TRUNC or SNAP, against a slow oracle: histories are grown epoch by epoch as Zab grows them,
- * and what the plan does to the learner's list must give the leader's list.
+ * Checks the choice of DIFF, TRUNC or SNAP against a slow oracle. Histories are grown epoch by
+ * epoch as in Zab, and applying the plan to the learner's list must yield the leader's list.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -16,7 +16,7 @@ interface Grown {
   ancestry: { epoch: number; base: Zxid }[];
 }
 
-/** Six peers through up to five epochs; each epoch's leader goes on from whatever it has. */
+/** Runs six peers through up to five epochs. Each epoch's leader continues from its own history. */
 function grow(prng: Prng): Grown[] {
   const peers: Grown[] = Array.from({ length: 6 }, () => ({ list: [], ancestry: [] }));
   const epochs = 1 + prng.below(5);
@@ -26,7 +26,7 @@ function grow(prng: Prng): Grown[] {
     const proposed = Array.from({ length: prng.below(4) }, (_, i) => makeZxid(epoch, i + 1));
     for (const peer of peers) {
       if (prng.oneIn(2)) continue;
-      // Whoever joins an epoch has all that it began with, and then some of what was proposed.
+      // A peer that joins an epoch has its initial history and a prefix of its proposals.
       peer.list = [...list, ...proposed.slice(0, prng.below(proposed.length + 1))];
       peer.ancestry = [...joined];
     }
@@ -34,10 +34,10 @@ function grow(prng: Prng): Grown[] {
   return peers;
 }
 
-/** The leader's history with a window that begins after `forgotten` transactions. */
+/** The leader's history, with a window that starts after `forgotten` transactions. */
 function historyOf({ list, ancestry }: Grown, forgotten: number, isNamedByEpoch: boolean): History {
   let base = list[forgotten - 1] ?? 0;
-  // A snapshot that Apache's leader sent before its first transaction has the zxid (epoch, 0).
+  // A snapshot that a ZooKeeper leader sends before its first transaction has zxid (epoch, 0).
   const named = ancestry.findLast((joined) => joined.base === base);
   if (isNamedByEpoch && named !== undefined) base = makeZxid(named.epoch, 0);
   const entries = list.slice(forgotten).map((zxid) => entry(zxid));
@@ -59,9 +59,7 @@ function commonLength(a: readonly Zxid[], b: readonly Zxid[]): number {
   return i;
 }
 
-/**
- * What the learner says: its last zxid, or where its epoch began when it has none of that epoch.
- */
+/** The zxid that the learner reports: its last one, or the start of its epoch if that is empty. */
 function lastZxidOf({ list, ancestry }: Grown, isNamedByEpoch: boolean): Zxid {
   const joined = ancestry.at(-1);
   const last = list.at(-1) ?? 0;
@@ -86,7 +84,7 @@ function checkPair(prng: Prng, leader: Grown, learner: Grown, counts: Map<string
     `sync point ${zxidText(syncPoint)}: ${JSON.stringify(plan)}`;
   const common = commonLength(leader.list, learner.list);
   if (plan.type === 'snap') {
-    // A whole tree is never sent where a few transactions would do.
+    // A snapshot is never sent if a few transactions would do.
     const isNeeded = !history.contains(lastZxid) || history.windowBase > lastZxid;
     const isCutToEpochStart = counterOf(Math.min(lastZxid, syncPoint)) === 0;
     assert.ok(isNeeded || isCutToEpochStart, about);
@@ -96,14 +94,17 @@ function checkPair(prng: Prng, leader: Grown, learner: Grown, counts: Map<string
   assert.ok(kept.length <= common, `keeps what the leader does not have: ${about}`);
   assert.ok(plan.from <= syncPoint || plan.type === 'diff', `commits too much: ${about}`);
   if (plan.type === 'trunc') {
-    assert.ok(learner.list.includes(plan.zxid), `cuts to what the learner has not: ${about}`);
+    assert.ok(
+      learner.list.includes(plan.zxid),
+      `truncates to a zxid that the learner lacks: ${about}`,
+    );
   } else assert.equal(plan.zxid, syncPoint, about);
   const sent = history.entriesAfter(plan.from).map(({ zxid }) => zxid);
   assert.deepEqual([...kept, ...sent], leader.list, about);
 }
 
-describe('the plan of a synchronisation', () => {
-  it('gives the learner the history of the leader, for all grown histories', () => {
+describe('the synchronization plan', () => {
+  it("gives the learner the leader's history, for all generated histories", () => {
     const prng = new Prng(11);
     const counts = new Map<string, number>();
     for (let round = 0; round < 4000; round += 1) {
@@ -121,42 +122,42 @@ describe('the plan of a synchronisation', () => {
     return `${made.type.toUpperCase()} ${zxidText(made.zxid)} from ${zxidText(made.from)}`;
   }
 
-  it('is a DIFF from where the learner is', () => {
+  it("is a DIFF from the learner's last zxid", () => {
     assert.equal(plan('1.1-5', '1.3', '1.5'), 'DIFF 1.5 from 1.3');
     assert.equal(plan('1.1-5', '1.5', '1.5'), 'DIFF 1.5 from 1.5');
     assert.equal(plan('1.1-5', '0.0', '1.5'), 'DIFF 1.5 from 0.0');
     assert.equal(plan('1.3-5', '1.2', '1.5', { base: '1.2' }), 'DIFF 1.5 from 1.2');
   });
 
-  it('is a TRUNC to the last of the same epoch that both have', () => {
+  it('is a TRUNC to the last shared zxid of the same epoch', () => {
     assert.equal(plan('1.1-3 3.1', '1.9', '3.1'), 'TRUNC 1.3 from 1.3');
   });
 
-  it('is a SNAP for a transaction of an epoch this leader has nothing of (ZOOKEEPER-1154)', () => {
-    // 2.1 lies between 1.3 and 3.1 as a number; the leader never had it.
+  it('is a SNAP for a zxid from an epoch that the leader lacks (ZOOKEEPER-1154)', () => {
+    // 2.1 is numerically between 1.3 and 3.1, but the leader never had it.
     assert.equal(plan('1.1-3 3.1', '2.1', '3.1'), 'SNAP');
     assert.equal(plan('1.1-3', '2.1', '1.3'), 'SNAP');
   });
 
-  it('is a SNAP before the window, for an empty learner (1319) and for one that asks', () => {
+  it('is a SNAP before the window, for an empty learner (ZOOKEEPER-1319) and on request', () => {
     assert.equal(plan('1.3-5', '1.1', '1.5', { base: '1.2' }), 'SNAP');
     assert.equal(plan('1.3-5', '0.0', '1.5', { base: '1.2' }), 'SNAP');
     assert.equal(plan('1.1-5', 'none', '1.5'), 'SNAP');
   });
 
-  it('cuts what is proposed but not committed and sends it again', () => {
+  it('truncates uncommitted proposals and sends them again', () => {
     assert.equal(plan('1.1-5', '1.5', '1.3'), 'TRUNC 1.3 from 1.3');
     assert.equal(plan('1.1-3 2.1', '2.1', '1.3'), 'TRUNC 1.3 from 1.3');
   });
 
-  it('takes (epoch, 0) for the history that epoch began with, if it was joined here', () => {
+  it("treats (epoch, 0) as that epoch's initial history, if the leader joined it", () => {
     const ancestry = [{ epoch: 2, base: parseZxid('1.3') }];
     assert.equal(plan('1.1-3 2.1', '2.0', '2.1', { ancestry }), 'DIFF 2.1 from 1.3');
     assert.equal(plan('1.1-3 3.1', '2.0', '3.1'), 'SNAP');
   });
 
-  it('never is a TRUNC to (epoch, 0): Apache would keep the first transaction after it', () => {
-    // Apache truncates by reading up to a record at or above the zxid, and keeps that record.
+  it('is never a TRUNC to (epoch, 0), where ZooKeeper would keep one transaction too many', () => {
+    // ZooKeeper truncates by reading up to a record at or above the zxid, and keeps that record.
     assert.equal(plan('', '2.3', '2.0', { base: '2.0' }), 'SNAP');
     assert.equal(plan('1.1-2', '1.2', '0.0'), 'SNAP');
   });
