@@ -133,9 +133,7 @@ test('a learner that speaks nonsense after its handshake', async (context) => {
   for (const { sid } of ensemble.servers) {
     const errors = ensemble.log(sid, 100_000).match(/.*"level":"error".*/g) ?? [];
     // The impostors have acknowledged in its name what it never had.
-    const others = errors.filter(
-      (line) => sid !== down || !/lost what was acknowledged/.test(line),
-    );
+    const others = errors.filter((line) => sid !== down || !/lost acknowledged data/.test(line));
     assert.deepEqual(others, [], logsOf(ensemble));
   }
 });

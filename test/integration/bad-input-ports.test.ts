@@ -179,8 +179,11 @@ test('a learner with a sid that is not in the ensemble, and one with the sid of 
   }
   assert.equal(await ensemble.leader(), leader);
   await assertGoesOn();
-  assert.match(ensemble.log(leader, 200), /sid 9 stands in no server line/);
-  assert.match(ensemble.log(leader, 200), new RegExp(`claims to be ${leader}, which is this peer`));
+  assert.match(ensemble.log(leader, 200), /server 9 has no server line/);
+  assert.match(
+    ensemble.log(leader, 200),
+    new RegExp(`claims to be server ${leader}, which is this server's id`),
+  );
 });
 
 test('a voter with a sid that is not in the ensemble, and one with the sid of the peer itself', async () => {

@@ -10,7 +10,7 @@ import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
-const REGAINED = /synchronised, and has its vote again/;
+const REGAINED = /synchronized and has regained its vote/;
 
 function dataDirOf(ensemble: PicketEnsemble, sid: number): string {
   return path.join(ensemble.server(sid).dir, 'data');
@@ -73,10 +73,12 @@ test('two cards of three: the ensemble stops until somebody vouches', async (con
   for (const sid of [2, 3]) await replaceCard(ensemble, sid);
   for (const sid of [2, 3]) await ensemble.restart(sid, false);
   for (const sid of [2, 3]) {
-    await until(`${sid} to say it`, WAIT_MS, () => /this peer has no vote/.test(ensemble.log(sid)));
+    await until(`${sid} to say it`, WAIT_MS, () =>
+      /this server has no vote/.test(ensemble.log(sid)),
+    );
   }
   await until('1 to say it', WAIT_MS, () =>
-    [2, 3].every((sid) => ensemble.log(1).includes(`peer ${sid} has no vote`)),
+    [2, 3].every((sid) => ensemble.log(1).includes(`server ${sid} has no vote`)),
   );
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));
 
@@ -97,7 +99,7 @@ test('a new ensemble begins when its last server is there', async (context) => {
   await ensemble.kill(1);
   await until('a candidate to wait for 1', WAIT_MS, () =>
     [2, 3].some((sid) =>
-      /begins once all its servers are there.*; missing: 1"/.test(ensemble.log(sid)),
+      /starts once all its servers are online.*; missing: 1"/.test(ensemble.log(sid)),
     ),
   );
   assert.equal(await ensemble.leader(), undefined, logsOf(ensemble));

@@ -44,7 +44,7 @@ async function fill(
 
 /** How the leader brought `sid` back, the last time. */
 function syncOf(ensemble: PicketEnsemble, leader: number, sid: number): string | undefined {
-  const said = new RegExp(`synchronising peer ${sid} by (DIFF|TRUNC|SNAP)`, 'g');
+  const said = new RegExp(`synchronizing server ${sid} with (DIFF|TRUNC|SNAP)`, 'g');
   return [...ensemble.log(leader, 100_000).matchAll(said)].at(-1)?.[1];
 }
 

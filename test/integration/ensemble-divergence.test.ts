@@ -53,7 +53,7 @@ async function assertRejoins(ensemble: PicketEnsemble, sid: number): Promise<voi
   await assertEqualTrees(ensemble);
   const leader = await awaitLeader(ensemble);
   const how = [
-    ...ensemble.log(leader, 10_000).matchAll(new RegExp(`peer ${sid} by ([A-Z]+)`, 'g')),
+    ...ensemble.log(leader, 10_000).matchAll(new RegExp(`server ${sid} with ([A-Z]+)`, 'g')),
   ];
   assert.equal(how.at(-1)?.[1], 'SNAP');
   assert.ok(fs.existsSync(path.join(diverged, 'resynchronised')));

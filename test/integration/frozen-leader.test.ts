@@ -24,7 +24,7 @@ test('the others do not wait initLimit for a leader that freezes when it is elec
     }
     assert.ok(elected !== undefined);
     await ensemble.kill(elected, 'SIGSTOP');
-    const isEarly = !/synchronising peer/.test(
+    const isEarly = !/synchronizing server/.test(
       ensemble.log(elected, 1000).split('elected leader').at(-1) ?? '',
     );
     await ensemble.kill(old, 'SIGKILL');

@@ -174,7 +174,7 @@ describe('hosts of an ensemble', () => {
     for (const { sid } of ensemble.servers) {
       if (sid === leader) continue;
       await until(`peer ${sid} to hear of it`, WAIT_MS, () => {
-        return ensemble.log(sid).includes(`${leader} stops: its process is stopped`);
+        return ensemble.log(sid).includes(`${leader} is stopping: its process is stopped`);
       });
     }
     assert.notEqual(await awaitLeader(ensemble), leader);

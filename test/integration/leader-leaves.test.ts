@@ -84,7 +84,7 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
 test('a leader that is asked to stop lets another lead first', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGTERM'));
   const log = ensemble.log(leader, 400);
-  const handedOver = log.indexOf('leadership goes over: this peer stops');
+  const handedOver = log.indexOf('leadership transfer: this peer stops');
   assert.ok(handedOver !== -1, log);
   assert.ok(log.indexOf(`"leader":${next}`, handedOver) !== -1, 'it follows before it stops');
   assert.match(log, /"exitCode":0/);
@@ -111,7 +111,7 @@ test('a follower that is asked to hand over takes no notice', async () => {
 
 test('a leader that hangs is found out long before syncLimit', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGSTOP'));
-  assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} was silent for \\d+ ms`));
+  assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} did not respond for \\d+ ms`));
   await ensemble.kill(leader, 'SIGCONT');
   await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
   await awaitEqualZxids(ensemble);
@@ -120,7 +120,7 @@ test('a leader that hangs is found out long before syncLimit', async () => {
 test('a leader that feels its power going says so and ends with 26', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGPWR'));
   // Its datagram and the end of its connections go different ways: either may be noticed first.
-  const stops = `${leader} stops: SIGPWR: the power is failing`;
+  const stops = `${leader} is stopping: SIGPWR: the power is failing`;
   await until('the announcement', WAIT_MS, () => ensemble.log(next, 400).includes(stops));
   assert.equal(ensemble.exitCode(leader), 26);
   await ensemble.restart(leader);

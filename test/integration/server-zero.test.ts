@@ -44,7 +44,9 @@ test('server 0 votes, leads, publishes, says its last words and is exported', as
       ['0 leading', '1 following'],
     );
     await ensemble.kill(0, 'SIGPWR');
-    await until('the last words', WAIT_MS, () => ensemble.log(1, 400).includes('0 stops: SIGPWR'));
+    await until('the last words', WAIT_MS, () =>
+      ensemble.log(1, 400).includes('0 is stopping: SIGPWR'),
+    );
 
     const picket = (...args: string[]): unknown =>
       execFileSync(process.execPath, [MAIN, ...args], { cwd: home.dir });

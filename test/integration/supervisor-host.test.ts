@@ -61,7 +61,7 @@ test('the others hear from the supervisor that a board has no power', { skip }, 
   });
   for (const sid of [1, 2]) {
     await until(`peer ${sid} to hear of it`, WAIT_MS, () => {
-      return /3 stops: its board has lost its power/.test(ensemble.log(sid));
+      return /3 is stopping: its board has lost its power/.test(ensemble.log(sid));
     });
   }
   assert.equal(ensemble.exitCode(3), undefined, 'only its power was said to be gone');

@@ -99,7 +99,7 @@ describe('a network that comes late', { skip, concurrency: true }, () => {
     assert.doesNotMatch(first.output + second.output + third.output, /key differs/);
     await dying.stop('SIGPWR');
     await until('the last words', WAIT_MS, async () =>
-      /\d stops: SIGPWR/.test(hearer.output + second.output),
+      /\d is stopping: SIGPWR/.test(hearer.output + second.output),
     );
   });
 

@@ -24,7 +24,7 @@ async function assertTakenOver(release: Release): Promise<void> {
   // A peer that had begun without its data would say so.
   for (const log of await site.onAll('journalctl --unit picket')) {
     assert.match(log, /picket is up/);
-    assert.doesNotMatch(log, /has no vote|has its vote again/);
+    assert.doesNotMatch(log, /has no vote|has regained its vote/);
   }
   await site.onAll(`! ${checkoutScript(release)} start ${CHECKOUT_CONFIG}`);
 }
