@@ -33,9 +33,6 @@ import type { Notification } from './election/vote.ts';
 import type { JournalRecord } from './journal-record.ts';
 import type { VoterList } from './voter-list.ts';
 
-/** The zxid in the notifications of a peer without a vote. All other peers ignore them. */
-export const FORGETFUL_ZXID = -1;
-
 export const WITHOUT_VOTE =
   'this server has no vote: its disk is new or has lost acknowledged data. It regains its vote ' +
   'once the others commit a write without it. If they cannot, see docs/failures.md, "Replacing ' +

@@ -5,37 +5,33 @@
 import type { Facts } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { Affiliations } from './election/affiliations.ts';
-import { Heartbeats } from './heartbeats.ts';
+import { type HeartbeatConfig, Heartbeats } from './heartbeats.ts';
 import type { History, WindowLimits } from './history.ts';
 import { type EnsembleId, Identity } from './identity.ts';
 import type { JournalRecord } from './journal-record.ts';
-import type { Successor } from './learner/succession.ts';
 import type { LinkAhead } from './link-ahead.ts';
 import { AheadOfLeader } from './lost-writes.ts';
 import { MembershipMemory } from './membership-memory.ts';
-import type { LeaderInfoMessage, LearnerInfoMessage, Trailer, ZabMessage } from './messages.ts';
+import type {
+  LeaderInfoMessage,
+  LearnerInfoMessage,
+  Successor,
+  Trailer,
+  ZabMessage,
+} from './messages.ts';
 import type { HaltCause, Output } from './outputs.ts';
-import type { QuorumVerifier } from './quorum-verifier.ts';
 import type { VoterList } from './voter-list.ts';
 
-export interface ZabConfig {
+export interface ZabConfig extends HeartbeatConfig {
   readonly sid: number;
   readonly isObserver: boolean;
-  readonly verifier: QuorumVerifier;
   /** The quorum configuration as text, with its `version=` line. */
   readonly configText: string;
-  readonly tickTimeMs: number;
-  readonly initLimitTicks: number;
-  readonly syncLimitTicks: number;
   /** How long a learner tries to reach its leader, in ticks. */
   readonly connectLimitTicks: number;
   readonly notificationMinMs: number;
   readonly notificationMaxMs: number;
   readonly finalizeWaitMs: number;
-  /** Interval of a leader's pings to Picket learners. 0 means twice per tick, as in ZooKeeper. */
-  readonly heartbeatMs: number;
-  /** Timeout between a leader and a learner that exchange heartbeats. */
-  readonly heartbeatLimitMs: number;
   /** A leader steps down when a journal write has stalled for this long. 0 disables this. */
   readonly stallLimitMs: number;
   /** A random id for this incarnation. If it is empty, the peer sends no dying gasp. */
@@ -78,26 +74,6 @@ export function trailerOf({ heartbeatMs, boot }: ZabConfig): Trailer {
     isCumulative: true,
     followsSuccessor: true,
     hearsOfBoards: true,
-  };
-}
-
-/** The FOLLOWERINFO or OBSERVERINFO to send to `leader`. */
-export function learnerInfoOf(ctx: ZabContext, leader: number): LearnerInfoMessage {
-  const { config, history, members, identity } = ctx;
-  const { currentEpoch, last: lastZxid, confirmed: committed } = history;
-  const data = { ensemble: identity.current, history: { currentEpoch, lastZxid, committed } };
-  return {
-    type: 'learnerInfo',
-    isObserver: config.isObserver,
-    acceptedEpoch: history.acceptedEpoch,
-    sid: config.sid,
-    protocolVersion: PROTOCOL_VERSION,
-    configVersion: members.versionFor(leader),
-    ...trailerOf(config),
-    ...(config.newEnsembleId === undefined ? {} : data),
-    voters: members.own,
-    remembers: members.remembered,
-    ...(history.hasVote ? {} : { hasVote: false }),
   };
 }
 
@@ -158,7 +134,7 @@ export class ZabContext {
   constructor(config: ZabConfig, history: History, stored: StoredState) {
     const { mustResync = false, remembered = [], ensemble = null } = stored;
     this.mustResync = mustResync;
-    this.identity = new Identity(this, ensemble);
+    this.identity = new Identity(ensemble, (id) => this.storeId(id));
     this.isBootstrapping = stored.isBootstrapping ?? false;
     this.config = config;
     this.heartbeats = new Heartbeats(config);
@@ -179,6 +155,26 @@ export class ZabContext {
 
   get syncLimitMs(): number {
     return this.config.syncLimitTicks * this.config.tickTimeMs;
+  }
+
+  /** The FOLLOWERINFO or OBSERVERINFO to send to `leader`. */
+  learnerInfo(leader: number): LearnerInfoMessage {
+    const { config, history, members, identity } = this;
+    const { currentEpoch, last: lastZxid, confirmed: committed } = history;
+    const data = { ensemble: identity.current, history: { currentEpoch, lastZxid, committed } };
+    return {
+      type: 'learnerInfo',
+      isObserver: config.isObserver,
+      acceptedEpoch: history.acceptedEpoch,
+      sid: config.sid,
+      protocolVersion: PROTOCOL_VERSION,
+      configVersion: members.versionFor(leader),
+      ...trailerOf(config),
+      ...(config.newEnsembleId === undefined ? {} : data),
+      voters: members.own,
+      remembers: members.remembered,
+      ...(history.hasVote ? {} : { hasVote: false }),
+    };
   }
 
   put(output: Output): void {
@@ -281,6 +277,12 @@ export class ZabContext {
   private keep(lists: readonly VoterList[]): number {
     const token = this.nextToken();
     this.put({ type: 'keepLists', lists, token });
+    return token;
+  }
+
+  private storeId(ensemble: EnsembleId): number {
+    const token = this.nextToken();
+    this.put({ type: 'storeId', ensemble, token });
     return token;
   }
 

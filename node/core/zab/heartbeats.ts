@@ -2,16 +2,25 @@
  * Tracks which peers send heartbeats from the election onward, and their timeouts. A vote carries
  * its sender's interval. ZooKeeper servers and earlier Picket versions send none and get initLimit.
  */
-import type { ZabConfig } from './context.ts';
 import type { Notification } from './election/vote.ts';
+import type { QuorumVerifier } from './quorum-verifier.ts';
 
-type Limits = Pick<ZabConfig, 'heartbeatLimitMs' | 'syncLimitTicks' | 'tickTimeMs'>;
+export interface HeartbeatConfig {
+  readonly verifier: QuorumVerifier;
+  readonly tickTimeMs: number;
+  readonly initLimitTicks: number;
+  readonly syncLimitTicks: number;
+  /** Interval of a leader's pings to Picket learners. 0 means twice per tick, as in ZooKeeper. */
+  readonly heartbeatMs: number;
+  /** Timeout between a leader and a learner that exchange heartbeats. */
+  readonly heartbeatLimitMs: number;
+}
 
 /** A peer may always miss this many heartbeats, regardless of the configured timeout. */
 const MISSED_HEARTBEATS_MAX = 4;
 
 /** The timeout for a peer that sends a heartbeat every `intervalMs`. */
-export function silenceLimitMs(config: Limits, intervalMs: number): number {
+export function silenceLimitMs(config: HeartbeatConfig, intervalMs: number): number {
   return Math.min(
     config.syncLimitTicks * config.tickTimeMs,
     Math.max(config.heartbeatLimitMs, MISSED_HEARTBEATS_MAX * intervalMs),
@@ -19,12 +28,12 @@ export function silenceLimitMs(config: Limits, intervalMs: number): number {
 }
 
 export class Heartbeats {
-  private readonly config: ZabConfig;
+  private readonly config: HeartbeatConfig;
   private readonly intervals = new Map<number, number>();
   /** How often each leader has timed out since this peer last served. */
   private readonly timeouts = new Map<number, number>();
 
-  constructor(config: ZabConfig) {
+  constructor(config: HeartbeatConfig) {
     this.config = config;
   }
 

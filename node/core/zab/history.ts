@@ -231,7 +231,7 @@ export class History {
     }
     const entriesMax = this.limits.entriesMax - this.outstanding;
     const bytesMax = this.limits.bytesMax - this.pendingBytes;
-    this.base = window.trim({ entriesMax, bytesMax }) ?? this.base;
+    this.base = window.trim(entriesMax, bytesMax) ?? this.base;
     return settled;
   }
 }

@@ -6,7 +6,6 @@
  * replaced by the leader's. Only a settled id excludes other servers, and it never changes.
  * leader/id-agreement.ts explains why all members settle on the same id.
  */
-import type { ZabContext } from './context.ts';
 
 export interface EnsembleId {
   /** Sixteen hexadecimal digits. */
@@ -32,14 +31,15 @@ export function areForeign(
 
 /** This server's ensemble id, and the write that makes it durable. */
 export class Identity {
-  private readonly ctx: Pick<ZabContext, 'nextToken' | 'put'>;
+  private readonly store: (ensemble: EnsembleId) => number;
   private value: EnsembleId | null;
   /** The last write that is not durable yet. */
   private pendingToken: number | null = null;
   private waiting: (() => void)[] = [];
 
-  constructor(ctx: Pick<ZabContext, 'nextToken' | 'put'>, stored: EnsembleId | null) {
-    this.ctx = ctx;
+  /** `store` starts writing the id to disk and returns the completion token. */
+  constructor(stored: EnsembleId | null, store: (ensemble: EnsembleId) => number) {
+    this.store = store;
     this.value = stored;
   }
 
@@ -57,8 +57,7 @@ export class Identity {
   adopt(ensemble: EnsembleId): void {
     if (this.value?.isSettled === true) return;
     this.value = ensemble;
-    this.pendingToken = this.ctx.nextToken();
-    this.ctx.put({ type: 'storeId', ensemble, token: this.pendingToken });
+    this.pendingToken = this.store(ensemble);
   }
 
   /** Calls `then` when `current` is durable, unless this server has left its role by then. */

@@ -2,8 +2,16 @@
  * The link to the successor, opened while the old leader still leads. It buffers the successor's
  * messages, because this peer may learn that the transfer is complete a moment later.
  */
-import { learnerInfoOf, type ZabContext } from './context.ts';
 import type { ZabMessage } from './messages.ts';
+import type { Output } from './outputs.ts';
+
+interface LinkContext {
+  nextAttempt(): number;
+  learnerInfo(leader: number): ZabMessage;
+  put(output: Output): void;
+  send(link: number, message: ZabMessage): void;
+  close(link: number, reason: string): void;
+}
 
 /** The buffer limit, and the estimated size of a message without its transaction. */
 const BYTES_MAX = 1024 * 1024;
@@ -11,7 +19,7 @@ const MESSAGE_BYTES = 100;
 
 export class LinkAhead {
   readonly leader: number;
-  private readonly ctx: ZabContext;
+  private readonly ctx: LinkContext;
   private readonly attempt: number;
   link = -1;
   readonly messages: ZabMessage[] = [];
@@ -20,7 +28,7 @@ export class LinkAhead {
   private readonly onTried: () => void;
 
   /** `onTried` is called when the dial succeeds or fails. */
-  constructor(ctx: ZabContext, leader: number, onTried: () => void) {
+  constructor(ctx: LinkContext, leader: number, onTried: () => void) {
     this.onTried = onTried;
     this.ctx = ctx;
     this.leader = leader;
@@ -32,7 +40,7 @@ export class LinkAhead {
   linkUp(attempt: number, link: number): boolean {
     if (attempt !== this.attempt) return false;
     this.link = link;
-    this.ctx.send(link, learnerInfoOf(this.ctx, this.leader));
+    this.ctx.send(link, this.ctx.learnerInfo(this.leader));
     this.onTried();
     return true;
   }

@@ -3,9 +3,17 @@
  * quorum continues from old copies of its data, or when data without an ensemble id comes from
  * another ensemble. The server may have the only copy, so it halts instead of being synchronized.
  */
+
+import type { Facts } from '../invariant.ts';
 import { counterOf, epochOf, formatZxid, type Zxid } from '../zxid.ts';
-import type { ZabContext } from './context.ts';
 import type { History } from './history.ts';
+
+interface HaltContext {
+  readonly history: History;
+  readonly nowMs: number;
+  readonly syncLimitMs: number;
+  halt(cause: 'lostWrites', text: string, facts: Facts): void;
+}
 
 /** A leader that just lost its quorum may wrongly reject a member as ahead, but not this often. */
 const REFUSALS_MIN = 3;
@@ -37,7 +45,7 @@ export function lostWritesText(after: Zxid, last: Zxid): string {
 }
 
 /** Learner: halts and returns true if the leader would truncate confirmed transactions. */
-export function haltsAtCut(ctx: ZabContext, zxid: Zxid): boolean {
+export function haltsAtCut(ctx: HaltContext, zxid: Zxid): boolean {
   const { confirmed } = ctx.history;
   if (zxid >= confirmed) return false;
   halt(ctx, zxid);
@@ -46,10 +54,10 @@ export function haltsAtCut(ctx: ZabContext, zxid: Zxid): boolean {
 
 /** Learner: counts how often one leader has rejected this peer because its history is ahead. */
 export class AheadOfLeader {
-  private readonly ctx: ZabContext;
+  private readonly ctx: HaltContext;
   private refusals: { epoch: number; sinceMs: number; times: number } | null = null;
 
-  constructor(ctx: ZabContext) {
+  constructor(ctx: HaltContext) {
     this.ctx = ctx;
   }
 
@@ -63,7 +71,7 @@ export class AheadOfLeader {
   }
 }
 
-function halt(ctx: ZabContext, after: Zxid): void {
+function halt(ctx: HaltContext, after: Zxid): void {
   const facts = { after: formatZxid(after), committed: formatZxid(ctx.history.confirmed) };
   const text = 'this server holds acknowledged writes that its ensemble has lost';
   ctx.halt('lostWrites', text, facts);

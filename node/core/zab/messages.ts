@@ -212,11 +212,15 @@ export interface DivergedMessage {
   readonly digest: string;
 }
 
-/** Names the next leader. The learner promises it `epoch` and acknowledges that as (epoch, 0). */
-export interface SuccessorMessage {
-  readonly type: 'successor';
+/** The next leader and its epoch. */
+export interface Successor {
   readonly sid: number;
   readonly epoch: number;
+}
+
+/** Names the next leader. The learner promises it `epoch` and acknowledges that as (epoch, 0). */
+export interface SuccessorMessage extends Successor {
+  readonly type: 'successor';
 }
 /** The leader has stepped down. All of its proposals, up to `zxid`, are committed. */
 export interface SucceedMessage {

@@ -9,7 +9,7 @@
  */
 import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
-import { FORGETFUL_ZXID, showsMemory, WITHOUT_VOTE } from './amnesia.ts';
+import { showsMemory, WITHOUT_VOTE } from './amnesia.ts';
 import { isAlone, type StoredState, type ZabConfig, ZabContext } from './context.ts';
 import { DialPause } from './dial-pause.ts';
 import { EarlyLinks } from './early-links.ts';
@@ -20,20 +20,25 @@ import {
   type Elected,
   Election,
   type ElectionConfig,
-  initialVote,
   NOTIFICATION_VERSION,
 } from './election/election.ts';
 import { Onlooker } from './election/onlooker.ts';
 import { Supporters } from './election/supporters.ts';
-import { NO_VOTE, type Notification, PeerState, type Vote } from './election/vote.ts';
+import {
+  FORGETFUL_ZXID,
+  NO_VOTE,
+  type Notification,
+  PeerState,
+  type Vote,
+} from './election/vote.ts';
 import { History, type HistoryState } from './history.ts';
 import type { EnsembleId } from './identity.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
 import { Learner } from './learner/learner.ts';
-import { foundSuccessor, type Successor } from './learner/succession.ts';
+import { foundSuccessor } from './learner/succession.ts';
 import type { MembershipMemory } from './membership-memory.ts';
-import type { ZabMessage } from './messages.ts';
+import type { Successor, ZabMessage } from './messages.ts';
 import type { Output } from './outputs.ts';
 import type { QuorumVerifier } from './quorum-verifier.ts';
 import { Runs } from './runs.ts';
@@ -519,7 +524,7 @@ export class ZabPeer {
     this.forgetful.clear();
     if (!config.isObserver && !this.ctx.mayVote) this.ctx.log('warn', WITHOUT_VOTE);
     const isRefusing = this.candidacy.isRefusing && this.ctx.mayVote;
-    const own = initialVote(!config.isObserver && !isRefusing, this.vote);
+    const own = config.isObserver || isRefusing ? NO_VOTE : this.vote;
     const { nowMs } = this.ctx;
     const { electionConfig, round, lost, notify } = this;
     this.election = new Election(electionConfig, round, own, nowMs, lost, notify);

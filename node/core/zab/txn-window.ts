@@ -4,7 +4,6 @@
  * garbage collections, which cost more than all other work on the transaction.
  */
 import type { Zxid } from '../zxid.ts';
-import type { HistoryEntry, WindowLimits } from './history.ts';
 
 const BLOCK_BYTES = 64 * 1024;
 const BLOCK_TXNS = 512;
@@ -45,7 +44,7 @@ export class TxnWindow {
   }
 
   /** Drops the oldest entries until the limits are met. Returns the last dropped zxid, or null. */
-  trim({ entriesMax, bytesMax }: WindowLimits): Zxid | null {
+  trim(entriesMax: number, bytesMax: number): Zxid | null {
     let last: Zxid | null = null;
     while (this.length > 0 && (this.length > entriesMax || this.bytes > bytesMax)) {
       last = this.shift();
@@ -85,8 +84,8 @@ export class TxnWindow {
   }
 
   /** Copies of the transactions above `zxid`, oldest first. */
-  entriesAfter(zxid: Zxid): HistoryEntry[] {
-    const entries: HistoryEntry[] = [];
+  entriesAfter(zxid: Zxid): { zxid: Zxid; txn: Uint8Array }[] {
+    const entries = [];
     for (const block of this.blocks) {
       for (let index = indexAfter(block, zxid); index < block.count; index += 1) {
         const txn = block.bytes.slice(startOf(block, index), block.ends[index]);

@@ -1,8 +1,8 @@
 /** Says in one line why a peer that takes part in elections does not serve, and who is missing. */
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { serversText } from '../../core/boards/domains.ts';
-import { AWAITS_ALL, FORGETFUL_ZXID } from '../../core/zab/amnesia.ts';
-import type { Notification } from '../../core/zab/election/vote.ts';
+import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
+import { FORGETFUL_ZXID, type Notification } from '../../core/zab/election/vote.ts';
 import type { ZabPeer } from '../../core/zab/peer.ts';
 import { listed, verifierOf } from '../../core/zab/voter-list.ts';
 import { foreignDataReason } from '../data-advice.ts';

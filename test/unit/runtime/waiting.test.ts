@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerSpec } from '../../../node/config/peer-config.ts';
-import { FORGETFUL_ZXID } from '../../../node/core/zab/amnesia.ts';
-import { NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
+import { FORGETFUL_ZXID, NO_VOTE, PeerState } from '../../../node/core/zab/election/vote.ts';
 import { MembershipMemory } from '../../../node/core/zab/membership-memory.ts';
 import { MajorityVerifier } from '../../../node/core/zab/quorum-verifier.ts';
 import { quotaWarner } from '../../../node/proposals/quota-warnings.ts';

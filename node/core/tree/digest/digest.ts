@@ -4,7 +4,6 @@
  * equal digests. ACLs and sessions are not covered.
  */
 
-import type { DataTree } from '../data-tree.ts';
 import type { ZnodeRecord } from '../table/znode.ts';
 import type { Data } from '../txn.ts';
 import { encodeUtf8 } from '../utf8.ts';
@@ -13,7 +12,7 @@ import { crc32, crc32Byte, crc32Int } from './crc32.ts';
 export const DIGEST_VERSION = 2;
 
 /** Recomputes the unsigned digest from every znode. `tree.digest` maintains it incrementally. */
-export function treeDigest(tree: DataTree): bigint {
+export function treeDigest(tree: { all(): Iterable<ZnodeRecord> }): bigint {
   let total = 0n;
   for (const node of tree.all()) total += BigInt(znodeDigest(node));
   return BigInt.asUintN(64, total);

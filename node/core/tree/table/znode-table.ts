@@ -3,19 +3,39 @@
  * stores only its name; the path is built from the names of its ancestors. Transaction semantics
  * belong to `DataTree`.
  */
+
+import type { SessionId } from '../../session-id.ts';
+import type { Zxid } from '../../zxid.ts';
 import type { AclList } from '../acl/acl.ts';
 import { AclTable } from '../acl/acl-table.ts';
 import type { Data } from '../txn.ts';
 import { ByteStore } from './byte-store.ts';
 import { type HashKey, hashName } from './path-hash.ts';
 import { PathIndex } from './path-index.ts';
-import type { ZnodeRecord } from './znode.ts';
 import { Field, NO_ROW, ROW_BYTES, Wide, ZnodeRows } from './znode-rows.ts';
 
 const SLASH = 0x2f;
 /** Code units decoded per call. Each is passed as a separate argument. */
 const DECODED_AT_ONCE = 4096;
 const COPIES_BYTES = 8 * 1024;
+
+/** The persistent fields of a znode, used by snapshots and digests. */
+export interface ZnodeRecord {
+  readonly path: string;
+  readonly data: Data;
+  readonly acl: AclList;
+  readonly czxid: Zxid;
+  readonly mzxid: Zxid;
+  readonly pzxid: Zxid;
+  readonly ctime: number;
+  readonly mtime: number;
+  readonly version: number;
+  /** The stored value: the number of children ever created. */
+  readonly cversion: number;
+  readonly aversion: number;
+  /** A session or a marker, see `owner.ts`. */
+  readonly ephemeralOwner: SessionId;
+}
 
 /** Receives names in their stored form. Creating strings would dominate the cost of a listing. */
 export interface NameSink {

@@ -10,25 +10,9 @@ import { ownerKind } from '../owner.ts';
 import type { Stat } from '../stat.ts';
 import type { Data, TxnHeader } from '../txn.ts';
 import { Field, Wide } from './znode-rows.ts';
-import type { NameSink, ZnodeTable } from './znode-table.ts';
+import type { NameSink, ZnodeRecord, ZnodeTable } from './znode-table.ts';
 
-/** The persistent fields of a znode, used by snapshots and digests. */
-export interface ZnodeRecord {
-  readonly path: string;
-  readonly data: Data;
-  readonly acl: AclList;
-  readonly czxid: Zxid;
-  readonly mzxid: Zxid;
-  readonly pzxid: Zxid;
-  readonly ctime: number;
-  readonly mtime: number;
-  readonly version: number;
-  /** The stored value: the number of children ever created. */
-  readonly cversion: number;
-  readonly aversion: number;
-  /** A session or a marker, see `owner.ts`. */
-  readonly ephemeralOwner: SessionId;
-}
+export type { ZnodeRecord };
 
 /** The child names of a znode, written directly into a response. */
 export interface ChildNames {

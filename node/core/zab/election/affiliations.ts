@@ -7,16 +7,25 @@
  * elected only if necessary, because a quorum of voters that share the id already holds every
  * committed write.
  */
-import { FORGETFUL_ZXID } from '../amnesia.ts';
-import type { ZabContext } from '../context.ts';
-import { areForeign, type EnsembleId } from '../identity.ts';
-import { type HistorySummary, type Notification, PeerState } from './vote.ts';
+
+import { areForeign, type EnsembleId, type Identity } from '../identity.ts';
+import type { MembershipMemory } from '../membership-memory.ts';
+import type { QuorumVerifier } from '../quorum-verifier.ts';
+import { FORGETFUL_ZXID, type HistorySummary, type Notification, PeerState } from './vote.ts';
 
 /**
  * How long a sender counts as present after a vote. A server that has just started also waits this
  * long for voters that share its id, because boards do not boot at the same instant.
  */
 const PRESENT_MS = 5000;
+
+interface AffiliationContext {
+  readonly config: { readonly sid: number; readonly verifier: QuorumVerifier };
+  readonly identity: Identity;
+  readonly members: MembershipMemory;
+  readonly nowMs: number;
+  log(level: 'warn', text: string): void;
+}
 
 export interface ForeignServer {
   readonly sid: number;
@@ -31,11 +40,11 @@ interface Heard {
 }
 
 export class Affiliations {
-  private readonly ctx: ZabContext;
+  private readonly ctx: AffiliationContext;
   private readonly heard = new Map<number, Heard>();
   private startedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(ctx: ZabContext) {
+  constructor(ctx: AffiliationContext) {
     this.ctx = ctx;
   }
 

@@ -7,9 +7,8 @@
  *
  * Must never count a vote from or for a peer that is not a participant in the configuration.
  */
-import { FORGETFUL_ZXID } from '../amnesia.ts';
 import type { QuorumVerifier } from '../quorum-verifier.ts';
-import { isGreaterVote, NO_VOTE, type Notification, PeerState, type Vote } from './vote.ts';
+import { FORGETFUL_ZXID, isGreaterVote, type Notification, PeerState, type Vote } from './vote.ts';
 
 export interface ElectionConfig {
   readonly sid: number;
@@ -366,9 +365,4 @@ function isSameVote(a: ReceivedVote, b: ReceivedVote): boolean {
   }
   if (a.version > 0 !== b.version > 0) return a.leader === b.leader;
   return a.leader === b.leader && a.peerEpoch === b.peerEpoch;
-}
-
-/** The first vote: for this peer, or NO_VOTE if it cannot be elected. */
-export function initialVote(isParticipant: boolean, own: Vote): Vote {
-  return isParticipant ? own : NO_VOTE;
 }

@@ -37,6 +37,9 @@ export interface Notification extends Vote {
 /** The vote of a non-participant (an observer): Long.MIN_VALUE in every field. */
 export const NO_VOTE: Vote = { leader: -(2 ** 63), zxid: -(2 ** 63), peerEpoch: -(2 ** 63) };
 
+/** The zxid in the notifications of a peer without a vote (see amnesia.ts). Others ignore them. */
+export const FORGETFUL_ZXID = -1;
+
 /** FLE's total order: (peerEpoch, zxid, leader), lexicographic. True when `a` comes after `b`. */
 export function isGreaterVote(a: Vote, b: Vote): boolean {
   if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch;

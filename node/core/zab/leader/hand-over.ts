@@ -17,8 +17,8 @@
  */
 import { counterOf, EPOCH_MAX, type Zxid } from '../../zxid.ts';
 import type { ZabContext } from '../context.ts';
-import type { Successor } from '../learner/succession.ts';
 import { LinkAhead } from '../link-ahead.ts';
+import type { Successor } from '../messages.ts';
 import type { LearnerHandler } from './learner-handler.ts';
 
 /** Time for followers to get ready. Waiting is harmless, because this peer keeps serving. */

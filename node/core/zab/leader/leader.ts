@@ -14,9 +14,14 @@ import { Attendance, noteAcknowledged } from '../amnesia.ts';
 import { isAlone, leaderInfoOf, type ZabContext } from '../context.ts';
 import { isMoreRecent } from '../election/vote.ts';
 import { txnOf } from '../journal-record.ts';
-import type { Successor } from '../learner/succession.ts';
 import { lastBeforeLoss, lostWritesText } from '../lost-writes.ts';
-import type { AckEpochMessage, LearnerInfoMessage, Proposal, ZabMessage } from '../messages.ts';
+import type {
+  AckEpochMessage,
+  LearnerInfoMessage,
+  Proposal,
+  Successor,
+  ZabMessage,
+} from '../messages.ts';
 import { TxnsInFlight } from '../txns-in-flight.ts';
 import { AckCount } from './ack-count.ts';
 import { chooseEpoch, foundEpoch } from './epoch-choice.ts';

@@ -12,18 +12,18 @@
 import { invariant } from '../../invariant.ts';
 import { formatZxid, makeZxid, type Zxid } from '../../zxid.ts';
 import { answerLoss, hasLost } from '../amnesia.ts';
-import { learnerInfoOf, type ZabContext } from '../context.ts';
+import type { ZabContext } from '../context.ts';
 import { isNext } from '../history.ts';
 import type { EnsembleId } from '../identity.ts';
 import { type TxnRecord, txnOf } from '../journal-record.ts';
 import type { LinkAhead } from '../link-ahead.ts';
 import { haltsAtCut } from '../lost-writes.ts';
-import type { LeaderInfoMessage, ZabMessage } from '../messages.ts';
+import type { LeaderInfoMessage, Successor, ZabMessage } from '../messages.ts';
 import { type VoterList, voterListIn } from '../voter-list.ts';
 import { LeaderDial } from './leader-dial.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { LearnerAcks } from './learner-acks.ts';
-import { Succession, type Successor } from './succession.ts';
+import { Succession } from './succession.ts';
 import {
   type DifferenceMessage,
   join,
@@ -123,7 +123,7 @@ export class Learner {
     this.link = link;
     this.phase = 'discovery';
     this.watch.heard();
-    this.ctx.send(link, learnerInfoOf(this.ctx, this.leader));
+    this.ctx.send(link, this.ctx.learnerInfo(this.leader));
   }
 
   dialFailed(attempt: number, reason: string): void {

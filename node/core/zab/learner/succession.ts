@@ -8,12 +8,7 @@ import type { ZabContext } from '../context.ts';
 import type { Elected } from '../election/election.ts';
 import { type Notification, PeerState } from '../election/vote.ts';
 import { LinkAhead } from '../link-ahead.ts';
-
-/** The next leader and its epoch. */
-export interface Successor {
-  readonly sid: number;
-  readonly epoch: number;
-}
+import type { Successor } from '../messages.ts';
 
 /**
  * Accepts the sender as leader if it is the known successor and is LEADING. A quorum has promised
