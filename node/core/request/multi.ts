@@ -7,7 +7,7 @@ import { ErrorCode } from './error-code.ts';
 import { OpCode } from './op-code.ts';
 import type { Overlay } from './overlay.ts';
 import { errorTxn } from './prepare-scope.ts';
-import { CreateMode, type MultiOp, type MultiRequest } from './requests.ts';
+import { CreateMode, isTtlMode, type MultiOp, type MultiRequest } from './requests.ts';
 
 /**
  * On failure, the transaction holds an error for every operation: 0 before the failed one, the
@@ -50,9 +50,7 @@ function withTypeOfMode(op: MultiOp): MultiOp | null {
     case OpCode.createTtl: {
       const { flags } = op;
       if (flags === CreateMode.container) return { ...op, type: OpCode.createContainer, ttlMs: 0 };
-      const isTtlMode =
-        flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
-      if (!isTtlMode) return { ...op, type: OpCode.create, ttlMs: 0 };
+      if (!isTtlMode(flags)) return { ...op, type: OpCode.create, ttlMs: 0 };
       return op.type === OpCode.createTtl ? op : null;
     }
     default:

@@ -8,7 +8,7 @@ import { ErrorCode } from './error-code.ts';
 import { OpCode } from './op-code.ts';
 import { viewOf } from './overlay.ts';
 import { errorTxn, type PrepareScope } from './prepare-scope.ts';
-import { CreateMode, type CreateRequest, isEphemeralMode } from './requests.ts';
+import { CreateMode, type CreateRequest, isEphemeralMode, isTtlMode } from './requests.ts';
 
 export function prepareCreate(scope: PrepareScope, request: CreateRequest): SingleTxn {
   const { overlay, context } = scope;
@@ -69,9 +69,7 @@ export function sequence(cversion: number): string {
  * the TTL is negative, and then fails to apply it.
  */
 function isModeLegal({ type, flags, ttlMs }: CreateRequest): boolean {
-  const isTtlMode =
-    flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
-  if (type === OpCode.createTtl) return isTtlMode && isTtl(ttlMs);
+  if (type === OpCode.createTtl) return isTtlMode(flags) && isTtl(ttlMs);
   return Number.isInteger(flags) && flags >= 0 && flags <= CreateMode.container;
 }
 

@@ -189,6 +189,10 @@ export function isEphemeralMode(flags: number): boolean {
   return flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential;
 }
 
+export function isTtlMode(flags: number): boolean {
+  return flags === CreateMode.persistentWithTtl || flags === CreateMode.persistentSequentialWithTtl;
+}
+
 /** `mode` of an addWatch. */
 export const AddWatchMode = { persistent: 0, persistentRecursive: 1 } as const;
 

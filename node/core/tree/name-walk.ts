@@ -5,7 +5,7 @@
  *
  * Like `TreeWalk`, it tracks the visited rows in a bitmap.
  */
-import { Field } from './table/znode-rows.ts';
+import { CoveredRows, Field } from './table/znode-rows.ts';
 import type { NameSink, ZnodeTable } from './table/znode-table.ts';
 
 /** Supplies the rows to list and the text of each. */
@@ -22,8 +22,7 @@ export interface RowSource {
 
 export class NameWalk {
   private readonly source: RowSource;
-  private readonly endRow: number;
-  private readonly covered: Uint8Array;
+  private readonly covered: CoveredRows;
   private readonly onClose: (walk: NameWalk) => void;
   private left: number;
   /** Names of znodes that were removed before the walk reached them. */
@@ -34,8 +33,7 @@ export class NameWalk {
   constructor(source: RowSource, count: number, endRow: number, onClose: (walk: NameWalk) => void) {
     this.source = source;
     this.left = count;
-    this.endRow = endRow;
-    this.covered = new Uint8Array((endRow + 7) >> 3);
+    this.covered = new CoveredRows(endRow);
     this.onClose = onClose;
   }
 
@@ -55,9 +53,9 @@ export class NameWalk {
         continue;
       }
       let row = source.next();
-      while (row !== undefined && this.isCovered(row)) row = source.next();
+      while (row !== undefined && this.covered.has(row)) row = source.next();
       if (row === undefined) break;
-      this.cover(row);
+      this.covered.add(row);
       source.write(row, sink);
     }
     if (this.left === 0) this.close();
@@ -74,25 +72,16 @@ export class NameWalk {
 
   /** Called after a znode is created, possibly in a reused row. */
   created(row: number): void {
-    if (this.source.has(row)) this.cover(row);
+    if (this.source.has(row)) this.covered.add(row);
   }
 
   /** Called before the znode in `row` is removed. */
   removing(row: number): void {
     if (!this.source.has(row)) return;
     this.source.removing(row);
-    if (this.isCovered(row)) return;
-    this.cover(row);
+    if (this.covered.has(row)) return;
+    this.covered.add(row);
     this.early.push(this.source.textOf(row));
-  }
-
-  private isCovered(row: number): boolean {
-    return row >= this.endRow || ((this.covered[row >> 3] ?? 0) & (1 << (row & 7))) !== 0;
-  }
-
-  private cover(row: number): void {
-    if (row >= this.endRow) return;
-    this.covered[row >> 3] = (this.covered[row >> 3] ?? 0) | (1 << (row & 7));
   }
 }
 

@@ -10,7 +10,7 @@ import { invariant } from '../invariant.ts';
 import type { SessionId } from '../session-id.ts';
 import type { Zxid } from '../zxid.ts';
 import { recordOf, Znode, type ZnodeRecord } from './table/znode.ts';
-import { Field } from './table/znode-rows.ts';
+import { CoveredRows, Field } from './table/znode-rows.ts';
 import type { ZnodeTable } from './table/znode-table.ts';
 
 export type WalkedNode = ZnodeRecord;
@@ -28,11 +28,10 @@ export class TreeWalk {
   readonly sessions: readonly WalkedSession[];
   private readonly table: ZnodeTable;
   private readonly onClose: (walk: TreeWalk) => void;
-  private readonly endRow: number;
   private cursor = 0;
   private isOpen = true;
-  /** One bit per row, set if the row was yielded, is queued, or was created after the start. */
-  private readonly covered: Uint8Array;
+  /** Rows that were yielded, are queued, or were created after the start. */
+  private readonly covered: CoveredRows;
   private line: ZnodeRecord[] = [];
   private lineBytes = 0;
 
@@ -46,8 +45,7 @@ export class TreeWalk {
     this.zxid = zxid;
     this.sessions = sessions;
     this.onClose = onClose;
-    this.endRow = table.rows.end;
-    this.covered = new Uint8Array((this.endRow + 7) >> 3);
+    this.covered = new CoveredRows(table.rows.end);
   }
 
   /** Number of znodes queued because they were about to change. */
@@ -65,7 +63,11 @@ export class TreeWalk {
     invariant(limit > 0, 'a slice of a walk has a positive limit', { limit });
     if (!this.isOpen) return [];
     const { rows } = this.table;
-    while (this.line.length < limit && this.lineBytes < SLICE_BYTES && this.cursor < this.endRow) {
+    while (
+      this.line.length < limit &&
+      this.lineBytes < SLICE_BYTES &&
+      this.cursor < this.covered.end
+    ) {
       const row = this.cursor;
       this.cursor += 1;
       if (rows.isUsed(row)) this.beforeChange(row);
@@ -94,35 +96,26 @@ export class TreeWalk {
 
   /** Called after a znode is created, possibly in a reused row. */
   created(row: number): void {
-    this.cover(row);
+    this.covered.add(row);
   }
 
   /** Called before the znode in `row` is modified or deleted. */
   beforeChange(row: number): void {
-    if (this.isCovered(row)) return;
+    if (this.covered.has(row)) return;
     const { rows } = this.table;
     const images = [row];
     // If an ancestor is covered, so are all of its ancestors.
     for (let at = row; at !== 0; ) {
       at = rows.get(at, Field.parent);
-      if (this.isCovered(at)) break;
+      if (this.covered.has(at)) break;
       images.push(at);
     }
     for (const image of images.reverse()) {
-      this.cover(image);
+      this.covered.add(image);
       const record = recordOf(new Znode(this.table, image, null));
       this.line.push(record);
       this.lineBytes += bytesOf(record);
     }
-  }
-
-  private isCovered(row: number): boolean {
-    return row >= this.endRow || ((this.covered[row >> 3] ?? 0) & (1 << (row & 7))) !== 0;
-  }
-
-  private cover(row: number): void {
-    if (row < this.endRow)
-      this.covered[row >> 3] = (this.covered[row >> 3] ?? 0) | (1 << (row & 7));
   }
 }
 

@@ -11,12 +11,11 @@ import { assertNever } from '../invariant.ts';
 import type { Zxid } from '../zxid.ts';
 import { showsMemory, WITHOUT_VOTE } from './amnesia.ts';
 import { isAlone, type StoredState, type ZabConfig, ZabContext } from './context.ts';
-import { DialPause } from './dial-pause.ts';
 import { EarlyLinks } from './early-links.ts';
 import type { ForeignServer } from './election/affiliations.ts';
 import { Candidacy } from './election/candidacy.ts';
-import { EarlyVotes } from './election/early-votes.ts';
 import {
+  EarlyVotes,
   type Elected,
   Election,
   type ElectionConfig,
@@ -35,6 +34,7 @@ import { History, type HistoryState } from './history.ts';
 import type { EnsembleId } from './identity.ts';
 import type { Input } from './inputs.ts';
 import { Leader } from './leader/leader.ts';
+import { DialPause } from './learner/leader-dial.ts';
 import { Learner } from './learner/learner.ts';
 import { foundSuccessor } from './learner/succession.ts';
 import type { MembershipMemory } from './membership-memory.ts';

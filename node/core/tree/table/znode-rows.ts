@@ -110,3 +110,22 @@ export class ZnodeRows {
     this.pageOf(row).words[(row & PAGE_MASK) * ROW_WORDS + field] = value;
   }
 }
+
+/** A bitmap of the rows that a walk has covered. Rows from `end` on always count as covered. */
+export class CoveredRows {
+  readonly end: number;
+  private readonly bits: Uint8Array;
+
+  constructor(end: number) {
+    this.end = end;
+    this.bits = new Uint8Array((end + 7) >> 3);
+  }
+
+  has(row: number): boolean {
+    return row >= this.end || ((this.bits[row >> 3] ?? 0) & (1 << (row & 7))) !== 0;
+  }
+
+  add(row: number): void {
+    if (row < this.end) this.bits[row >> 3] = (this.bits[row >> 3] ?? 0) | (1 << (row & 7));
+  }
+}

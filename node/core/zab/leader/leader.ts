@@ -29,8 +29,7 @@ import { HandOver } from './hand-over.ts';
 import { IdAgreement } from './id-agreement.ts';
 import { LeaderPulse } from './leader-pulse.ts';
 import { LearnerHandler, refusalOf, sendCommits } from './learner-handler.ts';
-import { PendingSyncs } from './pending-syncs.ts';
-import { sendDifference } from './send-difference.ts';
+import { sendDifference } from './sync-plan.ts';
 
 type Phase = 'discovery' | 'synchronization' | 'broadcast';
 
@@ -501,5 +500,33 @@ export class Leader {
   private remove(handler: LearnerHandler): void {
     this.handlers.delete(handler.link);
     if (handler.isCounted) noteAcknowledged(this.ctx, handler, this.epoch);
+  }
+}
+
+/** Sync requests, each waiting until everything proposed before it is committed. */
+class PendingSyncs {
+  private readonly ctx: ZabContext;
+  /** Oldest first. */
+  private readonly waiting: { readonly token: number; readonly zxid: Zxid }[] = [];
+
+  constructor(ctx: ZabContext) {
+    this.ctx = ctx;
+  }
+
+  add(token: number, lastProposed: Zxid): void {
+    if (this.ctx.history.outstanding === 0) this.ctx.put({ type: 'syncDone', token });
+    else this.waiting.push({ token, zxid: lastProposed });
+  }
+
+  /** The zxid that the oldest sync waits for; Infinity if there is none. */
+  get first(): Zxid {
+    return this.waiting[0]?.zxid ?? Number.POSITIVE_INFINITY;
+  }
+
+  committed(zxid: Zxid): void {
+    while (this.waiting[0] !== undefined && this.waiting[0].zxid <= zxid) {
+      this.ctx.put({ type: 'syncDone', token: this.waiting[0].token });
+      this.waiting.shift();
+    }
   }
 }
