@@ -24,10 +24,7 @@ export function invariant(condition: boolean, name: string, facts: Facts = {}): 
   if (!condition) throw new InvariantError(name, facts);
 }
 
-/**
- * Throws InvariantError. Use it on hot paths, where `invariant` would format its facts on every
- * call.
- */
+/** Throws InvariantError. For hot paths, where `invariant` would format its facts every time. */
 export function broken(name: string, facts: Facts): never {
   throw new InvariantError(name, facts);
 }

@@ -9,9 +9,7 @@ import { bufferBytes } from './memory-budget.ts';
 export interface Limits {
   /** Unsent bytes for one client. Above this, its connection is closed. */
   readonly clientOutboundBytesMax: number;
-  /**
-   * Unsent bytes for all clients. Above this, the connection with the largest backlog is closed.
-   */
+  /** Unsent bytes for all clients. Above this, the connection with the most is closed. */
   readonly clientOutboundTotalBytesMax: number;
   /** Size of one response. A larger list or multiRead fails with an error. */
   readonly replyBytesMax: number;
@@ -32,10 +30,7 @@ export interface Limits {
    * the request is rejected. ZooKeeper followers also accept twice jute.maxbuffer.
    */
   readonly txnBytesMax: number;
-  /**
-   * Paths listed in a closeSession. Above this, the list is omitted and each server deletes the
-   * ephemerals that it finds in its tree.
-   */
+  /** Paths in a closeSession. Above this, none are listed and each server uses its own tree. */
   readonly closeSessionBytesMax: number;
   /**
    * Size of one packet or record from a leader. Its journal may hold transactions that predate
@@ -209,14 +204,10 @@ function checkTxnLimits(limits: Limits, frameBytesMax: number, packetBytesMax: n
     'a closeSession with its paths fits in a transaction',
     { txnBytesMax, closeSessionBytesMax },
   );
-  invariant(
-    journaledBytesMax >= packetBytesMax,
-    'a learner accepts anything that a leader can propose',
-    {
-      journaledBytesMax,
-      packetBytesMax,
-    },
-  );
+  invariant(journaledBytesMax >= packetBytesMax, 'a learner accepts any proposal of a leader', {
+    journaledBytesMax,
+    packetBytesMax,
+  });
   invariant(
     limits.packetExtraBytes >= limits.connectionIdsBytesMax + PACKET_HEAD_BYTES,
     'a request and the ids of its connection fit in a packet',

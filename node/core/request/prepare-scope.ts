@@ -51,10 +51,7 @@ export class PrepareScope {
   readonly options: PrepareOptions;
   private readonly tree: DataTree;
   private present: PrepareContext | null = null;
-  /**
-   * Remaining byte budget for the ACLs of this request. Each small operation of a multi can expand
-   * to a large ACL.
-   */
+  /** Bytes left for this request's ACLs. Each operation of a multi can expand to a large one. */
   private aclBytesLeft = 0;
 
   constructor(tree: DataTree, overlay: Overlay, options: PrepareOptions) {

@@ -126,9 +126,7 @@ export class DataTree {
     return this.owned.ephemeralsOf(session).size;
   }
 
-  /**
-   * A point-in-time walk over the child names of `node`. Close it unless you read it to the end.
-   */
+  /** A point-in-time walk over the child names of `node`. Close it if you stop early. */
   listChildren(node: Znode): NameWalk {
     return this.startNames(new ChildRows(this.table, node.row), node.numChildren);
   }

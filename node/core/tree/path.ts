@@ -1,10 +1,7 @@
 /** Znode path helpers. Validation follows ZooKeeper's PathUtils, as every client library does. */
 import { HASHED_LENGTH_MAX } from '../text-map.ts';
 
-/**
- * Returns the reason why `path` is invalid, or null if it is valid. With `isSequential`, the path
- * is validated with its sequence suffix, so `/queue/` is valid.
- */
+/** Why `path` is invalid, or null. With `isSequential` it gets a suffix, so `/queue/` is valid. */
 export function validatePath(path: string, isSequential: boolean): string | null {
   const whole = isSequential ? `${path}1` : path;
   if (whole.length === 0) return 'path is empty';

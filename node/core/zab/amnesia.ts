@@ -34,9 +34,8 @@ import type { JournalRecord } from './journal-record.ts';
 import type { VoterList } from './voter-list.ts';
 
 export const WITHOUT_VOTE =
-  'this server has no vote: its disk is new or has lost acknowledged data. It regains its vote ' +
-  'once the others commit a write without it. If they cannot, see docs/failures.md, "Replacing ' +
-  'a disk"';
+  'this server has no vote: its disk is new or has lost acknowledged data. It regains the vote ' +
+  'when the others commit a write. If they cannot, see docs/failures.md, "Replacing a disk"';
 
 export const AWAITS_ALL = 'a new ensemble waits for all its servers';
 
@@ -127,9 +126,7 @@ export function answerLoss(
     return ctx.refusal;
   }
   const facts = { acknowledged: formatZxid(acknowledged), found: formatZxid(ctx.history.last) };
-  const text =
-    "this server's disk has lost acknowledged data, so the server gives up its vote; replace " +
-    'the disk';
+  const text = 'the disk has lost acknowledged data; replace it. This server gives up its vote';
   if (!ctx.isBootstrapping) ctx.log('error', text, facts);
   ctx.giveUpVote();
   return 'this server gave up its vote after connecting as a voter';

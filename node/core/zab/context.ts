@@ -109,9 +109,7 @@ export class ZabContext {
   successor: Successor | null = null;
   /** The link to the successor during a leadership transfer. */
   ahead: LinkAhead | null = null;
-  /**
-   * The tree may be corrupt. A leader's snapshot must replace it before this peer serves or leads.
-   */
+  /** The tree may be corrupt. A snapshot must replace it before this peer serves or leads. */
   mustResync: boolean;
   /** The voter lists whose majorities this peer needs before it follows or leads. */
   readonly members: MembershipMemory;

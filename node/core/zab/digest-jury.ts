@@ -88,9 +88,7 @@ export class DigestJury {
     return new Set(sids.filter((sid) => this.verifier.isParticipant(sid)));
   }
 
-  /**
-   * Whether any reported digest can still reach a quorum with the voters that have not reported.
-   */
+  /** Whether a reported digest can still reach a quorum with the remaining voters. */
   private canBeDecided(open: Case): boolean {
     const silent = [...this.verifier.participants].filter((sid) => !open.digests.has(sid));
     return [...new Set(open.digests.values())].some((digest) =>

@@ -16,11 +16,13 @@ export interface HeartbeatConfig {
   readonly heartbeatLimitMs: number;
 }
 
+type Limits = Pick<HeartbeatConfig, 'heartbeatLimitMs' | 'syncLimitTicks' | 'tickTimeMs'>;
+
 /** A peer may always miss this many heartbeats, regardless of the configured timeout. */
 const MISSED_HEARTBEATS_MAX = 4;
 
 /** The timeout for a peer that sends a heartbeat every `intervalMs`. */
-export function silenceLimitMs(config: HeartbeatConfig, intervalMs: number): number {
+export function silenceLimitMs(config: Limits, intervalMs: number): number {
   return Math.min(
     config.syncLimitTicks * config.tickTimeMs,
     Math.max(config.heartbeatLimitMs, MISSED_HEARTBEATS_MAX * intervalMs),

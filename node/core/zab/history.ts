@@ -146,9 +146,7 @@ export class History {
     return this.pending[0];
   }
 
-  /**
-   * Whether a COMMIT is valid: it names the next transaction or, if `isWithOthers`, a later one.
-   */
+  /** Whether a COMMIT names the next transaction or, if `isWithOthers`, a later pending one. */
   canCommit(zxid: Zxid, isWithOthers: boolean): boolean {
     if (this.nextUncommitted?.zxid === zxid) return true;
     return isWithOthers && this.pending[this.indexAfter(zxid) - 1]?.zxid === zxid;
@@ -231,7 +229,7 @@ export class History {
     }
     const entriesMax = this.limits.entriesMax - this.outstanding;
     const bytesMax = this.limits.bytesMax - this.pendingBytes;
-    this.base = window.trim(entriesMax, bytesMax) ?? this.base;
+    this.base = window.trim({ entriesMax, bytesMax }) ?? this.base;
     return settled;
   }
 }

@@ -152,9 +152,7 @@ export class MembershipMemory {
     return obstacle;
   }
 
-  /**
-   * Remembers the list of a leader that is establishing an epoch; `onKept` runs once it is durable.
-   */
+  /** Stores the list of a leader that is establishing an epoch, then calls `onKept`. */
   joins(list: VoterList, onKept: () => void): void {
     if (this.keep !== null && !this.lists.includes(list)) {
       this.lists = [...this.lists, list];

@@ -243,9 +243,7 @@ export interface BoardsMessage {
   readonly mayGo: readonly number[];
 }
 
-/**
- * From the leader: the id to store. From a learner: confirms that it stored this provisional id.
- */
+/** From the leader: the id to store. From a learner: it has stored this provisional id. */
 export interface EnsembleMessage {
   readonly type: 'ensemble';
   readonly ensemble: EnsembleId;

@@ -36,10 +36,7 @@ export type Output =
       readonly committed: Zxid;
       readonly token: number;
     }
-  /**
-   * Replace the stored voter lists, for this peer's next incarnation. Answered by `kept` with
-   * `token`.
-   */
+  /** Replace the voter lists on disk. Answered by `kept` with `token`. */
   | { readonly type: 'keepLists'; readonly lists: readonly VoterList[]; readonly token: number }
   /** Replace the stored ensemble id. Answered by `idStored` with `token`. */
   | { readonly type: 'storeId'; readonly ensemble: EnsembleId; readonly token: number }

@@ -372,9 +372,7 @@ export class ZabPeer {
     this.notify(from, this.settledNotification());
   }
 
-  /**
-   * Responds only to report this peer's ensemble id. The response is not LOOKING, so it ends there.
-   */
+  /** Responds only to report the ensemble id. The response is not LOOKING, so it gets no reply. */
   private foreign(from: number, { state }: Notification): void {
     this.lost.add(from);
     this.reviewCandidates();
@@ -442,7 +440,7 @@ export class ZabPeer {
     const isCandidate = this.learner === null && this.onlooker === null;
     const mayLead = isCandidate || this.learner?.succession.isOwn === true;
     if (mayLead && this.earlyLinks.add(link)) return;
-    this.ctx.close(link, 'this server is not the leader');
+    this.ctx.close(link, 'not the leader');
   }
 
   private message(link: number, message: ZabMessage): void {
@@ -481,9 +479,7 @@ export class ZabPeer {
     else this.follow(sid);
   }
 
-  /**
-   * After a leadership transfer, `epoch` is the epoch that a quorum already promised to this peer.
-   */
+  /** After a leadership transfer, a quorum has already promised `epoch` to this peer. */
   private lead(epoch: number | null = null): void {
     this.leader = new Leader(this.ctx);
     if (epoch !== null) this.leader.succeed(epoch);
@@ -496,8 +492,7 @@ export class ZabPeer {
   }
 
   private follow(leader: number, isNeeded = false): void {
-    for (const { link } of this.earlyLinks.take())
-      this.ctx.close(link, 'this server is not the leader');
+    for (const { link } of this.earlyLinks.take()) this.ctx.close(link, 'not the leader');
     const wantsSnapshot = this.wantsSnapshot || this.ctx.mustResync;
     this.learner = new Learner(this.ctx, leader, wantsSnapshot, isNeeded);
     const { ahead } = this.ctx;
@@ -559,8 +554,7 @@ export class ZabPeer {
   }
 
   private mayLeadAgain(): void {
-    if (this.election !== null && this.candidacy.isWanted)
-      this.look('this server is eligible to lead again');
+    if (this.election !== null && this.candidacy.isWanted) this.look('eligible to lead again');
   }
 
   private stop(): void {

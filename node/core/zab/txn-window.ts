@@ -44,7 +44,7 @@ export class TxnWindow {
   }
 
   /** Drops the oldest entries until the limits are met. Returns the last dropped zxid, or null. */
-  trim(entriesMax: number, bytesMax: number): Zxid | null {
+  trim({ entriesMax, bytesMax }: { entriesMax: number; bytesMax: number }): Zxid | null {
     let last: Zxid | null = null;
     while (this.length > 0 && (this.length > entriesMax || this.bytes > bytesMax)) {
       last = this.shift();

@@ -20,7 +20,7 @@ for (const [change, reason] of [
   [{ watchBytesMax: 100 * MIB }, /one client cannot use all watch memory/],
   [{ txnBytesMax: MIB - 2 }, /without `auth` ACLs fits/],
   [{ closeSessionBytesMax: 2 * MIB }, /a closeSession with its paths fits in a transaction/],
-  [{ journaledBytesMax: 2 * MIB }, /a learner accepts anything that a leader can propose/],
+  [{ journaledBytesMax: 2 * MIB }, /a learner accepts any proposal of a leader/],
   [{ connectionIdsBytesMax: MIB }, /the ids of its connection fit in a packet/],
   [{ authBytesMax: 200 * 1024 }, /one auth packet cannot exhaust/],
   [{ unproposedBytesMax: 9 * MIB }, /one learner's requests fit in the leader's queue/],

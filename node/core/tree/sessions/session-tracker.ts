@@ -60,10 +60,7 @@ export class SessionTracker {
     this.schedule(session, this.deadlineOf(nowMs + timeoutMs));
   }
 
-  /**
-   * Extends the session by `timeoutMs`, or by its negotiated timeout if that is null. Returns false
-   * if the session is unknown, expired or closing.
-   */
+  /** Extends the session by `timeoutMs` (null: its own). False if unknown, expired or closing. */
   touch(id: SessionId, timeoutMs: number | null, nowMs: number): boolean {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;
@@ -149,10 +146,7 @@ export class SessionTracker {
     return session.owner === owner ? ErrorCode.ok : ErrorCode.sessionMoved;
   }
 
-  /**
-   * Records that the session moved to server `owner`. Returns false if the session is unknown,
-   * expired or closing.
-   */
+  /** Moves the session to server `owner`. False if it is unknown, expired or closing. */
   setOwner(id: SessionId, owner: number): boolean {
     const session = this.tracked.get(id);
     if (session === undefined || session.isExpired || session.isClosing) return false;

@@ -108,10 +108,7 @@ export class WatchTable implements TreeListener {
     return this.data.entriesByWatcher();
   }
 
-  /**
-   * Adds a data or exists watch; `path` need not exist. All add methods return false, and set no
-   * watch, if the budget is exhausted.
-   */
+  /** Adds a data or exists watch. All add methods return false if the budget is exhausted. */
   addData(path: string, watcher: Watcher): boolean {
     return this.add(this.data, path, watcher, WatchMode.standard);
   }

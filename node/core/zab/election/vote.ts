@@ -1,6 +1,4 @@
-/**
- * Votes and the notifications that carry them on the election port (fast leader election).
- */
+/** Votes and the notifications that carry them on the election port (fast leader election). */
 import { counterOf, type Zxid } from '../../zxid.ts';
 import type { EnsembleId } from '../identity.ts';
 

@@ -34,10 +34,7 @@ export class HandOver {
   private named: Successor | null;
   /** This peer's promise is durable too, and it is ready to follow the successor. */
   private hasPromised = false;
-  /**
-   * Followers that have promised on their current connection. A peer that reconnects may have lost
-   * its promise.
-   */
+  /** Followers that promised on their current link. One that reconnects may have lost that. */
   private readonly promised = new Set<LearnerHandler>();
   /** The leader has stopped proposing. */
   isLast = false;

@@ -31,9 +31,7 @@ export class IdAgreement {
     this.handlers = handlers;
   }
 
-  /**
-   * Whether a learner with this id belongs to a different ensemble than this leader or its voters.
-   */
+  /** Whether a learner with this id is foreign to this leader or to its voters. */
   excludes(ensemble: EnsembleId | null | undefined): boolean {
     if (ensemble?.isSettled !== true) return false;
     if (this.offer !== null) return this.offer.id !== ensemble.id;

@@ -89,9 +89,7 @@ export class Leader {
     return Math.min(deadlineMs, this.ctx.stalledAtMs, handOverMs);
   }
 
-  /**
-   * The zxid of the next proposal, or null if the epoch is exhausted and the leader must resign.
-   */
+  /** The next proposal's zxid, or null if the epoch is exhausted and the leader must resign. */
   nextZxid(): Zxid | null {
     invariant(this.phase === 'broadcast', 'only an established leader proposes');
     return counterOf(this.lastProposed) >= COUNTER_MAX ? null : this.lastProposed + 1;
@@ -101,9 +99,7 @@ export class Leader {
     return this.handingOver?.successor ?? null;
   }
 
-  /**
-   * Takes over immediately: a quorum promised `epoch` to this peer, and its history is committed.
-   */
+  /** Leads immediately: a quorum promised `epoch` to this peer, and its history is committed. */
   succeed(epoch: number): void {
     this.epoch = epoch;
     this.isPromiseDurable = true;
@@ -221,10 +217,7 @@ export class Leader {
     this.checkQuorum();
   }
 
-  /**
-   * Starts a leadership transfer; nothing may be proposed from here on. For `ranks`, see the
-   * `handOver` input.
-   */
+  /** Starts a leadership transfer; nothing may be proposed afterwards. `ranks`: see inputs.ts. */
   handOver(reason: string, ranks: ReadonlyMap<number, number>): void {
     if (this.handingOver !== null || this.phase !== 'broadcast' || isAlone(this.ctx)) return;
     const onReady = (): void => this.tryHandOver();
@@ -248,9 +241,7 @@ export class Leader {
 
   private checkQuorum(): void {
     if (this.phase !== 'broadcast' && this.pulse.blocksElection(this.handlers.values())) {
-      this.abandoned ??=
-        `followers stopped responding during ${this.phase}, and other servers are looking for ` +
-        'a leader';
+      this.abandoned ??= `followers timed out during ${this.phase} while others look for a leader`;
     }
     if (this.phase !== 'broadcast' || this.pulse.hasQuorum(this.handlers.values())) return;
     this.abandoned ??= 'lost contact with a quorum of learners';
@@ -379,9 +370,7 @@ export class Leader {
     for (const handler of admitted) this.synchronize(handler);
   }
 
-  /**
-   * A snapshot would silently overwrite the lost writes. A TRUNC makes the learner halt instead.
-   */
+  /** A snapshot would silently overwrite lost writes. A TRUNC makes the learner halt instead. */
   private refuseLostWrites({ link, sid, committedZxid }: LearnerHandler): boolean {
     const zxid = lastBeforeLoss(this.ctx.history, committedZxid);
     if (zxid === null) return false;
@@ -422,8 +411,7 @@ export class Leader {
       this.handingOver?.promisedBy(handler, epochOf(zxid));
       return this.tryHandOver();
     }
-    if (zxid > this.ctx.history.last)
-      return this.drop(handler, 'ACK of a zxid that was never proposed');
+    if (zxid > this.ctx.history.last) return this.drop(handler, 'ACK of an unproposed zxid');
     // A ZooKeeper 3.8 follower may acknowledge proposals before NEWLEADER. Those ACKs are recorded,
     // and count once it is synchronized.
     handler.acked(zxid, this.ctx.nowMs);

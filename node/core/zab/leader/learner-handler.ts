@@ -198,10 +198,7 @@ export function refusalOf(
       (it) => it.isObserver && it.sid !== info.sid && isGuest(it.sid),
     );
     if (guests.length >= GUESTS_MAX) {
-      return (
-        `${GUESTS_MAX} observers without a server line have already joined; add a line for it ` +
-        'to zoo.cfg'
-      );
+      return `${GUESTS_MAX} observers without a server line have joined; add this one to zoo.cfg`;
     }
   }
   // ZooKeeper servers with reconfigEnabled raise the version even if the members are unchanged.

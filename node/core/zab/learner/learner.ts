@@ -60,9 +60,7 @@ export class Learner {
   private isUpToDate = false;
   /** The voters in the leader's configuration. */
   private leadersList: VoterList;
-  /**
-   * The leader's ensemble id, held until this peer knows that it can accept the leader's history.
-   */
+  /** The leader's ensemble id, held until this peer knows that it can accept its history. */
   private offeredId: EnsembleId | null = null;
   /** The voters that elected the leader are not a quorum without this peer. */
   private readonly isNeeded: boolean;
@@ -212,8 +210,7 @@ export class Learner {
         this.abandoned = `leader ${this.leader} transferred leadership`;
         return;
       case 'activate':
-        this.abandoned =
-          'the leader is reconfiguring the ensemble, which this version does not support';
+        this.abandoned = 'the leader is reconfiguring the ensemble, which is not supported';
         return;
       default:
         this.abandoned = `unexpected ${message.type} from the leader`;
@@ -233,7 +230,7 @@ export class Learner {
       return;
     }
     if (epoch < acceptedEpoch) {
-      this.abandoned = `the leader's epoch ${epoch} is older than the promised epoch ${acceptedEpoch}`;
+      this.abandoned = `the leader's epoch ${epoch} is below promised epoch ${acceptedEpoch}`;
       if (aheadOf === undefined) return;
       this.ctx.refusal = `its history is ahead of leader ${this.leader}, which has a quorum`;
       return this.ctx.aheadOfLeader.refused(epoch, aheadOf);
@@ -382,9 +379,7 @@ export class Learner {
     }
   }
 
-  /**
-   * Makes the leader's voter list and ensemble id durable before the history that depends on them.
-   */
+  /** The leader's voter list and ensemble id must be durable before its history is. */
   private prepare(sync: Synchronization): void {
     const { members, identity } = this.ctx;
     if (sync.mode === 'snap' && haltsAtCut(this.ctx, sync.committed)) return;
@@ -421,9 +416,7 @@ export class Learner {
     this.join(sync);
   }
 
-  /**
-   * Uncommitted proposals are logged after the epoch record, and each is acknowledged separately.
-   */
+  /** Uncommitted proposals are logged after the epoch record and acknowledged separately. */
   private join(sync: Synchronization): void {
     const { history } = this.ctx;
     this.phase = 'logging';

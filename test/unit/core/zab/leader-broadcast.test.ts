@@ -172,7 +172,7 @@ describe('an ACK', () => {
   it('of a zxid that was never proposed closes the link', () => {
     const driver = serving();
     driver.propose('2.1');
-    const reason = 'ACK of a zxid that was never proposed';
+    const reason = 'ACK of an unproposed zxid';
     assert.deepEqual(driver.ack(20, '2.2'), [`close 20: ${reason}`]);
   });
 

@@ -126,9 +126,7 @@ describe('a follower', () => {
     const driver = serving();
     assert.deepEqual(driver.message(6, say('PROPOSAL 2.1')), []);
     assert.deepEqual(driver.step({ type: 'linkDown', link: 6, reason: 'reset' }), []);
-    assert.deepEqual(driver.step({ type: 'linkAccepted', link: 7 }), [
-      'close 7: this server is not the leader',
-    ]);
+    assert.deepEqual(driver.step({ type: 'linkAccepted', link: 7 }), ['close 7: not the leader']);
   });
 
   it('starts an election with its full log when the link closes', () => {

@@ -124,7 +124,7 @@ describe('LEADERINFO', () => {
   it('of an older epoch closes the link', () => {
     const driver = connected({ acceptedEpoch: 3 });
     assert.deepEqual(driver.said(leaderInfo(2)), [
-      "close 5: the leader's epoch 2 is older than the promised epoch 3",
+      "close 5: the leader's epoch 2 is below promised epoch 3",
       ...looks(2),
     ]);
   });
