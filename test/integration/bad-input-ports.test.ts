@@ -176,8 +176,11 @@ test("the leader refuses a learner with an unknown sid or with the leader's sid"
   }
   assert.equal(await ensemble.leader(), leader);
   await assertGoesOn();
-  assert.match(ensemble.log(leader, 200), /sid 9 stands in no server line/);
-  assert.match(ensemble.log(leader, 200), new RegExp(`claims to be ${leader}, which is this peer`));
+  assert.match(ensemble.log(leader, 200), /server 9 has no server line/);
+  assert.match(
+    ensemble.log(leader, 200),
+    new RegExp(`claims to be server ${leader}, which is this server's id`),
+  );
 });
 
 test("a server refuses a voter with an unknown sid or with the server's own sid", async () => {

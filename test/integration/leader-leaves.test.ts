@@ -86,7 +86,7 @@ async function whileWriting(leave: (leader: number) => Promise<void>): Promise<[
 test('a leader transfers leadership before it shuts down', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGTERM'));
   const log = ensemble.log(leader, 400);
-  const handedOver = log.indexOf('leadership goes over: this server is stopping');
+  const handedOver = log.indexOf('leadership transfer: this server is stopping');
   assert.ok(handedOver !== -1, log);
   assert.ok(log.indexOf(`"leader":${next}`, handedOver) !== -1, 'it follows before it stops');
   assert.match(log, /"exitCode":0/);
@@ -113,7 +113,7 @@ test('a follower ignores a request for a leadership transfer', async () => {
 
 test('a hung leader is detected long before syncLimit', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGSTOP'));
-  assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} was silent for \\d+ ms`));
+  assert.match(ensemble.log(next, 400), new RegExp(`leader ${leader} did not respond for \\d+ ms`));
   await ensemble.kill(leader, 'SIGCONT');
   await until('it to follow', WAIT_MS, async () => (await ensemble.mode(leader)) === 'follower');
   await awaitEqualZxids(ensemble);
@@ -122,7 +122,7 @@ test('a hung leader is detected long before syncLimit', async () => {
 test('a leader that is losing power sends a dying gasp and exits with code 26', async () => {
   const [leader, next] = await whileWriting((sid) => ensemble.kill(sid, 'SIGPWR'));
   // The datagram and the TCP close travel separately, so either may arrive first.
-  const stops = `${leader} stops: SIGPWR: the power is failing`;
+  const stops = `${leader} is stopping: SIGPWR: the power is failing`;
   await until('the dying gasp', WAIT_MS, () => ensemble.log(next, 400).includes(stops));
   assert.equal(ensemble.exitCode(leader), 26);
   await ensemble.restart(leader);

@@ -1,12 +1,11 @@
 /**
- * The ensemble id: which ensemble a server's data belongs to. Epochs and zxids of two ensembles
- * look alike, so without it the data with the higher epoch would replace the other.
+ * The ensemble id identifies the ensemble that a server's data belongs to. Epochs and zxids of two
+ * ensembles look alike, so without an id the data with the higher epoch would replace the other.
  *
- * The id is provisional until a quorum has stored it, and settled from then on. A provisional id
- * gives way to the leader's. Only a settled id excludes other servers, and it never changes.
- * leader/id-agreement.ts explains why all members settle on the same one.
+ * The id is provisional until a quorum has stored it, and settled from then on. A provisional id is
+ * replaced by the leader's. Only a settled id excludes other servers, and it never changes.
+ * leader/id-agreement.ts explains why all members settle on the same id.
  */
-import type { ZabContext } from './context.ts';
 
 export interface EnsembleId {
   /** Sixteen hexadecimal digits. */
@@ -32,14 +31,15 @@ export function areForeign(
 
 /** This server's ensemble id, and the write that makes it durable. */
 export class Identity {
-  private readonly ctx: Pick<ZabContext, 'nextToken' | 'put'>;
+  private readonly store: (ensemble: EnsembleId) => number;
   private value: EnsembleId | null;
   /** The last write that is not durable yet. */
   private pendingToken: number | null = null;
   private waiting: (() => void)[] = [];
 
-  constructor(ctx: Pick<ZabContext, 'nextToken' | 'put'>, stored: EnsembleId | null) {
-    this.ctx = ctx;
+  /** `store` starts writing the id to disk and returns the completion token. */
+  constructor(stored: EnsembleId | null, store: (ensemble: EnsembleId) => number) {
+    this.store = store;
     this.value = stored;
   }
 
@@ -53,12 +53,11 @@ export class Identity {
     return this.value?.isSettled === true && this.value.id === other?.id;
   }
 
-  /** Replaces a provisional id. A settled one stays. */
+  /** Replaces a provisional id. Does nothing if the id is settled. */
   adopt(ensemble: EnsembleId): void {
     if (this.value?.isSettled === true) return;
     this.value = ensemble;
-    this.pendingToken = this.ctx.nextToken();
-    this.ctx.put({ type: 'storeId', ensemble, token: this.pendingToken });
+    this.pendingToken = this.store(ensemble);
   }
 
   /** Calls `then` when `current` is durable, unless this server has left its role by then. */
