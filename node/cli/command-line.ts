@@ -1,6 +1,6 @@
 /**
- * The subcommands of `picket` with their arguments and options. `--help`, the man page and the
- * shell completion are all made from this one description.
+ * Defines the subcommands of `picket` with their arguments and options. `--help`, the man page and
+ * the bash completion are all generated from these definitions.
  */
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
@@ -20,9 +20,7 @@ import { addUpCommand } from './up/up-options.ts';
 import { usageError } from './usage-error.ts';
 import { wholeNumber } from './whole-number.ts';
 
-/**
- * `name` is the command as it is typed. `end` gets the exit code of the subcommand that has run.
- */
+/** `name` is the command as the user types it. `end` receives the subcommand's exit code. */
 export function commandLine(name: string, end: (exitCode: number) => void): Command {
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
@@ -31,14 +29,14 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(usageError(text)) })
     .hook('preAction', (_program, command) => {
-      // A peer must go on when the reader of its log ends.
+      // A server must keep running when the reader of its log exits.
       if (!['server', 'host', 'up'].includes(command.name())) endWithOutput();
     });
 
   program
     .command('server')
-    .description('run one peer in the foreground')
-    .argument('<file>', 'the configuration, a zoo.cfg')
+    .description('run one server in the foreground')
+    .argument('<file>', 'configuration file (zoo.cfg)')
     .action(async (file: string) => {
       const { runServer } = await import('./daemon/server-command.ts');
       end(await runServer(file));
@@ -46,9 +44,9 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('host')
-    .description('run a peer, watch over it, and do for its board what it cannot do itself')
-    .argument('<file>', 'the configuration of the peer, a zoo.cfg')
-    .option('--watch', 'start no peer: it has a service of its own', false)
+    .description('run the host agent, which starts and monitors a server and controls board power')
+    .argument('<file>', "the server's configuration file (zoo.cfg)")
+    .option('--watch', 'only monitor a server that runs as a separate service', false)
     .action(async (file: string, options: { watch: boolean }) => {
       const { runHost } = await import('./daemon/host-command.ts');
       end(await runHost(file, options));
@@ -56,18 +54,19 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('check')
-    .description('say what is wrong with a configuration')
-    .argument('<file>', 'the configuration, a zoo.cfg')
-    .action(async (file: string) => {
+    .description('validate a configuration file')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .option('--json', 'print the errors, warnings and notes as JSON', false)
+    .action(async (file: string, options: { json: boolean }) => {
       const { runCheck } = await import('./check/check-command.ts');
-      end(await runCheck(file));
+      end(await runCheck(file, options));
     });
 
   program
     .command('setting')
-    .description('print values of a configuration, one a line, for scripts')
-    .argument('<file>', 'the configuration, a zoo.cfg')
-    .argument('<key...>', 'a key that is not set gives an empty line')
+    .description('print configuration values, one per line, for scripts')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .argument('<key...>', 'keys to print; an unset key prints an empty line')
     .action(async (file: string, keys: string[]) => {
       const { runSetting } = await import('./check/setting-command.ts');
       end(runSetting(file, keys));
@@ -75,9 +74,13 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('members')
-    .description('say with which servers a peer has to agree, and why')
-    .argument('<file>', 'the configuration, a zoo.cfg')
-    .option('--forget', 'forget those it last served with: they are lost for good', false)
+    .description('show the configured and the last known voters')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .option(
+      '--forget',
+      'forget the last known voters; use only if they are permanently lost',
+      false,
+    )
     .action(async (file: string, options: MembersOptions) => {
       const { runMembers } = await import('./storage/members-command.ts');
       end(await runMembers(file, options));
@@ -85,8 +88,8 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('set-aside')
-    .description("move a stopped server's data aside, so that it joins its ensemble empty")
-    .argument('<file>', 'the configuration, a zoo.cfg')
+    .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
+    .argument('<file>', 'configuration file (zoo.cfg)')
     .action(async (file: string) => {
       const { runSetAside } = await import('./storage/set-aside-command.ts');
       end(await runSetAside(file));
@@ -94,10 +97,10 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('board')
-    .description('say how this board is')
-    .argument('[file]', 'the zoo.cfg of its peer, for the rules and the medium of the journal')
-    .option('--json', 'print what is known as JSON', false)
-    .option('--clear', 'forget why peers of this board have stopped', false)
+    .description('show the health of this board')
+    .argument('[file]', "the server's zoo.cfg, for the fault rules and the journal's disk")
+    .option('--json', 'print the result as JSON', false)
+    .option('--clear', 'clear the record of why servers on this board stopped', false)
     .action(async (file: string | undefined, options: BoardOptions) => {
       const { runBoard } = await import('./board/board-command.ts');
       end(await runBoard(file, options));
@@ -107,10 +110,10 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('status')
-    .description('say how the boards of an ensemble are')
-    .option('--server <host:port,...>', 'any of its servers', 'localhost:2181')
-    .option('--facts', 'say also which model, memory, disks and network each board has', false)
-    .option('--json', 'print what is known as JSON', false)
+    .description('show the health of an ensemble and its boards')
+    .option('--server <host:port,...>', 'any servers of the ensemble', 'localhost:2181')
+    .option('--facts', "also show each board's model, memory, disks and network", false)
+    .option('--json', 'print the result as JSON', false)
     .action(async (options: StatusOptions) => {
       const { runStatus } = await import('./status/status-command.ts');
       end(await runStatus(options));
@@ -118,10 +121,10 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('spare')
-    .description('say whether the others can do without a board')
-    .argument('<board>', 'its host name, or the number of its server')
-    .option('--server <host:port,...>', 'any server of the ensemble', 'localhost:2181')
-    .option('--json', 'print what is known as JSON', false)
+    .description('check whether a board is safe to take down')
+    .argument('<board>', 'host name or server id')
+    .option('--server <host:port,...>', 'any servers of the ensemble', 'localhost:2181')
+    .option('--json', 'print the result as JSON', false)
     .action(async (board: string, options: SpareOptions) => {
       const { runSpare } = await import('./spare/spare-command.ts');
       end(await runSpare(board, options));
@@ -140,9 +143,9 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('cli')
-    .description('talk to a server, as zkCli.sh does')
+    .description('read and write znodes in a shell compatible with zkCli.sh')
     .usage('-server host:port[,host:port] [-timeout ms] [-r] [cmd args]')
-    // The options are zkCli's, with one dash, so that module parses them itself.
+    // The options use zkCli's single-dash syntax, so the command parses them itself.
     .argument('[args...]')
     .allowUnknownOption()
     .passThroughOptions()
@@ -164,32 +167,38 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
 function withPowerOptions(command: Command): Command {
   return command
-    .description('switch the power of a board, through the host of this one')
-    .addArgument(new Argument('<action>', 'what to do').choices(['status', 'off', 'on', 'cycle']))
-    .argument('[board]', 'its host name, or the number of its server')
+    .description('switch the power of a board through the local host agent')
+    .addArgument(
+      new Argument('<action>', 'action to perform').choices(['status', 'off', 'on', 'cycle']),
+    )
+    .argument('[board]', 'host name or server id')
     .option(
       '--for <time>',
-      'when the power returns, like 30s, 10m or 2h (default: 10m; cycle: 5s)',
+      'how long the power stays off, such as 30s, 10m or 2h (default: 10m; cycle: 5s)',
       duration(OFF_MS_MIN, OFF_MS_MAX),
     )
-    .option('--now', 'pull the plug: the board is not shut down before', false)
-    .option('--anyway <number>', 'the number that a refusal gave', wholeNumber(0, 9999))
-    .option('--config <file>', 'the zoo.cfg of the peer on this board', '/etc/picket/zoo.cfg')
-    .option('--json', 'print what is known as JSON', false);
+    .option('--now', 'cut the power without shutting down the board first', false)
+    .option(
+      '--anyway <number>',
+      'override a refusal, using the number that it printed',
+      wholeNumber(0, 9999),
+    )
+    .option('--config <file>', 'the zoo.cfg of the server on this board', '/etc/picket/zoo.cfg')
+    .option('--json', 'print the result as JSON', false);
 }
 
 function withBenchOptions(command: Command): Command {
   return command
-    .description('measure how fast a running ensemble is')
-    .argument('[load...]', 'write, create, read, mixed or watch; all of them unless given')
-    .option('--server <host:port,...>', 'the servers to put load on', 'localhost:2181')
-    .option('--connections <n>', 'connections in all', wholeNumber(1, 10_000), 16)
-    .option('--outstanding <n>', 'unanswered requests a connection', wholeNumber(1, 1000), 16)
-    .option('--size <bytes>', 'data of a znode', wholeNumber(0, 1_000_000), 100)
-    .option('--duration <seconds>', 'measured time of each load', wholeNumber(1, 86_400), 5)
+    .description('benchmark a running ensemble')
+    .argument('[load...]', 'write, create, read, mixed or watch (default: all)')
+    .option('--server <host:port,...>', 'servers to benchmark', 'localhost:2181')
+    .option('--connections <n>', 'total number of connections', wholeNumber(1, 10_000), 16)
+    .option('--outstanding <n>', 'requests in flight per connection', wholeNumber(1, 1000), 16)
+    .option('--size <bytes>', 'data size per znode', wholeNumber(0, 1_000_000), 100)
+    .option('--duration <seconds>', 'measurement time per workload', wholeNumber(1, 86_400), 5)
     .option(
       '--rate <n>',
-      'n requests a second, whatever comes back; latency counts from when each was due',
+      'send n requests per second regardless of responses; latency counts from each due time',
       wholeNumber(1, 10_000_000),
     )
     .option('--json', 'print the results as JSON', false);

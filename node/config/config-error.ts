@@ -1,27 +1,35 @@
 /**
- * All that is wrong with a configuration file, in one error: nobody should have to restart the
- * server on a board without a screen once for every mistake.
+ * One error that lists every problem in a configuration file, so that the user does not have to
+ * restart the server once per problem.
  */
 
 import { printable } from '../core/printable.ts';
 
-/** Characters of a line that a message repeats. */
+/** Maximum number of characters of a line to quote in a message. */
 const SHOWN_MAX = 200;
+
+/**
+ * Identifies a finding in `picket check --json`. Scripts rely on these values: never rename one.
+ */
+export type FindingCode =
+  | { readonly code: 'port-in-use'; readonly port: number }
+  | { readonly code: 'address-unavailable' | 'name-is-loopback'; readonly host: string };
 
 export interface ConfigProblem {
   readonly file: string;
-  /** Undefined for something that is missing from the file. */
+  /** Undefined if the key is missing from the file. */
   readonly line: number | undefined;
   readonly key: string;
-  /** What the file says; undefined where nothing is said or where it is a secret. */
+  /** The value in the file; undefined if it is missing or secret. */
   readonly value: string | undefined;
-  /** What is allowed, or what to do. */
+  /** The allowed values, or the remedy. */
   readonly message: string;
+  readonly id?: FindingCode | undefined;
 }
 
 export class ConfigError extends Error {
   readonly problems: readonly ConfigProblem[];
-  /** What else was found in the file. A warning often names the cause of a problem. */
+  /** The warnings for the same file, which often explain the cause of a problem. */
   readonly warnings: readonly string[];
 
   constructor(problems: readonly ConfigProblem[], warnings: readonly string[] = []) {

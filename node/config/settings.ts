@@ -1,9 +1,9 @@
 /**
- * Typed reading of one file's keys. A value that cannot be used is put on the list of problems and
- * the default stands in for it, so that reading goes on and every problem is found in one run.
+ * Typed access to the keys of one file. An invalid value is recorded as a problem and replaced by
+ * the default, so that a single run finds every problem.
  */
 
-import { type ConfigProblem, formatProblem } from './config-error.ts';
+import { type ConfigProblem, type FindingCode, formatProblem } from './config-error.ts';
 import { canonicalKey, findKnownKey } from './keys/known-keys.ts';
 import { nearMiss, placeholderRemark, windowsPathIn } from './near-misses.ts';
 import { type Property, parseProperties } from './properties.ts';
@@ -11,13 +11,17 @@ import { plainPunctuation } from './written-text.ts';
 
 const SECRETS = new Set(['DigestAuthenticationProvider.superDigest']);
 
-/** Findings of one run of the reader, shared by the files it reads. */
+/** The problems and warnings of one load, across all of its files. */
 export class Findings {
   readonly #warnings: ConfigProblem[] = [];
   readonly #problems: ConfigProblem[] = [];
 
   get warnings(): string[] {
-    return inOrder(this.#warnings).map(formatProblem);
+    return this.warningDetails.map(formatProblem);
+  }
+
+  get warningDetails(): ConfigProblem[] {
+    return inOrder(this.#warnings);
   }
 
   get problems(): ConfigProblem[] {
@@ -29,7 +33,7 @@ export class Findings {
   }
 }
 
-/** By line, each once; what is missing from the file comes last. */
+/** Deduplicates and sorts by line. Findings about missing keys come last. */
 function inOrder(findings: readonly ConfigProblem[]): ConfigProblem[] {
   const line = (finding: ConfigProblem): number => finding.line ?? Number.MAX_SAFE_INTEGER;
   const distinct = new Map(findings.map((finding) => [formatProblem(finding), finding]));
@@ -46,7 +50,7 @@ export class Settings {
   readonly file: string;
   readonly #findings: Findings;
   readonly #entries = new Map<string, Property>();
-  /** Keys whose near miss has been named. */
+  /** Keys whose near miss has already been reported. */
   readonly #explained = new Set<string>();
   readonly #refused = new Set<string>();
 
@@ -62,14 +66,14 @@ export class Settings {
     for (const entry of entries) {
       const key = canonicalKey(plainPunctuation(entry.key));
       const earlier = this.#entries.get(key);
-      // ZooKeeper puts its prefix before every key of the file, so it finds only the earlier key.
+      // ZooKeeper adds its prefix to every key in the file, so it sees only the unprefixed key.
       if (earlier?.key === key && entry.key !== key) {
-        this.warn(key, `counts; ${entry.key} on line ${entry.line} has no effect beside it`);
+        this.warn(key, `takes precedence; ${entry.key} on line ${entry.line} has no effect`);
         continue;
       }
       this.#entries.set(key, entry);
       if (earlier !== undefined && earlier.value !== entry.value && findKnownKey(key)) {
-        this.warn(key, `set before, on line ${earlier.line}; this line counts, as in ZooKeeper`);
+        this.warn(key, `already set on line ${earlier.line}; the last line wins, as in ZooKeeper`);
       }
     }
   }
@@ -98,8 +102,8 @@ export class Settings {
   }
 
   /**
-   * For keys that ZooKeeper reads with Integer.getInteger. It starts whatever they say, so a value
-   * that cannot be used is a warning here.
+   * For keys that ZooKeeper reads with Integer.getInteger. ZooKeeper starts regardless of their
+   * value, so an invalid value is only a warning.
    */
   lenientInteger(
     key: string,
@@ -116,19 +120,19 @@ export class Settings {
     return used;
   }
 
-  /** A number with or without a fraction. */
+  /** An integer or a decimal fraction. */
   decimal(key: string, { fallback, min, max }: IntegerRange): number {
     const text = this.text(key);
     if (text === undefined) return fallback;
     const plain = plainPunctuation(text);
     const value = /^[+-]?(\d+\.?\d*|\.\d+)$/.test(plain) ? Number(plain) : Number.NaN;
     if (value >= min && value <= max) return value;
-    const point = /^\d+,\d+$/.test(text) ? ', with a point before its fraction' : '';
+    const point = /^\d+,\d+$/.test(text) ? ', with a decimal point instead of a comma' : '';
     this.problem(key, `must be a number from ${min} to ${max}${point}`);
     return fallback;
   }
 
-  /** true or false; ZooKeeper has yes and no for some keys, so all four are taken. */
+  /** Accepts true and false, and also yes and no, which ZooKeeper uses for some keys. */
   boolean(key: string, fallback: boolean): boolean {
     const text = this.text(key)?.toLowerCase();
     if (text === undefined) return fallback;
@@ -139,49 +143,49 @@ export class Settings {
   }
 
   /**
-   * For keys that ZooKeeper reads with Boolean.parseBoolean: only `true`, in any case, is true. A
-   * `yes` counts as true where that is the default anyway.
+   * For keys that ZooKeeper reads with Boolean.parseBoolean: only `true` (case-insensitive) is
+   * true. `yes` also counts if the default is true anyway.
    */
   flag(key: string, fallback: boolean): boolean {
     const text = this.text(key)?.toLowerCase();
     if (text === undefined) return fallback;
     if (text === 'true' || (text === 'yes' && fallback)) return true;
     if (text !== 'false' && text !== 'no') {
-      this.warn(key, `is taken for false, as in ZooKeeper: only true is true here`);
+      this.warn(key, 'is treated as false, as in ZooKeeper: only the value true enables it');
     }
     return false;
   }
 
   /**
-   * For keys that ZooKeeper compares with one word: whether the value is exactly `word`. Any other
-   * value has no effect, and causes a warning unless it is one of `silent`; `result` is the end of
-   * that warning.
+   * For keys that ZooKeeper compares with a single word. Returns whether the value is exactly
+   * `word`. Any other value has no effect and, unless it is in `silent`, causes a warning that ends
+   * with `result`.
    */
   isExactly(key: string, word: string, silent: readonly string[], result: string): boolean {
     const text = this.text(key);
     if (text === undefined || text === word) return text === word;
     if (!silent.includes(text)) {
-      this.warn(key, `${text} has no effect: only ${word} has, so ${result}`);
+      this.warn(key, `${text} has no effect: only ${word} is recognized, so ${result}`);
     }
     return false;
   }
 
-  /** The near miss in the key's line, if there is one. The caller has to report it. */
+  /** Returns the near miss in the key's line, if any. The caller must report it. */
   explain(key: string): string | undefined {
     const entry = this.#entries.get(key);
     this.#explained.add(key);
     return entry === undefined || SECRETS.has(key) ? undefined : nearMiss(entry);
   }
 
-  /** Warns of a near miss in a value that could be used all the same. */
+  /** Warns about a near miss in an otherwise valid value. */
   warnOfNearMiss(key: string): void {
     const why = this.#explained.has(key) ? undefined : this.explain(key);
     if (why !== undefined) this.warn(key, why);
   }
 
   /**
-   * A key that is set to something unusable, or (without an entry) is missing. A near miss in its
-   * line is the cause, and is named in place of `message`.
+   * Records that a key is invalid or missing. If its line has a near miss, that is the cause and
+   * replaces `message`.
    */
   problem(key: string, message: string): void {
     const value = SECRETS.has(key) ? undefined : this.text(key);
@@ -190,24 +194,24 @@ export class Settings {
     this.#findings.add('problem', { ...this.#finding(key, why), value });
   }
 
-  /** The same where the value holds a secret, of which no part may be shown. */
+  /** Like `problem`, but never prints the value, which contains a secret. */
   problemWithoutValue(key: string, message: string): void {
     this.#explained.add(key);
     this.problemBehind(key, message);
   }
 
-  /** The value is good, but the file, directory or port that it names is not. */
+  /** Records a problem with the file, directory or port that a valid value refers to. */
   problemBehind(key: string, message: string): void {
     this.#findings.add('problem', this.#finding(key, message));
   }
 
-  /** Whether the value of the key cannot be used. What only follows from that need not be said. */
+  /** Whether the key's value is invalid. Callers use this to suppress follow-up errors. */
   isRefused(key: string): boolean {
     return this.#refused.has(key);
   }
 
-  warn(key: string, message: string): void {
-    this.#findings.add('warning', this.#finding(key, message));
+  warn(key: string, message: string, id?: FindingCode): void {
+    this.#findings.add('warning', { ...this.#finding(key, message), id });
   }
 
   #finding(key: string, message: string): ConfigProblem {

@@ -1,11 +1,11 @@
-/** `picket check` on real directories and ports: what a start would find there. */
+/** `picket check` with real directories and ports. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
-import { examine } from '../../node/cli/check/examine.ts';
+import { examine } from '../../node/cli/check/check-command.ts';
 import { checkPortNumbers } from '../../node/cli/check/port-findings.ts';
 import { formatProblem } from '../../node/config/config-error.ts';
 import { readConfig, readConfigText } from '../../node/config/load-config.ts';
@@ -37,7 +37,7 @@ async function check(lines: readonly string[] = [], dataDir = home.dataDir) {
   return { errors: problems.map(formatProblem).join('\n'), warnings: warnings.join('\n') };
 }
 
-test('prints all that it finds, errors first, and one line for keys that ask for nothing', () => {
+test('prints all findings, errors first, and one line for unneeded keys', () => {
   write('data/version-2/log.1');
   home.configure(port, [
     ...['snapCount=1', 'Synclimit=2', 'autopurge.purgeInterval=1', 'picket.trial=true'],
@@ -58,7 +58,7 @@ test('prints all that it finds, errors first, and one line for keys that ask for
   assert.equal(status, 2);
 });
 
-test('warns of a registry on the default port of the AdminServer or of the host', () => {
+test('warns if the service registry uses the default AdminServer or host agent port', () => {
   const key = `picket.cluster.keyFile=${write('key', 'k'.repeat(44))}`;
   for (const number of [8080, 4888]) {
     home.configure(port, [key, `picket.isos.port=${number}`]);
@@ -68,25 +68,37 @@ test('warns of a registry on the default port of the AdminServer or of the host'
   }
 });
 
-test('says so when there is no client port', () => {
+test('--json prints errors on stdout and keeps the exit code', () => {
+  for (const [file, key] of [
+    [write('zoo.cfg', `dataDir=${home.dataDir}\ntickTime=soon`), 'tickTime'],
+    [path.join(home.dir, 'missing.cfg'), 'file'],
+  ] as const) {
+    const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, 'check', '--json', file]);
+    const { valid, findings } = JSON.parse(String(stdout));
+    assert.deepEqual([status, valid, String(stderr)], [2, false, '']);
+    assert.deepEqual([findings[0].severity, findings[0].key], ['error', key]);
+  }
+});
+
+test('reports that there is no client port', () => {
   const command = [MAIN, 'check', write('zoo.cfg', `dataDir=${home.dataDir}`)];
   assert.match(spawnSync(process.execPath, command).stdout.toString(), /sid 1, no client port,/);
 });
 
-test('passes a good file without making anything', async () => {
+test('accepts a valid file without creating anything', async () => {
   const said = await check(['picket.supervisor.port=/dev/not-wired']);
   assert.deepEqual(said, { errors: '', warnings: '' });
   assert.deepEqual(fs.readdirSync(home.dir), ['zoo.cfg']);
 });
 
-test('only warns beside a running peer, and refuses the journal of another server', async () => {
+test("only warns while the server is running, and rejects another server's journal", async () => {
   await check();
   const peer = await home.serve();
   try {
     const own = await check();
     assert.match(own.warnings, new RegExp(`^.* is in use by process ${peer.pid}.*$`));
     const other = await check([], path.join(home.dir, 'other'));
-    // The Ansible collection recognises this warning by its last words.
+    // Released playbooks match the end of this warning.
     assert.match(other.warnings, /:3: clientPort: the client port \d+ is taken now$/);
     assert.equal(own.errors + other.errors, '');
   } finally {
@@ -96,14 +108,14 @@ test('only warns beside a running peer, and refuses the journal of another serve
   assert.match((await check()).errors, /belongs to server 1, and this is server 2/);
 });
 
-test('only warns of an address that is not there yet, once', async () => {
+test('warns once about an address that is not available yet', async () => {
   write('data/myid', '1');
   const { errors, warnings } = await check(SERVERS);
   assert.equal(errors, '');
   assert.match(warnings, /^.*server\.1: .* is not an address of this machine.*would wait for it$/);
 });
 
-test('doubts a myid whose address is missing where another line names this machine', async () => {
+test('suspects a wrong myid if its address is missing and another line names this machine', async () => {
   write('data/myid', '1');
   const here = `server.4=${os.hostname()}:2888:3888`;
   assert.match((await check([...SERVERS, here])).warnings, /myid says 1, but server\.4 names this/);
@@ -111,14 +123,14 @@ test('doubts a myid whose address is missing where another line names this machi
   assert.doesNotMatch((await check(sound)).warnings, /myid/);
 });
 
-test('checks the file alone on a machine that is none of its servers', async () => {
+test('checks only the file on a machine that is not one of its servers', async () => {
   const { errors, warnings } = await check([...SERVERS, `picket.cluster.keyFile=${home.dir}/key`]);
   assert.equal(errors, '');
   assert.match(warnings, /only the file is checked\n.*key does not exist/);
   assert.match((await check([...SERVERS, 'server.4={{ ip }}:1:2'])).errors, /is a template/);
 });
 
-test('names a myid.txt, and a dataDir below a file', async () => {
+test('reports a myid.txt, and a dataDir under a file', async () => {
   const file = write('data/myid.txt', '1');
   assert.match((await check(SERVERS)).errors, /rename .*myid\.txt to myid/);
   assert.match((await check([], path.join(file, 'data'))).errors, /myid\.txt is no directory/);

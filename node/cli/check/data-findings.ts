@@ -1,6 +1,6 @@
 /**
- * What a start would find in the data directories. Only a directory that the file should not have
- * named is an error: rights and mounts may be different when the peer starts.
+ * Checks the data directories as a server start would. Only a wrong directory is an error, because
+ * permissions and mounts may differ when the server starts.
  */
 import fs from 'node:fs';
 import type { ConfigReading } from '../../config/load-config.ts';
@@ -19,22 +19,25 @@ import { OsDisk } from '../../log/os-disk.ts';
 import { readVoters } from '../../replica/voters-file.ts';
 import { journalDirectoryOf } from '../storage/picket-data.ts';
 
-/** Notes its findings in `settings`. Says whether a peer runs in the directories. */
+/** Records the findings in `settings`. Returns whether a server is using the directories. */
 export function checkData({ config, settings, ownSid }: ConfigReading): 'in use' | 'free' {
   if (config.dataDir === '') return 'free';
   for (const key of ['dataDir', 'dataLogDir'] as const) {
     const there = nearestExisting(config[key]);
     if (fs.statSync(there, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      settings.problemBehind(key, `${there} is no directory; move it, or correct the path`);
+      settings.problemBehind(key, `${there} is not a directory; move it, or correct the path`);
       return 'free';
     }
   }
   const owners = [...new Set([config.dataDir, config.dataLogDir])].map((it) => lockOwner(it));
   const owner = owners.find((it) => it !== undefined);
   if (owner !== undefined) {
-    const who = owner === null ? 'a process that cannot be seen from here' : `process ${owner}`;
+    const who = owner === null ? 'a process that is not visible from here' : `process ${owner}`;
     const key = owners[0] === undefined ? 'dataLogDir' : 'dataDir';
-    settings.warn(key, `${config[key]} is in use by ${who}, which has to end before a start`);
+    settings.warn(
+      key,
+      `${config[key]} is in use by ${who}, which must exit before the server can start`,
+    );
   }
   try {
     inspectDataDirs(config);
@@ -47,7 +50,7 @@ export function checkData({ config, settings, ownSid }: ConfigReading): 'in use'
     if (!(error instanceof StorageError)) throw error;
     const isWrongPlace = error instanceof ApacheDataError || error instanceof ForeignJournalError;
     if (isWrongPlace) settings.problemBehind('dataDir', error.message);
-    else settings.warn('dataDir', `a start would end here: ${error.message}`);
+    else settings.warn('dataDir', `the server would fail to start: ${error.message}`);
   }
   return owner === undefined ? 'free' : 'in use';
 }

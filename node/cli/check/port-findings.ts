@@ -1,6 +1,9 @@
 /**
- * What a start would find when it opens its ports. Two of them with one number are a mistake in the
- * file; a taken port and a missing address are states of this machine, and only warnings.
+ * Checks the ports as a server start would. A duplicate port number is an error in the file. A port
+ * in use or a missing address depends on the state of this machine, so it is only a warning.
+ *
+ * Released playbooks and zkServer.sh match the text of the warnings that have a code: do not reword
+ * them.
  */
 import net from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,19 +13,19 @@ import { localNames } from '../../config/local-names.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
 import { errorCode } from '../../core/system-error.ts';
 import { findListenAddress, type ListenAddress } from '../../net/listen-address.ts';
-import { isLoopback } from '../../net/names.ts';
+import { isLoopback, type Names } from '../../net/names.ts';
 
 const LOOK_UP_MS_MAX = 2000;
 
 interface OwnPort {
   readonly purpose: string;
   readonly port: number;
-  /** Empty: every address. */
+  /** Empty for all addresses. */
   readonly host: string;
-  /** The keys that set them. */
+  /** The keys that set the port and the host. */
   readonly portKey: string;
   readonly hostKey: string;
-  /** The peer starts without it, too. */
+  /** The server starts even if it cannot open this port. */
   readonly isOptional?: boolean;
 }
 
@@ -44,37 +47,49 @@ export function checkPortNumbers(reading: ConfigReading): void {
 }
 
 function clashWith(purpose: string, port: number): string {
-  return `${port} is the ${purpose} port too; give each its own number`;
+  return `${port} is also the ${purpose} port; use different port numbers`;
 }
 
-/** Opens each port for a moment, unless this file's own peer runs and has them. */
-export async function tryPorts(reading: ConfigReading, isPeerRunning: boolean): Promise<void> {
+/** Opens each port briefly, unless the server for this file is running and holds them. */
+export async function tryPorts(
+  reading: ConfigReading,
+  isPeerRunning: boolean,
+  names?: Names,
+): Promise<void> {
   const { config, settings } = reading;
   const others = config.servers.filter(({ sid }) => sid !== config.sid).map(({ host }) => host);
   const addresses = new Map<string, ListenAddress>();
   for (const { purpose, port, host, portKey, hostKey } of ownPorts(reading)) {
-    const found = addresses.get(host) ?? (await addressOf(host, others));
+    const found = addresses.get(host) ?? (await addressOf(host, others, names));
     addresses.set(host, found);
     if (!found.isThere) {
       const doubt = hostKey === `server.${config.sid}` ? doubtAboutMyId(config) : '';
-      settings.warn(hostKey, `${found.reason}; a start would wait for it${doubt}`);
+      settings.warn(hostKey, `${found.reason}; a start would wait for it${doubt}`, {
+        code: 'address-unavailable',
+        host,
+      });
       continue;
     }
-    if (found.warning !== undefined) settings.warn(hostKey, found.warning);
+    if (found.warning !== undefined) {
+      settings.warn(hostKey, found.warning, { code: 'name-is-loopback', host });
+    }
     const code = isPeerRunning ? undefined : await codeOfListening(found.address, port);
     if (code === undefined) continue;
-    const state =
-      code === 'EADDRINUSE' ? 'is taken now' : `cannot be opened by this user (${code})`;
-    settings.warn(portKey, `the ${purpose} port ${port} ${state}`);
+    const subject = `the ${purpose} port ${port}`;
+    if (code === 'EADDRINUSE') {
+      settings.warn(portKey, `${subject} is taken now`, { code: 'port-in-use', port });
+    } else {
+      settings.warn(portKey, `${subject} cannot be opened by this user (${code})`);
+    }
   }
 }
 
-/** A copied card brings the myid of another board along. */
+/** A cloned SD card carries the myid of another board. */
 function doubtAboutMyId({ servers, sid }: PeerConfig): string {
   const local = localNames().filter((name) => !isLoopback(name));
   const other = servers.find((it) => it.sid !== sid && local.includes(it.host));
   if (other === undefined) return '';
-  return `; myid says ${sid}, but server.${other.sid} names this machine: is the card a copy?`;
+  return `; myid is ${sid}, but server.${other.sid} names this machine: was the SD card cloned?`;
 }
 
 function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
@@ -98,7 +113,7 @@ function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
     const keys = { ...client, portKey: 'picket.isos.port', isOptional: true };
     ports.push({ purpose: 'registry', port: http.isosPort, host: clientPortAddress, ...keys });
   }
-  // Port 8080 is often taken, which matters only to somebody who has asked for the AdminServer.
+  // Port 8080 is often in use, which matters only if the AdminServer is configured explicitly.
   const admin = { portKey: 'admin.serverPort', hostKey: 'admin.serverAddress' };
   const isAsked = [...Object.values(admin), 'picket.page'].some((key) => settings.get(key));
   if (http.admin !== undefined && (isAsked || http.admin.port === http.isosPort)) {
@@ -112,15 +127,15 @@ function ownPorts({ config, settings, ownSid }: ConfigReading): OwnPort[] {
     .map((it) => (isAnyAddress(it.host) ? { ...it, host: '' } : it));
 }
 
-function addressOf(host: string, others: readonly string[]): Promise<ListenAddress> {
+function addressOf(host: string, others: readonly string[], names?: Names): Promise<ListenAddress> {
   const late: ListenAddress = { isThere: false, reason: `no name server answers for ${host}` };
   return Promise.race([
-    findListenAddress(host, others),
+    findListenAddress(host, others, names),
     delay(LOOK_UP_MS_MAX, late, { ref: false }),
   ]);
 }
 
-/** Undefined where the port can be opened. */
+/** Resolves to the error code, or to undefined if the port can be opened. */
 function codeOfListening(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = net.createServer((socket) => socket.destroy());

@@ -1,12 +1,14 @@
-/** What `picket check` says about switching boards: what would only show when somebody tries. */
+/** Warnings of `picket check` about power control, which would otherwise fail only when used. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import type { PeerConfig } from '../../config/peer-config.ts';
 
-/** The host is a service, whose PATH has these folders; that of a user may lack them. */
+/**
+ * The host agent runs as a service, with these folders on its PATH. A user's PATH may lack them.
+ */
 const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
-/** Of the default. Who switches no board needs none. */
+/** The default poweroff program. It is required only if power control is configured. */
 const USUAL_PROGRAM = 'systemctl';
 
 export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerConfig): string[] {
@@ -14,18 +16,19 @@ export function powerLines({ file, power, host, servers, clusterKeyFile }: PeerC
   const [program] = host.poweroff;
   const isNeeded = power.size > 0 || program !== USUAL_PROGRAM;
   if (program !== undefined && isNeeded && !isThere(program)) {
-    const remedy = 'name one that shuts this board down';
-    lines.push(`warning: ${file}: picket.host.poweroff: there is no program ${program}; ${remedy}`);
+    const remedy = 'specify a program that shuts down this board';
+    lines.push(`${file}: picket.host.poweroff: there is no program ${program}; ${remedy}`);
   }
   if (power.size > 0 && servers.length > 1 && clusterKeyFile === undefined) {
-    const what = 'without picket.cluster.keyFile, no host switches another board';
-    lines.push(`warning: ${file}: picket.power: ${what}: see docs/host-agent.md, "Authorization"`);
+    const what =
+      'without picket.cluster.keyFile, a host agent cannot switch the power of another board';
+    lines.push(`${file}: picket.power: ${what}: see docs/host-agent.md, "Authorization"`);
   }
   for (const [sid, line] of power) {
     if (line.driver !== 'lcus' || !line.port.startsWith('/dev/serial/by-id/')) continue;
-    const what = 'an LCUS has no serial number, so other USB devices can get this name too';
+    const what = 'an LCUS relay has no serial number, so other USB devices can get this name too';
     const remedy = 'use its name in /dev/serial/by-path';
-    lines.push(`warning: ${file}: picket.power.${sid}: ${what}; ${remedy}`);
+    lines.push(`${file}: picket.power.${sid}: ${what}; ${remedy}`);
   }
   return lines;
 }

@@ -1,7 +1,8 @@
 /**
- * `picket setting`: prints values of a zoo.cfg as a peer reads them, one a line. Scripts such as
- * zkServer.sh need it, because `grep` knows neither UTF-16 nor the escapes of that format. Mistakes
- * in other lines do not matter: a peer must be stoppable while its file is being corrected.
+ * `picket setting`: prints values from a zoo.cfg as the server parses them, one per line. Scripts
+ * such as zkServer.sh need it because `grep` handles neither UTF-16 nor the format's escapes.
+ * Errors in other lines are ignored, so that a server can be stopped while its file is being
+ * corrected.
  */
 import process from 'node:process';
 import { Findings, Settings } from '../../config/settings.ts';

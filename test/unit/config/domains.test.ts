@@ -1,7 +1,7 @@
-/** Where servers stand: what `picket.domain.N` may say, and what `picket check` makes of it. */
+/** Failure domains: the syntax of `picket.domain.N`, and the output of `picket check`. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { domainLines } from '../../../node/cli/check/domain-lines.ts';
+import { domainLines } from '../../../node/cli/check/check-command.ts';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
 
 const HEAD = 'tickTime=2000\ndataDir=/d\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n';
@@ -14,7 +14,7 @@ function load(lines: readonly string[], servers = SERVERS): LoadedConfig {
 }
 
 describe('picket.domain.N', () => {
-  it('says where a server stands, under any names', () => {
+  it('assigns failure domains with arbitrary names', () => {
     const { config, warnings } = load([
       'picket.domain.1=site=lisbon, rack = a ,power=ups1',
       'picket.domain.2 = power=ups2,site=lisbon,rack=b',
@@ -46,12 +46,12 @@ describe('picket.domain.N', () => {
     ['picket.domain.1=site=a\\u001b[31m', /has characters that cannot be seen/],
     ['picket.domain.1=site=a\\u202eb', /has characters that cannot be seen/],
   ] as const) {
-    it(`is refused with the reason: ${line.slice(0, 60)}`, () => {
+    it(`is rejected with the reason: ${line.slice(0, 60)}`, () => {
       assert.throws(() => load([line]), message);
     });
   }
 
-  it('names the voters of which something is not said', () => {
+  it('warns about voters that omit a domain', () => {
     const observer = `${SERVERS}server.4=h4:2888:3888:observer\n`;
     const lines = [
       'picket.domain.1=site=a,power=x',
@@ -67,30 +67,33 @@ describe('picket.domain.N', () => {
 });
 
 describe('picket check', () => {
-  it('names the domain that would take the majority with it, and what helps', () => {
+  it('reports a domain whose failure would cost the quorum, with a remedy', () => {
     const { config } = load([
       'picket.domain.1=site=lisbon,power=ups1',
       'picket.domain.2=site=lisbon,power=ups1',
       'picket.domain.3=site=lisbon,power=ups2',
     ]);
-    assert.deepEqual(domainLines(config), [
-      'warning: zoo.cfg: if power=ups1 fails, the majority fails with it (servers 1 and 2): add ' +
-        'another power=… for server 2',
-      'every server that votes stands in site=lisbon: if it fails, so does the ensemble',
-    ]);
+    assert.deepEqual(domainLines(config), {
+      warnings: [
+        'zoo.cfg: if power=ups1 fails, the majority fails with it (servers 1 and 2): add ' +
+          'another power=… for server 2',
+      ],
+      summary: ['every server that votes stands in site=lisbon: if it fails, so does the ensemble'],
+    });
   });
 
-  it('says nothing where nothing is said, or nothing is wrong', () => {
-    assert.deepEqual(domainLines(load([]).config), []);
+  it('prints nothing without domains, or if none is shared', () => {
+    assert.deepEqual(domainLines(load([]).config), { warnings: [], summary: [] });
     const apart = [1, 2, 3].map((sid) => `picket.domain.${sid}=power=${sid}`);
-    assert.deepEqual(domainLines(load(apart).config), []);
+    assert.deepEqual(domainLines(load(apart).config), { warnings: [], summary: [] });
   });
 
-  it('counts groups and weights', () => {
+  it('takes groups and weights into account', () => {
     const groups = 'group.1=1:2:3\nweight.1=3\nweight.2=2\nweight.3=2\n';
     const lines = ['picket.domain.1=power=a', 'picket.domain.2=power=b', 'picket.domain.3=power=b'];
     const { config } = load(lines, `${SERVERS}${groups}`);
-    const [line = '', ...more] = domainLines(config);
+    const { warnings, summary } = domainLines(config);
+    const [line = '', ...more] = [...warnings, ...summary];
     assert.match(line, /if power=b fails.*: add another power=… for server 3$/);
     assert.deepEqual(more, []);
   });

@@ -3,6 +3,7 @@
 Package and files change only while the peer is stopped. So a peer that runs has read what is on the
 medium, and no run has to remember that a restart is due.
 """
+import json
 import os
 import re
 import tempfile
@@ -66,18 +67,24 @@ class Installation:
             durable.write_text(f'{trial}/zoo.cfg', text)
             try:
                 program = package.unpack(self.package, unpacked) if self.package else places.PROGRAM
-                done = system.attempt(program, 'check', f'{trial}/zoo.cfg')
+                done = system.attempt(program, 'check', '--json', f'{trial}/zoo.cfg')
+                findings = findings_in(done.stdout, trial)
+                if findings is None:
+                    done = system.attempt(program, 'check', f'{trial}/zoo.cfg')
             finally:
                 if self.package:
                     durable.remove(unpacked)
-        # The numbers of lines are those of a file that the user never sees.
-        said = re.sub(rf'{trial}/zoo\.cfg(:\d+)?|\bline \d+(?=:)', 'zoo.cfg', done.stdout)
+        said = _without_line_numbers(done.stdout, trial)
         if done.returncode != 0:
             errors = re.sub('(?m)^(warning|note): .*\n', '', said).strip()
+            if findings is not None:
+                errors = '\n'.join(each['text'] for each in findings if each['severity'] == 'error')
             raise system.Failure(
                 'picket check refuses the configuration that this board would get, so no peer was '
                 f'touched. Correct the inventory, or the zoo.cfg of the board. {errors}'
             )
+        if findings is not None:
+            return relevant_warnings(findings, trial, bool(self.board.running), hosts_lines)
         return warnings_in(said, trial, bool(self.board.running), hosts_lines)
 
     def install(self) -> None:
@@ -150,6 +157,39 @@ class Installation:
         named = ' '.join(f'"{each}"' for each in others)
         text = f'[Unit]\nRequiresMountsFor={named}\n\n[Service]\nReadWritePaths={named}\n'
         return WantedFile(path, text)
+
+
+def _without_line_numbers(text: str, trial: str) -> str:
+    """The line numbers refer to a temporary file that the user never sees."""
+    return re.sub(rf'{trial}/zoo\.cfg(:\d+)?|\bline \d+(?=:)', 'zoo.cfg', text)
+
+
+def findings_in(output: str, trial: str) -> Optional[list]:
+    """Parses `picket check --json`. Returns None for Picket 0.2.0, which lacks the option."""
+    try:
+        findings = json.loads(output)['findings']
+    except ValueError:
+        return None
+    return [{**each, 'text': _without_line_numbers(each['text'], trial)} for each in findings]
+
+
+def relevant_warnings(
+    findings: list, trial: str, is_running: bool, hosts_lines: Sequence[str] = ()
+) -> list:
+    """Filters by code as `warnings_in`, the fallback for Picket 0.2.0, filters by text."""
+    names = {name for line in hosts_lines for name in line.split()[1:]}
+
+    def is_expected(finding: dict) -> bool:
+        code = finding.get('code')
+        return (
+            trial in finding['text']
+            or (code == 'port-in-use' and is_running)
+            or (code == 'name-is-loopback' and finding['key'].startswith('server.'))
+            or (code == 'address-unavailable' and finding['host'] in names)
+        )
+
+    warnings = [each for each in findings if each['severity'] == 'warning']
+    return [each['text'] for each in warnings if not is_expected(each)]
 
 
 def warnings_in(said: str, trial: str, is_running: bool, hosts_lines: Sequence[str] = ()) -> list:

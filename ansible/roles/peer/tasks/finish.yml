@@ -41,4 +41,5 @@
 - name: Say how to get the topic
   ansible.builtin.debug:
     msg: "{{ peer_topic.stdout_lines + ['Run that as root on ' ~ inventory_hostname ~ '.'] }}"
-  when: "'take-over' in peer_topic.stdout | default('')"
+  # Exit code 2 with a report: another ensemble owns the topic. Errors go to stderr instead.
+  when: peer_topic.rc | default(0) == 2 and peer_topic.stdout | length > 0
