@@ -1,8 +1,8 @@
-/** Whether this Node.js can run Picket. Versions that are too old have to read this file, too. */
+/** Checks the Node.js version. Unsupported versions must be able to parse this file. */
 import fs from 'node:fs';
 import process from 'node:process';
 
-/** Ends the process with one line and exit code 2 under a Node.js that is too old. */
+/** Prints one line and exits with code 2 if Node.js is too old. */
 export function expectRecentNode() {
   const { engines } = JSON.parse(fs.readFileSync(new URL('../../package.json', import.meta.url)));
   const [major, minor] = engines.node.match(/\d+/g).map(Number);

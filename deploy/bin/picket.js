@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * The package's command. It is not in `dist`, because npm links no command whose file is missing
- * and never looks again: after one `npx picket` before the first build there would be none for
- * ever. Where the program cannot run, it says what is missing, also under a Node.js that is too old
- * for it.
+ * The package's executable. It lives outside `dist` because npm does not link an executable whose
+ * file is missing and never retries: one `npx picket` before the first build would leave the link
+ * missing permanently. If the program cannot run, this script reports why, even on an unsupported
+ * Node.js.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,11 +15,11 @@ const home = fileURLToPath(new URL('../..', import.meta.url));
 const main = new URL('../../dist/node/cli/main.js', import.meta.url);
 
 function howToBuild() {
-  // Sources are in a clone only.
+  // Only a clone contains the sources.
   if (!fs.existsSync(path.join(home, 'scripts/bundle.js'))) {
     return (
-      'This package was installed without its program: npm builds it from a git URL only where it ' +
-      `may run scripts.\n${howToInstallAgain()}`
+      'This package was installed without being built: npm builds a package from a git URL ' +
+      `only if it may run scripts.\n${howToInstallAgain()}`
     );
   }
   const hasTools = fs.existsSync(path.join(home, 'node_modules/.bin/tsc'));
@@ -33,13 +33,13 @@ function howToBuild() {
   return `Picket is not built yet: ${isThere ? '' : `cd ${shown} && `}${steps}`;
 }
 
-/** npm notes in a folder where a package came from; it notes nothing for global ones. */
+/** npm records the origin of locally installed packages, but not of global ones. */
 function howToInstallAgain() {
   const modules = path.dirname(home);
   try {
     const { packages } = JSON.parse(fs.readFileSync(path.join(modules, '.package-lock.json')));
     const { resolved } = packages[`node_modules/${path.basename(home)}`];
-    // npm takes it for up to date until it is gone, and version 12 wants to be told to use git.
+    // npm considers the package up to date until it is uninstalled, and npm 12 needs --allow-git.
     const install = `npm install --ignore-scripts=false --allow-git=root '${resolved}'`;
     return `Install it again: npm uninstall ${path.basename(home)} && ${install}`;
   } catch {
@@ -49,7 +49,7 @@ function howToInstallAgain() {
 
 expectRecentNode();
 if (fs.existsSync(main)) {
-  // Node.js 12 could not read this file with an `await` here. The command sets its own exit code.
+  // Node.js 12 cannot parse a top-level `await`. The command sets its own exit code.
   process.exitCode = 1;
   void import(main.href);
 } else {

@@ -25,7 +25,7 @@ find_picket() { # BINDIR
     exit 1
   else
     echo "Picket is not built here, and there is no picket in the PATH:" \
-      "use a link to this script in the place of a copy" >&2
+      "use a link to this script instead of a copy" >&2
     exit 1
   fi
 }

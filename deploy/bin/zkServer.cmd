@@ -5,7 +5,7 @@ if not defined PICKET_NODE set "PICKET_NODE=node"
 if not defined ZOOCFGDIR set "ZOOCFGDIR=%~dp0..\conf"
 if "%~1"=="" goto run
 if "%~1%~2"=="start" goto run
-echo Usage: zkServer.cmd [start]. Ctrl-C stops the peer. 1>&2
+echo Usage: zkServer.cmd [start]. Ctrl-C stops the server. 1>&2
 exit /b 2
 :run
 "%PICKET_NODE%" "%~dp0picket.js" server "%ZOOCFGDIR%\zoo.cfg"

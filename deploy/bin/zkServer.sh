@@ -41,7 +41,7 @@ default_folder() { # NAME
       echo "$conf"
       return
     elif [ -e "$conf/$1" ] && ! [ "$conf/$1" -ef "/etc/picket/$1" ]; then
-      echo "/etc/picket/$1 comes before $conf/$1; for that one, use --config $conf" >&2
+      echo "/etc/picket/$1 takes precedence over $conf/$1; to override, use --config $conf" >&2
       break
     fi
   done
@@ -57,8 +57,8 @@ find_config() { # NAME: sets ZOOCFG
   esac
   echo "Using config: $ZOOCFG" >&2
   if [ ! -r "$ZOOCFG" ]; then
-    echo "$ZOOCFG cannot be read; name an existing zoo.cfg" >&2
-    [ -e "$ZOOCFG.txt" ] && echo "there is $ZOOCFG.txt: rename it" >&2
+    echo "$ZOOCFG cannot be read; specify an existing zoo.cfg" >&2
+    [ -e "$ZOOCFG.txt" ] && echo "found $ZOOCFG.txt: rename it" >&2
     exit 1
   fi
 }
@@ -183,7 +183,7 @@ start() {
   fi
   rm -f "$ZOOPIDFILE"
   echo FAILED TO START
-  echo "the end of $OUT:" >&2
+  echo "last lines of $OUT:" >&2
   tail -n 5 "$OUT" >&2
   exit 1
 }
@@ -194,16 +194,16 @@ stop() {
   pid=$(read_pid)
   if [ -z "$pid" ]; then
     echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"
-    if owner; then echo "$OWNER uses $DATADIR; this script has not started it" >&2; fi
+    if owner; then echo "$OWNER uses $DATADIR; this script did not start it" >&2; fi
     return
   fi
   if ! is_peer "$pid"; then
     if owner; then
-      echo "not possible from here: $OWNER uses $DATADIR, not process $pid"
+      echo "cannot stop it from here: $OWNER uses $DATADIR, not process $pid"
       exit 1
     fi
     rm -f "$ZOOPIDFILE"
-    echo "no zookeeper to stop (process $pid is gone)"
+    echo "no zookeeper to stop (process $pid is not running)"
     return
   fi
   kill "$pid"
@@ -212,7 +212,7 @@ stop() {
     sleep 0.1
   done
   if is_peer "$pid"; then
-    echo "process $pid does not end"
+    echo "process $pid did not exit"
     exit 1
   fi
   rm -f "$ZOOPIDFILE"

@@ -1,13 +1,13 @@
 /**
- * Completion for bash, made from the program's own description of its commands. The script holds
- * all words itself, because starting Node.js at each TAB would be slow on a small board.
+ * Generates bash completion from the command definitions. The script embeds all words because
+ * starting Node.js on every TAB would be slow on a small board.
  */
 import type { Command } from 'commander';
 import { allCommands, type NamedCommand } from './command-tree.ts';
 
 export function bashCompletion(picket: Command): string {
   const commands = allCommands(picket);
-  return `# Completes commands and options of picket. Where none fits, bash offers file names.
+  return `# Completes the commands and options of picket. If none matches, bash offers file names.
 _picket() {
   local typed=picket word words options current=\${COMP_WORDS[COMP_CWORD]}
   for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
@@ -21,7 +21,7 @@ ${commands.map(branchFor).join('\n')}
   if [[ $current == -* ]]; then
     words=$options
   elif ((COMP_CWORD > 1)) && [[ $word != "\${typed##* }" ]]; then
-    # Subcommands and actions stand right behind their command.
+    # Subcommands and actions directly follow their command.
     words=
   fi
   mapfile -t COMPREPLY < <(compgen -W "$words" -- "$current")
@@ -33,7 +33,7 @@ complete -o default -F _picket picket
 function branchFor({ words, command }: NamedCommand): string {
   const next =
     command.registeredArguments[0]?.argChoices ?? command.commands.map((it) => it.name());
-  // `picket cli` parses its own options, which only its usage line names.
+  // `picket cli` parses its own options, which appear only in its usage line.
   const inUsage = command.usage().match(/(?<!\w)-\w+/g) ?? [];
   const options = [...command.options.flatMap(({ long }) => long ?? []), ...inUsage, '--help'];
   return `    '${words}') words='${next.join(' ')}' options='${options.join(' ')}' ;;`;

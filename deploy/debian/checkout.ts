@@ -1,4 +1,4 @@
-/** What packaging reads from the checkout in which it runs. */
+/** Access to the source checkout for packaging. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,7 +17,7 @@ export function checkoutText(name: string): string {
   return fs.readFileSync(inCheckout(name), 'utf8');
 }
 
-/** The date for everything in a package: the last commit's, so that two builds are equal. */
+/** The timestamp for all packaged files: the last commit's, so that builds are reproducible. */
 export function sourceDate(): Date {
   const { SOURCE_DATE_EPOCH } = process.env;
   if (SOURCE_DATE_EPOCH !== undefined) {

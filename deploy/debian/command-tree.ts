@@ -1,8 +1,8 @@
-/** A command and its subcommands at every depth, as one list. */
+/** Flattens a command and its nested subcommands into a list. */
 import type { Command } from 'commander';
 
 export interface NamedCommand {
-  /** As it is typed: `picket log dump`. */
+  /** The full command, such as `picket log dump`. */
   readonly words: string;
   readonly command: Command;
 }

@@ -1,4 +1,4 @@
-/** What dpkg reads of a package: description, dependencies, checksums and maintainer scripts. */
+/** The package's control files: description, dependencies, checksums and maintainer scripts. */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { NODE_VERSION } from './architectures.ts';
@@ -6,11 +6,11 @@ import { inCheckout } from './checkout.ts';
 import { type Edition, MAINTAINER } from './edition.ts';
 import { EXECUTABLE, type Staging } from './staging.ts';
 
-/** Every Debian with apt and systemd has these, so `dpkg -i` needs no network. */
+/** Every Debian system with apt and systemd has these, so `dpkg -i` needs no network. */
 const DEPENDS = ['libc6 (>= 2.28)', 'libgcc-s1', 'libstdc++6 (>= 8)', 'systemd | systemd-sysusers'];
 const DEBIANS_NODE = 'nodejs (>= 20.19)';
 
-/** Call it when all other files are staged. Returns a sentence on the installed size. */
+/** Call after staging all other files. Returns a sentence that states the installed size. */
 export function addControl(staging: Staging, edition: Edition): string {
   const files = staging.files.toSorted();
   const bytes = files.reduce((sum, name) => sum + fs.statSync(staging.pathOf(name)).size, 0);
@@ -44,7 +44,7 @@ Suggests: bash-completion, gpiod, polkitd
 Section: net
 Priority: optional
 Description: ZooKeeper-compatible coordination service for small boards
- Picket keeps locks, leader elections and configuration for the clients of
+ Picket provides locks, leader election and configuration for clients of
  Apache ZooKeeper on a cluster of Raspberry Pi-class boards. Installing it
  starts nothing, and upgrading it restarts nothing.
  .
@@ -53,10 +53,10 @@ Description: ZooKeeper-compatible coordination service for small boards
 }
 
 function sizeSentence({ node }: Edition, bytes: number): string {
-  const whole = `Installed it takes ${megabytes(bytes)}`;
-  if (node === null) return `${whole}, and runs on Debian's Node.js.`;
+  const whole = `The installed size is ${megabytes(bytes)}`;
+  if (node === null) return `${whole}. Picket runs on Debian's Node.js.`;
   const ofNode = megabytes(fs.statSync(node.binary).size);
-  return `${whole}, of which Node.js ${NODE_VERSION} is ${ofNode}.`;
+  return `${whole}, including ${ofNode} for Node.js ${NODE_VERSION}.`;
 }
 
 function md5Of(file: string): string {

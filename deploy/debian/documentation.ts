@@ -1,4 +1,4 @@
-/** The files of a package that are for people: manual, man page, completion and licences. */
+/** The package's documentation: manual, man page, bash completion and licenses. */
 import fs from 'node:fs';
 import { commandLine } from '../../node/cli/command-line.ts';
 import { NODE_VERSION } from './architectures.ts';
@@ -45,12 +45,12 @@ function changelog({ version, date }: Edition): string {
 }
 
 function copyright({ date, node }: Edition): string {
-  const ofNode = `The licences of Node.js ${NODE_VERSION} are in copyright.node.gz.\n`;
+  const ofNode = `The licenses of Node.js ${NODE_VERSION} are in copyright.node.gz.\n`;
   return `Copyright ${date.getUTCFullYear()} the authors of Picket
 
 Picket is licensed under the Apache License, Version 2.0:
 /usr/share/common-licenses/Apache-2.0
 
-The program holds code from npm, whose licences are in copyright.npm.gz.
+The program includes code from npm packages, whose licenses are in copyright.npm.gz.
 ${node === null ? '' : ofNode}`;
 }

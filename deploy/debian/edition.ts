@@ -1,4 +1,4 @@
-/** What one package is made for, and by whom. */
+/** The version, architecture and maintainer of a package. */
 import type { ArchName } from './architectures.ts';
 import type { NodeRuntime } from './node-runtime.ts';
 
@@ -8,6 +8,6 @@ export interface Edition {
   readonly version: string;
   readonly arch: ArchName;
   readonly date: Date;
-  /** Null where the package depends on Debian's Node.js. */
+  /** Null if the package depends on Debian's Node.js. */
   readonly node: NodeRuntime | null;
 }

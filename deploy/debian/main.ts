@@ -1,4 +1,4 @@
-/** `npm run package`: reads the options, makes the Debian packages and says how large they are. */
+/** `npm run package`: builds the Debian packages and prints their sizes. */
 import path from 'node:path';
 import process from 'node:process';
 import { Command, Option } from 'commander';
@@ -10,14 +10,14 @@ import { makePackage } from './make-package.ts';
 import { PackagingError } from './tools.ts';
 
 const command = new Command('npm run package --')
-  .description('make Debian packages of Picket')
-  .addOption(new Option('--arch <name>', 'only for this architecture').choices(ARCH_NAMES))
-  .option('--out <directory>', 'where the packages go', inCheckout('packages'))
-  .option('--version <version>', 'the version of package and program', packageVersion())
+  .description('build Debian packages of Picket')
+  .addOption(new Option('--arch <name>', 'build only for this architecture').choices(ARCH_NAMES))
+  .option('--out <directory>', 'output directory', inCheckout('packages'))
+  .option('--version <version>', 'version of the package and the program', packageVersion())
   .option('--quick', 'compress lightly: larger, but fast to pack and unpack', false)
   .parse();
 const options = command.opts<{ arch?: ArchName; out: string; version: string; quick: boolean }>();
-// npm runs its scripts at the top of the checkout, and notes here where the command was typed.
+// npm runs scripts in the checkout's root and passes the original directory in INIT_CWD.
 const { INIT_CWD: typedIn = process.cwd() } = process.env;
 const order = {
   out: path.resolve(typedIn, options.out),

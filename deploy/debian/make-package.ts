@@ -1,4 +1,4 @@
-/** Makes one Debian package from the program that is built in `dist`. Needs no root. */
+/** Builds one Debian package from the compiled program in `dist`. Does not need root. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { ARCHITECTURES, type ArchName } from './architectures.ts';
@@ -11,17 +11,17 @@ import { Staging } from './staging.ts';
 import { PackagingError, runTool } from './tools.ts';
 
 export interface PackageOrder {
-  /** The directory for the package. */
+  /** Output directory. */
   readonly out: string;
   readonly version: string;
   readonly arch: ArchName;
-  /** Fast to pack and unpack, rather than small. */
+  /** Favors speed over compression ratio. */
   readonly isQuick: boolean;
 }
 
 export interface MadePackage {
   readonly file: string;
-  /** How large it is, in words. */
+  /** Human-readable download and installed sizes. */
   readonly sizes: string;
 }
 
@@ -33,7 +33,7 @@ export async function makePackage({
 }: PackageOrder): Promise<MadePackage> {
   if (!/^\d[\dA-Za-z.+~]*$/.test(version)) {
     throw new PackagingError(
-      `--version is "${version}": begin with a digit and use only letters, digits and . + ~, ` +
+      `--version is "${version}": start with a digit and use only letters, digits and . + ~, ` +
         'as in 1.2.3 or 1.2.3~rc1',
     );
   }
@@ -58,7 +58,7 @@ export async function makePackage({
   }
 }
 
-/** Beside the result, so that a rename makes the package appear complete or not at all. */
+/** The scratch directory is inside `out`, so a rename publishes the package atomically. */
 function scratchIn(out: string): string {
   try {
     fs.mkdirSync(out, { recursive: true });

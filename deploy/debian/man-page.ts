@@ -1,26 +1,26 @@
-/** picket(1), made from the program's own description of its commands and exit codes. */
+/** Generates picket(1) from the command definitions and the table of exit codes. */
 import type { Command } from 'commander';
 import { exitCodeTable } from '../../node/runtime/exit-codes.ts';
 import { allCommands, type NamedCommand } from './command-tree.ts';
 import type { Edition } from './edition.ts';
 
 const SERVICES = {
-  'picket.service': 'the peer; "systemctl status picket" says what it is doing',
-  'picket-host.service': 'the host, which kills a peer that hangs and looks after the power',
+  'picket.service': 'the server; "systemctl status picket" shows its state',
+  'picket-host.service': 'the host agent, which kills a hung server and controls board power',
 };
 
 const FILES = {
   '/etc/picket/zoo.cfg': 'the configuration of both services',
   '/var/lib/picket': 'journal, snapshots and myid; purging the package deletes them',
   '/usr/lib/picket/bin': 'zkServer.sh and zkCli.sh, for scripts that were written for ZooKeeper',
-  '/usr/share/doc/picket/docs': 'the manual; begin with package.md',
+  '/usr/share/doc/picket/docs': 'the manual; start with package.md',
 };
 
 export function manPage(picket: Command, { version, date }: Edition): string {
   const runnable = allCommands(picket).filter(({ command }) => command.commands.length === 0);
   return [
     `.TH PICKET 1 ${date.toISOString().slice(0, 10)} "Picket ${version}" "User Commands"`,
-    // Neither hyphenation nor justification: both garble paths and options.
+    // Disable hyphenation and justification: both garble paths and options.
     '.nh\n.ad l',
     '.SH NAME\npicket \\- ZooKeeper-compatible coordination service',
     '.SH SYNOPSIS\n.B picket\n.I command\n[options] [arguments]',
@@ -53,7 +53,7 @@ function item(term: string, text: string): string {
   return `.TP\n\\fB${roff(term)}\\fR\n${roff(text)}`;
 }
 
-/** Escapes what roff would take for markup. */
+/** Escapes roff markup. */
 function roff(text: string): string {
   return text.replaceAll('\\', '\\e').replaceAll('-', '\\-').replace(/^[.']/gm, '\\&$&');
 }

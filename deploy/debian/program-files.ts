@@ -1,4 +1,4 @@
-/** The files of a package that make Picket run: program, Node.js, configuration and units. */
+/** The package's runtime files: program, Node.js, configuration and systemd units. */
 import fs from 'node:fs';
 import { ARCHITECTURES } from './architectures.ts';
 import { checkoutText, inCheckout } from './checkout.ts';
@@ -9,14 +9,14 @@ import { strip } from './tools.ts';
 const HOME = 'usr/lib/picket';
 const MAIN = 'dist/node/cli/main.js';
 
-/** Name in the package, name below deploy/, and mode. */
+/** Path in the package, path under deploy/, and mode. */
 const COPIED: ReadonlyArray<readonly [string, string, number?]> = [
   [`${HOME}/bin/picket`, 'debian/files/picket.sh', EXECUTABLE],
-  // Not on the PATH, where they would be mistaken for the scripts of ZooKeeper.
+  // Not on the PATH, where they would be mistaken for ZooKeeper's scripts.
   [`${HOME}/bin/zkServer.sh`, 'bin/zkServer.sh', EXECUTABLE],
   [`${HOME}/bin/zkCli.sh`, 'bin/zkCli.sh', EXECUTABLE],
   [`${HOME}/bin/zkEnv.sh`, 'bin/zkEnv.sh'],
-  // Keep this file unchanged between versions: otherwise dpkg asks about it on every board.
+  // Keep this file unchanged between versions, or dpkg prompts about it on every board.
   ['etc/picket/zoo.cfg', 'debian/files/zoo.cfg'],
   ['usr/lib/systemd/system/picket.service', 'systemd/picket.service'],
   ['usr/lib/systemd/system/picket-host.service', 'systemd/picket-host.service'],
@@ -31,7 +31,7 @@ export async function addProgram(
   for (const [name, from, mode] of COPIED) staging.copy(name, inCheckout(`deploy/${from}`), mode);
   staging.link('usr/bin/picket', `${HOME}/bin/picket`);
   if (node !== null) staging.copy(`${HOME}/bin/node`, node.binary, EXECUTABLE);
-  // The program reads its version here, and Node.js the format of the modules.
+  // The program reads its version from this file, and Node.js reads the module format.
   const manifest = { name: 'picket-zk', version, type: 'module' };
   staging.write(`${HOME}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 
@@ -44,7 +44,7 @@ export async function addProgram(
     ...filesIn('deploy/lab', /\.yaml$/),
     serialPort,
   ];
-  // Only the launcher knows the right Node.js, so the line that names one is left out.
+  // Remove the shebang: the launcher selects the Node.js binary.
   staging.write(`${HOME}/${MAIN}`, checkoutText(MAIN).replace(/^#!.*/, ''));
   for (const name of bundle) staging.copy(`${HOME}/${name}`, inCheckout(name));
   await strip(staging.pathOf(`${HOME}/${serialPort}`), ARCHITECTURES[arch]);

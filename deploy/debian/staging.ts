@@ -1,6 +1,6 @@
 /**
- * The directory from which dpkg-deb packs a package. Every mode is set explicitly, so that the
- * umask of the person who builds does not reach the boards.
+ * The staging directory for dpkg-deb. Every mode is set explicitly, so the builder's umask does not
+ * affect the package.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,7 +11,7 @@ export const EXECUTABLE = 0o755;
 
 export class Staging {
   readonly root: string;
-  /** The regular files so far, relative to `root`. */
+  /** The regular files staged so far, relative to `root`. */
   readonly files: string[] = [];
 
   constructor(root: string) {
@@ -38,7 +38,7 @@ export class Staging {
     this.write(name, fs.readFileSync(from), mode);
   }
 
-  /** Makes `name` a relative link to `target`, another name in the package. */
+  /** Creates `name` as a relative symlink to `target`, another path in the package. */
   link(name: string, target: string): void {
     this.makeDirectory(path.dirname(name));
     fs.symlinkSync(path.relative(path.dirname(name), target), this.pathOf(name));

@@ -1,12 +1,12 @@
-/** Runs the programs that packaging needs, and says what to install where one is missing. */
+/** Runs the external packaging tools, and names the package to install if one is missing. */
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import type { Architecture } from './architectures.ts';
 
-/** A failure whose message tells the person who builds what to do. */
+/** An error whose message includes the remedy. */
 export class PackagingError extends Error {}
 
-/** Resolves to what `program` has printed. `debianPackage` is where the program comes from. */
+/** Resolves to the output of `program`. `debianPackage` is the package that provides it. */
 export function runTool(
   program: string,
   debianPackage: string,
@@ -22,7 +22,7 @@ export function runTool(
   });
 }
 
-/** Removes the debugging symbols from a file of machine code. */
+/** Strips the debug symbols from a binary. */
 export async function strip(file: string, { binutils }: Architecture): Promise<void> {
   const args = ['--strip-unneeded', '--remove-section=.comment', file];
   await runTool(`${binutils}-strip`, `binutils-${binutils.replace('_', '-')}`, args);
