@@ -1,11 +1,11 @@
-/** Ends a command when nothing reads its output any more. */
+/** Exits when the output is closed. */
 import fs from 'node:fs';
 import process from 'node:process';
 import { ExitCode } from '../runtime/exit-codes.ts';
 
 /**
- * In `picket log dump … | head`, the reader stops early, which is no error. Any other failure of
- * the output, such as a full disk, is printed in one line.
+ * In `picket log dump … | head`, the reader exits early, which is not an error. Any other output
+ * error, such as a full disk, is reported in one line.
  */
 export function endWithOutput(): void {
   for (const stream of [process.stdout, process.stderr]) {

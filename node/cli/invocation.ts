@@ -1,8 +1,8 @@
 /**
- * Finds out how Picket's command is typed here, so that every command in a message can be pasted:
- * `picket` when the shell finds this very program by that name, `npx picket` in a folder where it
- * is installed, else the path of its file. Never `npx picket` anywhere else: npm would fetch
- * another package, which has this name in the registry.
+ * Determines how the user invokes Picket here, so that commands in messages can be pasted: `picket`
+ * if the PATH resolves that name to this program, `npx picket` in a folder where it is installed,
+ * otherwise the path of its file. Never suggest `npx picket` elsewhere: npm would fetch an
+ * unrelated package of that name.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -18,14 +18,14 @@ export interface Surroundings {
   readonly directory: string;
   /** The value of PATH. */
   readonly searchPath: string;
-  /** The file that the command is a link to. */
+  /** The file that the `picket` symlink points to. */
   readonly program: string;
 }
 
 export function ownCommand(here: Surroundings = surroundings()): string {
   const program = realPath(here.program) ?? here.program;
   const folders = here.searchPath.split(path.delimiter).filter((it) => path.isAbsolute(it));
-  // npm puts these folders in front only while one of its scripts runs.
+  // npm prepends these folders to the PATH only while it runs a script.
   const lasting = folders.filter((it) => !it.endsWith(path.join('node_modules', '.bin')));
   const first = lasting.map((it) => path.join(it, 'picket')).find((it) => fs.existsSync(it));
   if (first !== undefined && realPath(first) === program) return 'picket';
@@ -35,14 +35,14 @@ export function ownCommand(here: Surroundings = surroundings()): string {
   return `node ${quoted(shown(program, here.directory))}`;
 }
 
-/** `text` with each `picket` command written as it is typed here. */
+/** Rewrites each `picket` command in `text` to the form that works here. */
 export function asTyped(text: string): string {
   return text.replace(new RegExp(`(?<![\\w/.-])picket (?=(?:${SUBCOMMANDS})\\b)`, 'g'), () => {
     return `${ownCommand()} `;
   });
 }
 
-/** The path relative to `directory` when it lies within, else as it is. */
+/** Returns the path relative to `directory` if it is inside it, otherwise unchanged. */
 export function shown(file: string, directory = process.cwd()): string {
   const relative = path.relative(directory, file);
   return relative !== '' && !relative.startsWith('..') ? relative : file;
@@ -50,7 +50,7 @@ export function shown(file: string, directory = process.cwd()): string {
 
 function surroundings(): Surroundings {
   const { PATH: searchPath = '' } = process.env;
-  // Only the Debian package has this script, which chooses the Node.js to run on.
+  // Only the Debian package has this launcher, which selects the Node.js binary.
   const launcher = path.join(PACKAGE_DIR, 'bin/picket');
   const program = fs.existsSync(launcher)
     ? launcher
@@ -58,9 +58,7 @@ function surroundings(): Surroundings {
   return { directory: process.cwd(), searchPath, program };
 }
 
-/**
- * The folder in which npm looks for commands: the nearest one with a package.json or node_modules.
- */
+/** The folder where npm looks for commands: the nearest one with a package.json or node_modules. */
 function npmFolder(directory: string): string {
   for (let folder = directory; ; folder = path.dirname(folder)) {
     const isFound = ['package.json', 'node_modules'].some((it) => {

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Every bundle that contains this module is three levels below the package, as the module is. */
+/** This module and every bundle that contains it are three levels below the package root. */
 export const PACKAGE_DIR = fileURLToPath(new URL('../../..', import.meta.url));
 export const MAIN_FILE = fileURLToPath(new URL('./main.js', import.meta.url));
 
@@ -13,5 +13,5 @@ export function packageVersion(): string {
   if (typeof manifest === 'object' && manifest !== null && 'version' in manifest) {
     return String(manifest.version);
   }
-  throw new Error('package.json has no version: the installation is incomplete, install again');
+  throw new Error('package.json has no version: the installation is incomplete; reinstall Picket');
 }

@@ -1,8 +1,8 @@
 /**
- * Reads options that were copied from a slide or a word processor, which turn `-` and `--` into
- * long dashes and bend the quotes. Only what names a known option is changed, with its value where
- * that is a number or a server. A long option may also have one dash, as in zkCli.
- * Paths and all other arguments stay as they are.
+ * Normalizes options pasted from a slide or a word processor, which turn `-` and `--` into long
+ * dashes and straight quotes into curly ones. Only known options are changed, along with their
+ * values if those are numbers or server lists. A long option may also have a single dash, as in
+ * zkCli. Paths and all other arguments are left unchanged.
  */
 import type { Command, Option } from 'commander';
 import { plainPunctuation } from '../config/written-text.ts';
@@ -32,14 +32,14 @@ export function plainArguments(program: Command, words: readonly string[]): stri
   return plain;
 }
 
-/** A number or a list of servers. A shell does not take typographic quotes away. */
+/** Normalizes a number or a server list. The shell does not strip typographic quotes. */
 export function plainValue(word: string): string {
   return plainPunctuation(word).replace(/^(["'])(.*)\1$/, '$2');
 }
 
 function optionOf(command: Command, typed: string): { flag: string; option: Option } | undefined {
   const plain = plainPunctuation(typed);
-  // One long dash stands for one plain dash or for two, and zkCli's users write `-server`.
+  // A long dash may replace one or two plain dashes, and zkCli users write `-server`.
   const flags = [plain, plain.replace(plain === typed ? /^-(?!-)/ : /^-+/, '--')];
   for (const option of command.createHelp().visibleOptions(command)) {
     const flag = flags.find((it) => it === option.long || it === option.short);
@@ -49,7 +49,7 @@ function optionOf(command: Command, typed: string): { flag: string; option: Opti
 }
 
 function valueFor(option: Option, word: string): string {
-  // A URL may hold a password, so only the quotes around it go.
+  // A URL may contain a password, so only strip the surrounding quotes.
   if (/<url>/i.test(option.flags)) return word.replace(/^[“„‘](.*)[”“’]$/, '$1');
   return option.parseArg !== undefined || option.long === '--server' ? plainValue(word) : word;
 }

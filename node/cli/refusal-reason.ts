@@ -1,6 +1,6 @@
 /**
- * Why a server accepts no session. One without a quorum just closes the connection, as ZooKeeper
- * does, so the reason has to be requested with `srvr`.
+ * Finds out why a server refuses a session. Like ZooKeeper, a server without a quorum just closes
+ * the connection, so the reason must be requested with `srvr`.
  */
 import type { HostPort } from '../client/connect-string.ts';
 import { askWord } from '../client/four-letter-word.ts';
@@ -9,13 +9,13 @@ import { printable } from '../core/printable.ts';
 const TIMEOUT_MS = 1000;
 const REASON_LENGTH_MAX = 400;
 
-/** The message of `failure`, unless the server has a better explanation. */
+/** Resolves to the server's explanation if it has one, otherwise to the message of `failure`. */
 export async function refusalReason(
   server: HostPort,
   failure: Error,
   signal = new AbortController().signal,
 ): Promise<string> {
-  // Nothing has accepted the connection, so nothing can be asked.
+  // The connection was never accepted, so there is no server to query.
   if ('syscall' in failure && failure.syscall !== 'read' && failure.syscall !== 'write') {
     return failure.message;
   }

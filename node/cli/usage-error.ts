@@ -1,10 +1,10 @@
-/** What Commander prints about a wrong command line, without its guesses at other commands. */
+/** Filters misleading suggestions out of Commander's usage errors. */
 import { likelyMeant } from '../config/spelling.ts';
 import { printableLines } from '../core/printable.ts';
 
 const GUESS = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
 
-/** Commander suggests by edit distance, and so offers `--forget` for `--force`. */
+/** Commander suggests by edit distance, so it would offer `--forget` for `--force`. */
 export function usageError(text: string): string {
   const checked = text.replace(GUESS, (_all, error: string, typed: string, guesses: string) => {
     const meant = likelyMeant(typed.split('=')[0] ?? '', guesses.split(', '));

@@ -1,4 +1,4 @@
-/** An option of the command line that is a whole number. */
+/** Parses a command-line option that is an integer within a range. */
 import { InvalidArgumentError } from 'commander';
 
 export function wholeNumber(min: number, max: number): (text: string) => number {

@@ -1,10 +1,10 @@
-/** How much memory this process can use: the least of board, cgroups and address space. */
+/** The memory available to this process: the minimum of RAM, cgroup limits and address space. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 
-/** A 32-bit process has 3 GiB of addresses, shared with code, stacks and gaps. */
+/** A 32-bit process has 3 GiB of address space, shared with code, stacks and fragmentation. */
 const ADDRESS_SPACE_BYTES = 2 * 1024 ** 3;
 const ARCHITECTURES_32_BIT = new Set(['arm', 'ia32', 'mips', 'mipsel', 'ppc', 's390']);
 

@@ -1,4 +1,4 @@
-/** Reads the key that the boards of an ensemble share, as bytes to sign with. */
+/** Reads the cluster key, the shared secret with which the boards sign messages. */
 import type { ClusterKey } from '../core/boards/key-forms.ts';
 import type { PeerConfig } from './peer-config.ts';
 import { CLUSTER_KEY, readSecret } from './secret-file.ts';

@@ -1,14 +1,15 @@
 /**
- * The quorum configuration as text: what stands in /zookeeper/config, in notifications of the
- * election and in the answer to `conf`. Apache servers parse it, so each byte is as they write it.
+ * Formats the quorum configuration for /zookeeper/config, election notifications and the `conf`
+ * response. ZooKeeper servers parse it, so it must match their format byte for byte.
  */
 import { createQuorumVerifier, type QuorumVerifier } from '../core/zab/quorum-verifier.ts';
 import type { Membership, PeerConfig, ServerSpec } from './peer-config.ts';
 
 /**
- * `server.N=…` lines, then `group.N=…` and `weight.N=…` where there are groups, then `version=` in
- * hexadecimal without a newline. In order of sid, as ZooKeeper has it for sids below 16 (beyond, it
- * prints a hash table; configurations are compared by content). Empty for a standalone server.
+ * `server.N=…` lines, then any `group.N=…` and `weight.N=…` lines, then `version=` in hexadecimal
+ * without a newline. Sorted by sid, which matches ZooKeeper for sids below 16. (Above that,
+ * ZooKeeper uses hash table order, but configurations are compared by content.) Empty for a
+ * standalone server.
  */
 export function configText(config: Membership & Pick<PeerConfig, 'mode'>): string {
   if (config.mode === 'standalone') return '';
@@ -21,7 +22,7 @@ export function configText(config: Membership & Pick<PeerConfig, 'mode'>): strin
   return lines.join('\n');
 }
 
-/** Which sets of this ensemble are a quorum. A standalone server is an ensemble of itself. */
+/** The ensemble's quorum verifier. A standalone server is an ensemble of one. */
 export function quorumVerifierOf(config: PeerConfig): QuorumVerifier {
   const { servers, groups, weights, configVersion: version, mode, sid } = config;
   if (mode === 'standalone') {

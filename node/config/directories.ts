@@ -1,6 +1,6 @@
 /**
- * dataDir and dataLogDir: absolute, and checked for near misses and two traps. A backslash in a
- * .properties file is an escape, and what lies in /tmp is gone after a reboot.
+ * Resolves dataDir and dataLogDir to absolute paths. Checks for likely typos and for two pitfalls:
+ * a backslash in a .properties file is an escape, and /tmp does not survive a reboot.
  */
 
 import path from 'node:path';
@@ -13,10 +13,10 @@ export interface Directories {
   readonly dataLogDir: string;
 }
 
-/** Where a reboot leaves nothing: cleaned at boot, or held in memory. */
+/** Directories that are cleaned at boot or held in memory. */
 const VOLATILE = ['/tmp', '/run', '/var/run', '/dev/shm'];
 
-/** A single backslash before a letter with which it makes a control character, as in \t. */
+/** An unescaped backslash that forms a control character, such as \t. */
 const CONTROL_ESCAPE = /(?<!\\)(?:\\\\)*\\[tnrf]/;
 const DROPPED_BACKSLASH = /(?<!\\)(?:\\\\)*\\[^\\utnrf]/;
 
@@ -35,7 +35,7 @@ function remedyForDataDir(settings: Settings): string {
     if (!/^\W*data[._-]?dir(?!.*log)/i.test(key) || findKnownKey(key) !== undefined) continue;
     return `line ${line} has ${key}: did you mean dataDir?`;
   }
-  return 'name the directory for the data, dataDir=/var/lib/picket';
+  return 'specify the data directory, for example dataDir=/var/lib/picket';
 }
 
 function readDirectory(settings: Settings, key: string, isForTrial: boolean): string | undefined {
@@ -56,19 +56,19 @@ function readDirectory(settings: Settings, key: string, isForTrial: boolean): st
   const absolute = path.resolve(value);
   const nearMiss = settings.explain(key);
   if (nearMiss !== undefined) {
-    settings.warn(key, `${nearMiss} (as it stands, the directory is ${absolute})`);
+    settings.warn(key, `${nearMiss} (as written, the directory is ${absolute})`);
     return absolute;
   }
   if (DROPPED_BACKSLASH.test(rawValue)) {
     settings.warn(key, `is read as ${value}: a backslash is an escape; ${useSlash(rawValue)}`);
   }
   if (absolute !== path.normalize(value).replace(/(?<=.)[\\/]$/, '')) {
-    const now = `it is ${absolute} now${placeholderRemark(value)}`;
-    settings.warn(key, `${value} is relative to where the server is started; ${now}`);
+    const now = `it currently resolves to ${absolute}${placeholderRemark(value)}`;
+    settings.warn(key, `${value} is relative to the server's working directory; ${now}`);
   }
   if (isForTrial) return absolute;
   if (VOLATILE.some((top) => absolute === top || absolute.startsWith(`${top}/`))) {
-    settings.warn(key, `${absolute} is lost at a reboot; use a directory like /var/lib/picket`);
+    settings.warn(key, `${absolute} is lost on reboot; use a directory like /var/lib/picket`);
   }
   return absolute;
 }

@@ -1,10 +1,10 @@
 /**
- * Entry of the room `config`, the files that a person writes. The text of a zoo.cfg, and of the
- * files that it names, comes in; a PeerConfig with every default resolved goes out, with warnings.
- * The sample files of ZooKeeper's documentation work as they are; a missing value that can be
- * assumed is assumed, with a warning.
+ * Loads a zoo.cfg, and the files that it references, into a PeerConfig with all defaults resolved.
+ * The sample files in ZooKeeper's documentation work unchanged. A missing value that has a sensible
+ * default causes only a warning.
  *
- * Must never ignore a key in silence, nor stop at the first mistake: one error names all of them.
+ * The loader never ignores a key silently and never stops at the first problem: one error lists
+ * them all.
  */
 
 import path from 'node:path';
@@ -62,19 +62,19 @@ export interface LoadOptions extends Partial<Machine> {
 export interface LoadedConfig {
   readonly config: PeerConfig;
   readonly warnings: readonly string[];
-  /** One line on the keys that ask for nothing, if the file has any. */
+  /** One line that lists the unneeded keys, if the file has any. */
   readonly note: string | undefined;
 }
 
-/** A file as far as it can be read: defaults stand in for the values that have a problem. */
+/** The result of a best-effort read, in which defaults replace invalid values. */
 export interface ConfigReading extends Omit<LoadedConfig, 'warnings'> {
   readonly ownSid: OwnSid;
   readonly findings: Findings;
-  /** To note further findings at the line of their key. */
+  /** For adding further findings at the line of their key. */
   readonly settings: Settings;
 }
 
-/** Reads and checks a file. Throws ConfigError, also when the file itself cannot be read. */
+/** Reads and validates a file. Throws ConfigError if it is invalid or unreadable. */
 export function loadConfigFile(
   file: string,
   options: Omit<LoadOptions, 'file'> = {},
@@ -89,12 +89,12 @@ export function readConfigText(file: string, readText?: ReadText): string {
   } catch (error) {
     if (!(error instanceof WrittenFileError)) throw error;
     const isMissing = error.code === 'ENOENT' && savedAs(file) === undefined;
-    const message = isMissing ? 'cannot be read; name an existing zoo.cfg' : error.reason;
+    const message = isMissing ? 'cannot be read; specify an existing zoo.cfg' : error.reason;
     throw new ConfigError([{ file, line: undefined, key: 'file', value: undefined, message }]);
   }
 }
 
-/** Throws ConfigError with everything that is wrong. */
+/** Throws a ConfigError that lists all problems. */
 export function loadConfig(text: string, options: LoadOptions): LoadedConfig {
   const { config, findings, note } = readConfig(text, options);
   const { problems, warnings } = findings;
@@ -165,21 +165,23 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
   return { config, ownSid, findings, settings, note: nameUnusedKeys(settings) };
 }
 
-/** Whether this server's line, which was not found, may give it a client port or another role. */
+/**
+ * Whether this server's line, which was not found, could set a client port or the observer role.
+ */
 function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembership): boolean {
   const saysMore = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';
   return !isComplete || (isReplicated && servers.some(saysMore));
 }
 
-/** Of a file that has to be there. Throws WrittenFileError. */
+/** Reads a required file. Throws WrittenFileError. */
 function textOf(file: string, readText: ReadText | undefined): string {
   const text = readText === undefined ? readWrittenFile(file).text : readText(file);
   if (text === undefined) throw new WrittenFileError(file, 'does not exist', 'ENOENT');
   return text;
 }
 
-/** Server lines stand in zoo.cfg or in the file that dynamicConfigFile names, never in both. */
+/** Server lines are either in zoo.cfg or in the dynamicConfigFile, never in both. */
 function readEnsemble(
   settings: Settings,
   findings: Findings,
@@ -196,14 +198,15 @@ function readEnsemble(
     dynamic = new Settings(file, textOf(file, readText), findings);
   } catch (error) {
     if (!(error instanceof WrittenFileError)) throw error;
-    settings.problem('dynamicConfigFile', `${error.reason}; it has to hold the server lines`);
+    settings.problem('dynamicConfigFile', `${error.reason}; it must contain the server lines`);
     return { ...readMembership(new Settings(file, '', findings), true, 0), isComplete: false };
   }
   for (const [key] of dynamic.entries()) {
-    if (key === 'version') dynamic.problem(key, 'the version is in the name of a dynamic file');
+    if (key === 'version')
+      dynamic.problem(key, 'the version belongs in the name of the dynamic file');
     else if (!isMembershipKey(key)) {
       const hint = isMembershipKey(key.toLowerCase()) ? ', with keys in lower case' : '';
-      dynamic.problem(key, `a dynamic file holds server, group and weight lines only${hint}`);
+      dynamic.problem(key, `a dynamic file may contain only server, group and weight lines${hint}`);
     }
   }
   if (standaloneEnabled && [...dynamic.entries()].length === 0) {
@@ -214,7 +217,7 @@ function readEnsemble(
   return readMembership(dynamic, standaloneEnabled, version);
 }
 
-/** The role in the server line counts; peerType, an older way to say it, is compared with it. */
+/** The role in the server line takes precedence. The older peerType key is checked against it. */
 function readIsObserver(
   settings: Settings,
   self: ServerSpec | undefined,
@@ -227,7 +230,10 @@ function readIsObserver(
   }
   const role = self?.role ?? 'participant';
   if (peerType !== undefined && peerType !== role && !isInDoubt) {
-    settings.warn('peerType', `differs from the server line, which says ${role} and counts`);
+    settings.warn(
+      'peerType',
+      `differs from the role in the server line (${role}), which takes precedence`,
+    );
   }
   return role === 'observer';
 }

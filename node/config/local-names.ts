@@ -1,6 +1,6 @@
 /**
- * The names under which other machines may know this one: what a `server.N` host is compared with
- * when there is no myid file.
+ * This machine's names and addresses. Without a myid file, they are compared with the hosts of the
+ * `server.N` lines.
  */
 import os from 'node:os';
 

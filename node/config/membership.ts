@@ -1,6 +1,6 @@
 /**
- * The ensemble as the file describes it: server, group and weight lines, from zoo.cfg itself or
- * from the file that dynamicConfigFile names, and the checks ZooKeeper makes on them.
+ * Reads the server, group and weight lines from zoo.cfg or the dynamicConfigFile, and validates
+ * them as ZooKeeper does.
  */
 
 import { isIPv4 } from 'node:net';
@@ -12,20 +12,20 @@ import { parseSid, SID_RANGE } from './sid.ts';
 
 export interface ReadMembership extends Membership {
   readonly isReplicated: boolean;
-  /** False where a server line could not be read, so that `servers` lacks it. */
+  /** False if a server line is invalid and therefore missing from `servers`. */
   readonly isComplete: boolean;
-  /** The file that holds the lines. */
+  /** The file that contains the lines. */
   readonly source: Settings;
 }
 
-/** The number N of `server.N`, `group.N` or `weight.N`; undefined for another key. */
+/** Matches `server.N`, `group.N` and `weight.N`. */
 const MEMBER_KEY = /^(server|group|weight)\.(.*)$/;
 
 export function isMembershipKey(key: string): boolean {
   return MEMBER_KEY.test(key);
 }
 
-/** `settings` holds the lines; `configVersion` is 0 unless they come from a dynamic file. */
+/** `settings` contains the lines. `configVersion` is 0 unless they come from a dynamic file. */
 export function readMembership(
   settings: Settings,
   standaloneEnabled: boolean,
@@ -37,7 +37,7 @@ export function readMembership(
     .filter((key) => key.startsWith('server.') && settings.isRefused(key));
   const read = { servers, configVersion, isComplete: refused.length === 0, source: settings };
   checkPortsDiffer(settings, servers);
-  // Judged without those lines, the ensemble would seem to have mistakes that it does not have.
+  // Validating the ensemble without the invalid lines would report spurious errors.
   if (refused.length > 0) {
     const isReplicated = servers.length + refused.length > 1;
     return { ...read, groups: new Map(), weights: new Map(), isReplicated };
@@ -49,8 +49,8 @@ export function readMembership(
 }
 
 /**
- * A peer can vote although it never reaches one of the others, so a useless host in another
- * server's line is a warning. Where `mustWork` says so, it is a problem.
+ * A server can vote even if it never reaches one of the others, so an invalid host in another
+ * server's line is only a warning. It is an error if `mustWork` returns true for that sid.
  */
 export function checkHosts(
   { source, servers }: ReadMembership,
@@ -60,17 +60,17 @@ export function checkHosts(
   for (const [key, sid] of numbered(source, 'server')) {
     const host = servers.find((server) => server.sid === sid)?.host;
     if (host === undefined || source.isRefused(key)) continue;
-    const limit = `the id of a Picket peer must be ${SID_RANGE}`;
+    const limit = `the id of a Picket server must be ${SID_RANGE}`;
     if (sid > SID_MAX && sid === ownSid) source.problem(key, limit);
-    else if (sid > SID_MAX) source.warn(key, `can only be an Apache server: ${limit}`);
+    else if (sid > SID_MAX) source.warn(key, `can only be an Apache ZooKeeper server: ${limit}`);
     if (/^\d+(\.\d+)+$/.test(host) && !isIPv4(host)) {
       source.warn(
         key,
-        `${host} is no IPv4 address; write four numbers up to 255, without leading zeros`,
+        `${host} is not an IPv4 address; write four numbers up to 255, without leading zeros`,
       );
     }
     if (isHost(host)) continue;
-    const why = source.explain(key) ?? `${host} is no host name or address`;
+    const why = source.explain(key) ?? `${host} is not a host name or address`;
     if (mustWork(sid)) source.problem(key, why);
     else source.warn(key, why);
   }
@@ -85,18 +85,21 @@ function readServers(settings: Settings): ServerSpec[] {
       continue;
     }
     if (servers.some((server) => server.sid === sid)) {
-      settings.problem(key, `another line has the number ${sid} too; give each server its own`);
+      settings.problem(key, `another line also has the id ${sid}; give each server a unique id`);
       continue;
     }
     if (parsed.addresses > 1) {
-      settings.warn(key, `has ${parsed.addresses} addresses; only the first is used yet`);
+      settings.warn(
+        key,
+        `has ${parsed.addresses} addresses; only the first is used in this version`,
+      );
     }
     servers.push(parsed.server);
   }
   return servers.sort((a, b) => a.sid - b.sid);
 }
 
-/** Two servers on the same address: a copied line with the host left as it was. */
+/** Detects two servers on the same address, typically a copied line with an unchanged host. */
 function checkPortsDiffer(settings: Settings, servers: readonly ServerSpec[]): void {
   const users = new Map<string, number>();
   for (const { sid, host, quorumPort, electionPort, clientHost, clientPort } of servers) {
@@ -120,14 +123,14 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
       const named = parseSid(word, MEMBER_SID_MAX);
       const server = servers.find(({ sid }) => sid === named);
       if (server?.role !== 'participant') {
-        const what = `${word.trim() || 'nothing'} is no participant`;
+        const what = `${word.trim() || 'an empty id'} is not a participant`;
         if (named === undefined) settings.problem(key, `${what}; must be like 1:2:3`);
         else settings.warn(key, `${what}, so it does not count in this group`);
         continue;
       }
       const other = groupOf.get(server.sid);
       if (other !== undefined)
-        settings.problem(key, `server ${server.sid} is in group ${other} too`);
+        settings.problem(key, `server ${server.sid} is also in group ${other}`);
       groupOf.set(server.sid, group);
       members.push(server.sid);
     }
@@ -139,7 +142,7 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
       if (role === 'participant' && !groupOf.has(sid)) {
         settings.problem(
           `server.${sid}`,
-          'is in no group; with groups, every participant is in one',
+          'is not in a group; with groups, every participant must be in one',
         );
       }
     }
@@ -147,7 +150,7 @@ function readGroups(settings: Settings, servers: readonly ServerSpec[]): Map<num
   return groups;
 }
 
-/** Every participant's weight, as soon as there are groups; 1 where the file says nothing. */
+/** Each participant's weight, 1 by default. Empty without groups. */
 function readWeights(
   settings: Settings,
   servers: readonly ServerSpec[],
@@ -159,18 +162,21 @@ function readWeights(
   );
   for (const [key, sid] of numbered(settings, 'weight')) {
     const weight = settings.integer(key, { fallback: 1, min: 0, max: 1_000_000 });
-    if (groups.size === 0) settings.problem(key, 'weights count in groups only; add group.N lines');
+    if (groups.size === 0) settings.problem(key, 'weights apply only to groups; add group.N lines');
     else if (!weights.has(sid))
-      settings.warn(key, `has no effect: server ${sid} is no participant`);
+      settings.warn(key, `has no effect: server ${sid} is not a participant`);
     else weights.set(sid, weight);
   }
   if (groups.size > 0 && [...weights.values()].every((weight) => weight === 0)) {
-    settings.problem('weight', 'every weight is 0, so there is no quorum; give some server weight');
+    settings.problem(
+      'weight',
+      'every weight is 0, so no quorum is possible; give a server a positive weight',
+    );
   }
   return weights;
 }
 
-/** What ZooKeeper says about the number of servers. True for a replicated server. */
+/** Checks the ensemble size as ZooKeeper does. Returns true for replicated mode. */
 function judgeSize(
   settings: Settings,
   servers: readonly ServerSpec[],
@@ -189,11 +195,12 @@ function judgeSize(
   }
   if (participants === 1 && standaloneEnabled) {
     if (observers > 0) settings.problem(first, 'observers need a quorum; add participants');
-    else settings.warn(first, 'the only server: it runs standalone, as in ZooKeeper');
+    else settings.warn(first, 'is the only server, so it runs standalone, as in ZooKeeper');
     return false;
   }
   if (participants <= 2) {
-    const one = 'no failure of a server will be tolerated; that takes at least 3 servers';
+    const one =
+      'the ensemble tolerates no server failure; fault tolerance needs at least 3 servers';
     settings.warn(first, `${participants} participant${participants === 1 ? '' : 's'}: ${one}`);
   } else if (participants % 2 === 0 && !isHierarchical) {
     const odd = `no more failures are tolerated than with ${participants - 1}; use an odd number`;
@@ -202,7 +209,7 @@ function judgeSize(
   return true;
 }
 
-/** Entries `kind.N` with a usable N; another N is a problem. */
+/** Yields the `kind.N` entries with a valid N, and records a problem for the others. */
 function* numbered(settings: Settings, kind: string): Generator<[string, number, string]> {
   for (const [key, { value }] of settings.entries()) {
     const [, found, text = ''] = MEMBER_KEY.exec(key) ?? [];
@@ -215,7 +222,9 @@ function* numbered(settings: Settings, kind: string): Generator<[string, number,
   }
 }
 
-/** The server that a key like `picket.power.N` is about; undefined where a problem is noted. */
+/**
+ * The sid in a key like `picket.power.N`. Records a problem and returns undefined if it is invalid.
+ */
 export function serverOfKey(
   settings: Settings,
   key: string,
@@ -224,10 +233,10 @@ export function serverOfKey(
 ): number | undefined {
   const text = key.slice(prefix.length);
   const sid = parseSid(text);
-  // With a second spelling like 01, one server could get two lines.
+  // Reject spellings like 01, which would allow two lines for one server.
   if (sid === undefined || String(sid) !== text) {
     settings.problem(key, `the number after ${prefix} must be ${SID_RANGE}`);
   } else if (!isComplete || servers.some((server) => server.sid === sid)) return sid;
-  else settings.problem(key, `there is no line server.${sid}; name a server that there is`);
+  else settings.problem(key, `there is no line server.${sid}; specify an existing server`);
   return undefined;
 }

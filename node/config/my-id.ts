@@ -1,6 +1,6 @@
 /**
- * Which of the `server.N` lines is this server: the number in dataDir/myid, or, where that file is
- * missing, the one line whose host is a name or an address of this machine.
+ * Determines this server's sid: the number in dataDir/myid or, without that file, the only
+ * `server.N` line whose host is a name or address of this machine.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -12,18 +12,18 @@ import type { Settings } from './settings.ts';
 import { myIdLine, parseSid, SID_RANGE } from './sid.ts';
 import { savedAs, WrittenFileError } from './written-text.ts';
 
-/** The text of a file; undefined if it is not there. May throw WrittenFileError. */
+/** Returns the text of a file, or undefined if it does not exist. May throw WrittenFileError. */
 export type ReadText = (file: string) => string | undefined;
 
 export interface Machine {
   readonly readText: ReadText;
-  /** Names and addresses of this machine; by default what the system says. */
+  /** Names and addresses of this machine. Defaults to `localNames()`. */
   readonly hostNames?: readonly string[];
-  /** The file is only being checked, perhaps on a machine that is none of its servers. */
+  /** The file is only being checked, possibly on a machine that is not one of its servers. */
   readonly mayBeElsewhere?: boolean;
 }
 
-/** `unknown` comes with a noted problem, `elsewhere` with a warning. */
+/** `unknown` always comes with a recorded problem, and `elsewhere` with a warning. */
 export type OwnSid = number | 'unknown' | 'elsewhere';
 
 export function readOwnSid(
@@ -37,10 +37,13 @@ export function readOwnSid(
   const file = path.join(dataDir, 'myid');
   const noted = readMyId(file, machine.readText);
   if (!isReplicated) {
-    // A good myid counts all the same, because the journal is marked with it.
+    // A valid myid is still used, because the journal is tagged with it.
     if (typeof noted === 'number') return noted;
     if (noted !== undefined) {
-      settings.warn('dataDir', `${file} gives no id ${SID_RANGE}; a standalone server needs none`);
+      settings.warn(
+        'dataDir',
+        `${file} does not contain an id ${SID_RANGE}; a standalone server does not need one`,
+      );
     }
     return servers.find(({ sid }) => sid <= SID_MAX)?.sid ?? 1;
   }
@@ -48,13 +51,13 @@ export function readOwnSid(
   if (typeof noted === 'string') settings.problemBehind('dataDir', noted);
   else if (!isComplete || servers.some(({ sid }) => sid === noted)) return noted;
   else {
-    const says = `${file} says ${noted}, but there is no line server.${noted}`;
+    const says = `${file} contains ${noted}, but there is no line server.${noted}`;
     settings.problemBehind('dataDir', says);
   }
   return 'unknown';
 }
 
-/** The sid, or a string that says what is wrong with the file; undefined without the file. */
+/** Returns the sid, an error message, or undefined if the file does not exist. */
 export function readMyId(file: string, readText: ReadText): number | string | undefined {
   let text: string | undefined;
   try {
@@ -65,7 +68,7 @@ export function readMyId(file: string, readText: ReadText): number | string | un
   }
   if (text === undefined) return undefined;
   const value = myIdLine(text).slice(0, 40);
-  const is = value === '' ? 'is empty' : `says "${value}"`;
+  const is = value === '' ? 'is empty' : `contains "${value}"`;
   const remedy =
     nearMiss({ key: 'myid', value, rawValue: value, line: 1, continuations: [] }) ??
     `write the N of this board's server.N line into it, ${SID_RANGE}`;
@@ -84,27 +87,27 @@ function deriveSid(
   const missing = `${file} is missing${saved === undefined ? '' : ` (rename ${saved} to myid)`}`;
   const [only] = fitting;
   if (only !== undefined && fitting.length === 1) {
-    const remedy = `write ${only.sid} into it to fix the identity of this server`;
+    const remedy = `write ${only.sid} into it to pin this server's id`;
     const found = `server.${only.sid} (${only.host}) is this board`;
     settings.warn('dataDir', `${missing}; ${found}; ${remedy}`);
     return only.sid;
   }
-  // The line with the mistake may be the one of this machine.
+  // The invalid line may be this machine's.
   if (!isComplete) return 'unknown';
   const lines = fitting.map(({ sid }) => `server.${sid}`).join(', ');
   const found = lines === '' ? 'no server line matches' : `${lines} match`;
   const names = hostNames.slice(0, 6);
   if (servers.some(({ host }) => host === 'localhost'))
-    names.push('but localhost is every machine');
+    names.push('localhost does not identify a machine');
   const what = `${missing} and ${found} this machine (${names.join(', ')})`;
   if (mayBeElsewhere && fitting.length === 0 && !fs.existsSync(path.dirname(file))) {
-    settings.warn('dataDir', `${what}, so no peer would start here; only the file is checked`);
+    settings.warn('dataDir', `${what}, so no server would start here; only the file is checked`);
     return 'elsewhere';
   }
   const toDo =
     fitting.length > 0
-      ? 'write the N of one into it'
-      : 'put its name into the server line that is to be it, or the N of that line into the file';
+      ? 'write the N of one of them into the file'
+      : "put this machine's name in its server.N line, or write that N into the file";
   settings.problemBehind('dataDir', `${what}; ${toDo}`);
   return 'unknown';
 }

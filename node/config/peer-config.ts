@@ -1,7 +1,7 @@
 /**
- * The configuration of one peer with every default resolved: what the runtime is started with.
- * Names and defaults are ZooKeeper's; units stand last in the name. It holds no password: secrets
- * stay in the files that are named here (superDigest is a hash, and is not for logs either).
+ * The configuration of one server, with all defaults resolved. Names and defaults follow ZooKeeper,
+ * with the unit as a suffix. It contains no passwords, only the paths of secret files.
+ * (`superDigest` is a hash, and must not be logged either.)
  */
 
 import type { FaultRules } from '../../firmware-host/signals/fault-rules.ts';
@@ -26,18 +26,18 @@ export interface ServerSpec {
   readonly quorumPort: number;
   readonly electionPort: number;
   readonly role: ServerRole;
-  /** The address after the `;`, `0.0.0.0` where the line gives only a port. */
+  /** The address after the `;`, or `0.0.0.0` if the line gives only a port. */
   readonly clientHost?: string;
   readonly clientPort?: number;
 }
 
-/** Who is in the ensemble. Groups and weights are empty for plain majorities. */
+/** The members of the ensemble. Groups and weights are empty for a majority quorum. */
 export interface Membership {
   /** Sorted by sid. Empty for a standalone server without a `server.N` line. */
   readonly servers: readonly ServerSpec[];
-  /** Group number to the sids in it. */
+  /** Maps each group number to its sids. */
   readonly groups: ReadonlyMap<number, readonly number[]>;
-  /** Weight of every participant where there are groups. */
+  /** Each participant's weight, if there are groups. */
   readonly weights: ReadonlyMap<number, number>;
   /** 0 for a static file, else the hexadecimal suffix of the dynamic file's name. */
   readonly configVersion: number;
@@ -51,79 +51,79 @@ export interface MqttConfig {
   readonly username: string | undefined;
   /** The file whose first line is the password. */
   readonly passwordFile: string | undefined;
-  /** `picket.mqtt.publish=all`: also the data that ACLs protect. */
+  /** `picket.mqtt.publish=all`: also publish data that ACLs protect. */
   readonly publishesAll?: true;
 }
 
-/** Where Prometheus is served. */
+/** The Prometheus endpoint. */
 export interface MetricsConfig {
   readonly host: string;
   readonly port: number;
-  /** Memory, event loop and the like of the process, besides ZooKeeper's metrics. */
+  /** Also export process metrics, such as memory use and event-loop delay. */
   readonly hasProcessMetrics: boolean;
 }
 
 export interface JournalConfig {
-  /** Size of a file, a multiple of 4096. */
+  /** Segment size, a multiple of 4096. */
   readonly segmentBytes: number;
-  /** A flush may write to a block that holds what was flushed before. */
+  /** Whether a flush may rewrite a block that holds previously flushed records. */
   readonly isPacked: boolean;
-  /** From the beginning of one flush to that of the next, at least; 0: no pause. */
+  /** Minimum time between the starts of two flushes; 0 for none. */
   readonly flushIntervalMs: number;
 }
 
-/** How soon peers notice that a peer hangs; towards Apache servers, ZooKeeper's limits hold. */
+/** Failure detection between Picket servers. ZooKeeper servers get ZooKeeper's timeouts. */
 export interface HeartbeatConfig {
-  /** Between Picket peers; 0: none. */
+  /** 0 disables heartbeats. */
   readonly intervalMs: number;
   readonly limitMs: number;
-  /** A leader whose journal does not answer for so long gives up leadership; 0: never. */
+  /** A leader steps down if its journal stalls for this long; 0 for no limit. */
   readonly stallLimitMs: number;
 }
 
-/** When the leader deletes containers and TTL znodes that are due. */
+/** How the leader deletes empty containers and expired TTL znodes. */
 export interface ContainerConfig {
   readonly checkIntervalMs: number;
   readonly maxPerMinute: number;
-  /** Of a container that never had a child; 0: never. */
+  /** Lifetime of a container that never had a child; 0 for no limit. */
   readonly neverUsedMs: number;
 }
 
-/** A UPS at a service of Network UPS Tools. */
+/** A UPS on a Network UPS Tools server. */
 export interface UpsConfig {
   readonly name: string;
   readonly host: string;
   readonly port: number;
 }
 
-/** A GPIO line of the board's header on which a HAT says that the mains are lost. */
+/** The GPIO line on which a HAT signals the loss of mains power. */
 export interface LineConfig {
   readonly offset: number;
   readonly isLostWhenHigh: boolean;
 }
 
-/** Where the host of a board hears of the mains and of a UPS, besides the kernel. */
+/** The host agent's sources of mains and UPS status, in addition to the kernel. */
 export interface SupplyConfig {
   readonly ups: UpsConfig | undefined;
   readonly mainsLost: LineConfig | undefined;
 }
 
-/** For the host of the board, a process beside the peer. */
+/** Settings of the host agent, a separate process on the same board. */
 export interface HostConfig {
-  /** Where hosts that share the cluster key reach each other. */
+  /** The port on which host agents with the same cluster key communicate. */
   readonly port: number;
-  /** The program that shuts the board down, with its arguments; empty: nothing does. */
+  /** The command that shuts down the board; empty for none. */
   readonly poweroff: readonly string[];
 }
 
 export interface PeerConfig extends Membership {
-  /** The file this came from. */
+  /** The path of the zoo.cfg. */
   readonly file: string;
   readonly mode: 'standalone' | 'replicated';
-  /** This server's id; 1 for a standalone server without a myid file, as ZooKeeper counts it. */
+  /** This server's id. As in ZooKeeper, it is 1 for a standalone server without a myid file. */
   readonly sid: number;
   readonly isObserver: boolean;
-  /** Where the servers stand, as far as the file says. */
+  /** The configured failure domains of the servers. */
   readonly domains: Domains;
 
   readonly tickTimeMs: number;
@@ -133,56 +133,56 @@ export interface PeerConfig extends Membership {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
 
-  /** Whether new sessions are local to their server; upgrading: until they want an ephemeral. */
+  /** Whether new sessions are local. `upgrading`: local until they create an ephemeral znode. */
   readonly localSessions: 'off' | 'on' | 'upgrading';
 
-  /** Whether a server of an ensemble serves reads while it has no leader. */
+  /** Whether a server in an ensemble serves reads while it has no leader. */
   readonly readOnlyMode: boolean;
 
-  /** How long clients are kept while there is no leader; 0: they are closed at once. */
+  /** How long client connections stay open without a leader; 0 closes them immediately. */
   readonly electionPatienceMs: number;
 
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataDir: string;
-  /** Absolute; dataDir unless set. */
+  /** An absolute path; defaults to dataDir. */
   readonly dataLogDir: string;
   readonly journal: JournalConfig;
   /** A flush that takes longer is logged. */
   readonly fsyncWarningMs: number;
-  /** db.autocreate: an empty server may begin a new ensemble without the file `initialize`. */
+  /** db.autocreate: an empty server may start a new ensemble without the `initialize` file. */
   readonly mayStartEmpty: boolean;
-  /** Memory for the tree; a leader refuses requests that would exceed it. */
+  /** Memory limit for the tree. The leader rejects requests that would exceed it. */
   readonly treeBytesMax: number;
-  /** Memory for the watches of this peer's clients; one client may take half of it. */
+  /** Memory limit for the watches on this server. One client may use half of it. */
   readonly watchBytesMax: number;
-  /** The memory that this process can use. Buffer limits follow from it. */
+  /** The memory available to this process. Buffer limits are derived from it. */
   readonly memoryBytes: number;
 
-  /** 0: no listener for clients. */
+  /** 0 disables the client listener. */
   readonly clientPort: number;
-  /** Undefined: every local address. */
+  /** Undefined for all local addresses. */
   readonly clientPortAddress: string | undefined;
-  /** -1: the platform's default. */
+  /** -1 for the platform's default. */
   readonly clientPortListenBacklog: number;
-  /** Connections from one address; 0: no limit. */
+  /** Maximum connections per address; 0 for no limit. */
   readonly maxClientCnxns: number;
-  /** Connections in all; 0: no limit. */
+  /** Maximum connections in total; 0 for no limit. */
   readonly maxCnxns: number;
-  /** As configured: words, or `*` for all; `srvr` is always among them. */
+  /** The configured words, or `*` for all. Always includes `srvr`. */
   readonly fourLetterWhitelist: readonly string[];
   readonly leaderServes: boolean;
   readonly globalOutstandingLimit: number;
   /** jute.maxbuffer: the largest request or record. */
   readonly juteMaxBufferBytes: number;
 
-  /** nio.sessionlessCnxnTimeout: how long a connection may go without a session. */
+  /** nio.sessionlessCnxnTimeout: how long a connection may stay open without a session. */
   readonly sessionlessTimeoutMs: number;
   readonly connectionThrottle: ConnectionThrottleRules;
   readonly throttle: ThrottleRules;
   readonly largeRequests: LargeRequestRules;
 
   readonly quorumListenOnAllIps: boolean;
-  /** Attempts to open the election port; 0: no limit. Undefined where the key is not set. */
+  /** Attempts to bind the election port; 0 for no limit. Undefined if the key is not set. */
   readonly electionPortBindRetry: number | undefined;
   /** Connect timeout on the election port. */
   readonly cnxTimeoutMs: number;
@@ -190,32 +190,32 @@ export interface PeerConfig extends Membership {
   readonly maxNotificationIntervalMs: number;
 
   readonly heartbeats: HeartbeatConfig;
-  /** The file whose first line is the secret that peers share; undefined: no announcements. */
+  /** The file whose first line is the cluster key. Without it, no dying gasps are sent. */
   readonly clusterKeyFile: string | undefined;
 
   readonly skipAcl: boolean;
-  /** The hash in digest ids, as Node calls it; null where digest ids are switched off. */
+  /** The Node.js name of the hash for digest ids; null if digest authentication is off. */
   readonly digestAlgorithm: string | null;
   /** `user:base64(hash(user:password))` of the super user. Never log it. */
   readonly superDigest: string | undefined;
-  /** TTL znodes; off, they are answered with Unimplemented. */
+  /** Enables TTL znodes. Otherwise, such requests fail with Unimplemented. */
   readonly extendedTypesEnabled: boolean;
   readonly containers: ContainerConfig;
-  /** Whether hard quotas refuse writes: true by default, unlike in ZooKeeper. */
+  /** Whether hard quotas reject writes. True by default, unlike in ZooKeeper. */
   readonly enforceQuota: boolean;
 
-  /** Undefined: no bridge. */
+  /** Undefined if the MQTT bridge is disabled. */
   readonly mqtt: MqttConfig | undefined;
-  /** Undefined: no endpoint for Prometheus. */
+  /** Undefined if the Prometheus endpoint is disabled. */
   readonly metrics: MetricsConfig | undefined;
   readonly http: HttpConfig;
   readonly flash: FlashConfig;
-  /** What may follow from the signals of the board. */
+  /** The actions that board signals can trigger. */
   readonly faults: FaultRules;
   readonly supplies: SupplyConfig;
-  /** The serial port of the power supervisor; undefined: there is none. */
+  /** The serial port of the power supervisor, if any. */
   readonly supervisorPort: string | undefined;
-  /** What switches the power of a server, by its sid. */
+  /** Each server's power switch, by sid. */
   readonly power: ReadonlyMap<number, PowerLine>;
   readonly host: HostConfig;
 }

@@ -1,18 +1,18 @@
 /**
- * The syntax of java.util.Properties, in which zoo.cfg is written: comments (# and !), separators
- * (= : or white space), backslash escapes, continued lines. Every entry remembers its line, so that
- * a complaint can name it, and how its value was written, so that a lost backslash can be seen.
+ * Parses the java.util.Properties syntax of zoo.cfg: comments (# and !), separators (=, : or
+ * whitespace), backslash escapes and line continuations. Each entry keeps its line number for error
+ * messages, and its raw value so that a dropped backslash can be detected.
  */
 
 export interface Property {
   readonly key: string;
-  /** Unescaped, with surrounding white space removed (as ZooKeeper does after reading). */
+  /** Unescaped and trimmed, as in ZooKeeper. */
   readonly value: string;
-  /** The value as written in the file, escapes and all. */
+  /** The value as written in the file, including escapes. */
   readonly rawValue: string;
-  /** Number of the line on which the entry begins, from 1. */
+  /** The entry's first line, counted from 1. */
   readonly line: number;
-  /** The lines that a backslash has joined to the first. */
+  /** The continuation lines. */
   readonly continuations: readonly string[];
 }
 
@@ -24,7 +24,7 @@ export interface PropertyProblem {
 }
 
 export interface ParsedProperties {
-  /** In file order; a key that is set twice is there twice. */
+  /** In file order. A key that is set twice appears twice. */
   readonly entries: readonly Property[];
   readonly problems: readonly PropertyProblem[];
 }
@@ -34,7 +34,7 @@ interface LogicalLine extends Pick<Property, 'line' | 'continuations'> {
 }
 
 const MALFORMED_UNICODE =
-  'malformed \\u escape: \\u takes four hexadecimal digits; double a backslash';
+  'malformed \\u escape: \\u takes four hexadecimal digits; write a literal backslash as two';
 const BLANKS = ' \t\f';
 const ESCAPED: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
@@ -79,7 +79,7 @@ function logicalLines(text: string): LogicalLine[] {
   return lines;
 }
 
-/** A line goes on when it ends in an odd number of backslashes. */
+/** A line is continued if it ends in an odd number of backslashes. */
 function isContinued(text: string): boolean {
   let backslashes = 0;
   while (text.at(-1 - backslashes) === '\\') backslashes++;
@@ -92,7 +92,7 @@ function trimStart(text: string): string {
   return text.slice(start);
 }
 
-/** The first separator that no backslash protects. */
+/** The offset of the first unescaped separator. */
 function endOfKey(text: string): number {
   for (let at = 0; at < text.length; at++) {
     const char = text.charAt(at);
@@ -102,7 +102,7 @@ function endOfKey(text: string): number {
   return text.length;
 }
 
-/** Past blanks, at most one = or :, and blanks again. */
+/** Skips whitespace, at most one = or :, and more whitespace. */
 function startOfValue(text: string, keyEnd: number): number {
   const skipBlanks = (from: number): number => text.length - trimStart(text.slice(from)).length;
   const at = skipBlanks(keyEnd);

@@ -1,4 +1,4 @@
-/** Looks into every password and key file that a configuration names, before anything needs it. */
+/** Validates every password and key file in a configuration before it is needed. */
 import type { PeerConfig } from './peer-config.ts';
 import {
   CLUSTER_KEY,
@@ -10,7 +10,7 @@ import {
 } from './secret-file.ts';
 import type { Settings } from './settings.ts';
 
-/** `isElsewhere`: this machine is none of the servers, so it need not have their files. */
+/** `isElsewhere`: this machine is not one of the servers, so the files may be absent. */
 export function checkSecrets(
   settings: Settings,
   config: PeerConfig,
@@ -24,7 +24,7 @@ export function checkSecrets(
       if (doubt !== undefined) settings.warn(kind.key, `${file} ${doubt}`);
     } catch (error) {
       if (!(error instanceof SecretFileError)) throw error;
-      // Often only the peer's user may read a secret, and somebody else checks the file.
+      // Often only the server's user can read a secret, and another user runs the check.
       if (isElsewhere || error.code === 'EACCES') settings.warn(kind.key, error.reason);
       else settings.problemBehind(kind.key, error.reason);
     }

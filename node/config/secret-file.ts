@@ -1,6 +1,6 @@
 /**
- * A secret stands in a file of its own, never in zoo.cfg or in a log. It is the first line with
- * text, without blanks around it, however the editor saved the file.
+ * Reads secret files. A secret is stored in a separate file, never in zoo.cfg or a log. It is the
+ * first non-empty line, trimmed, regardless of the file's encoding.
  */
 import {
   decodeWritten,
@@ -13,11 +13,11 @@ import {
 const SECRET_BYTES_MAX = 4096;
 
 export interface SecretFile {
-  /** The key of zoo.cfg that names the file, and what the secret is: for messages. */
+  /** For messages: the zoo.cfg key that names the file, and a description of the secret. */
   readonly key: string;
   readonly what: string;
   readonly bytesMin: number;
-  /** How to get a good file. */
+  /** How to create a valid file. */
   readonly remedy?: string;
 }
 
@@ -28,28 +28,28 @@ export const MQTT_PASSWORD: SecretFile = {
 };
 export const CLUSTER_KEY: SecretFile = {
   key: 'picket.cluster.keyFile',
-  what: 'key that all peers share',
+  what: 'key that all servers share',
   bytesMin: 16,
-  remedy: 'make it with: head -c 32 /dev/urandom | base64',
+  remedy: 'generate it with: head -c 32 /dev/urandom | base64',
 };
 
 export interface Secret {
   readonly text: string;
   /**
-   * The first line as it stands, with byte-order mark and blanks, where that differs from `text`.
-   * Version 0.1.0 used this, so older peers and brokers may know the secret only in this form.
+   * The raw first line, with byte-order mark and whitespace, if it differs from `text`. Version
+   * 0.1.0 used this form, so older servers and brokers may have only this form of the secret.
    */
   readonly verbatim: string | undefined;
-  /** What may not be as its writer meant it. Shows no part of the secret. */
+  /** A warning about possibly unintended content. It never includes part of the secret. */
   readonly doubt: string | undefined;
 }
 
-/** Names the key, the file and the remedy. */
+/** The message includes the key, the file and the remedy. */
 export class SecretFileError extends Error {
   override readonly name = 'SecretFileError';
   /** The message without the key. */
   readonly reason: string;
-  /** The system's code where the file could not be read. */
+  /** The system error code, if the file could not be read. */
   readonly code: string | undefined;
 
   constructor({ key, remedy }: SecretFile, problem: string, code?: string) {
@@ -74,7 +74,7 @@ export function readSecret(
     bytes = read(file);
   } catch (error) {
     if (!(error instanceof WrittenFileError)) throw error;
-    const problem = `${error.message}; it has to hold the ${what} in its first line`;
+    const problem = `${error.message}; its first line must contain the ${what}`;
     throw new SecretFileError(kind, problem, error.code);
   }
   const fits = (text: string): boolean =>
@@ -91,22 +91,26 @@ export function readSecret(
     return { text, verbatim: differs ? verbatim : undefined, doubt: doubtAbout(line) };
   }
   if (text !== '' && fits(verbatim)) {
-    const doubt = `is ${isText ? 'too short as text' : 'binary'}, so its first line is taken raw`;
+    const doubt = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as raw bytes`;
     return { text: verbatim, verbatim: undefined, doubt };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;
   const is = text === '' ? ', but the file is empty' : '';
-  throw new SecretFileError(kind, `the first line of ${file} must hold the ${what} (${size})${is}`);
+  throw new SecretFileError(
+    kind,
+    `the first line of ${file} must contain the ${what} (${size})${is}`,
+  );
 }
 
 function doubtAbout(line: string): string | undefined {
   const text = line.trim();
   const format = otherFormat(text);
-  if (format !== undefined) return `is ${format}, whose header is no secret; save it as plain text`;
-  const counts = 'which counts as part of the secret; write the file again unless that is meant';
+  if (format !== undefined)
+    return `is ${format}, whose header is not secret; save it as plain text`;
+  const counts = 'which counts as part of the secret; rewrite the file unless that is intended';
   if (/^(["']).*\1$/.test(text)) return `has a pair of quotes around its text, ${counts}`;
-  if (plainPunctuation(text) !== text) return `has a typographic dash, quote or blank, ${counts}`;
+  if (plainPunctuation(text) !== text) return `has a typographic dash, quote or space, ${counts}`;
   if (/(^|\s)#\s/.test(text)) return `seems to have a comment in its first line, ${counts}`;
-  if (/^(\{\{.*\}\}|\$\{.*\})$/.test(text)) return 'holds a template that was not filled in';
-  return line === text ? undefined : 'has blanks around the secret; it is read without them';
+  if (/^(\{\{.*\}\}|\$\{.*\})$/.test(text)) return 'contains an unexpanded template';
+  return line === text ? undefined : 'has whitespace around the secret, which is ignored';
 }

@@ -1,6 +1,7 @@
 /**
- * The value of a `server.N` line: `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`,
- * with IPv6 addresses in brackets. Several addresses for one server stand side by side with `|`.
+ * Parses the value of a `server.N` line:
+ * `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`. IPv6 addresses are in brackets.
+ * Multiple addresses for one server are separated by `|`.
  */
 
 import type { ServerRole, ServerSpec } from './peer-config.ts';
@@ -8,14 +9,14 @@ import { plainPunctuation } from './written-text.ts';
 
 export interface ParsedServerLine {
   readonly server: ServerSpec;
-  /** How many addresses the line gives; only the first is used. */
+  /** Number of addresses in the line. Only the first is used. */
   readonly addresses: number;
 }
 
 const GRAMMAR =
   'must be host:quorumPort:electionPort[:participant|:observer][;[address:]clientPort]';
 
-/** The parsed line, or a string that says what is wrong with it. */
+/** Returns the parsed line, or an error message. */
 export function parseServerLine(sid: number, value: string): ParsedServerLine | string {
   const [peers = '', client, ...rest] = split(plainPunctuation(value), ';');
   if (rest.length > 0) return GRAMMAR;
@@ -31,7 +32,7 @@ type PeerAddress = Omit<ServerSpec, 'sid' | 'clientHost' | 'clientPort'>;
 
 function parsePeerAddress(text: string): PeerAddress | string {
   const parts = splitHostAndRest(text.trim());
-  if (parts === undefined) return `${GRAMMAR}; an IPv6 address stands in brackets`;
+  if (parts === undefined) return `${GRAMMAR}; an IPv6 address must be in brackets`;
   const [host = '', quorum = '', election, roleText = 'participant', ...rest] = parts;
   if (host === '' || rest.length > 0 || parts.length < 2) return GRAMMAR;
   if (election === undefined) return `${GRAMMAR}; the election port is missing`;
@@ -50,13 +51,13 @@ function parseClientAddress(text: string): { clientHost: string; clientPort: num
   const parts = /^\d+$/.test(trimmed) ? ['0.0.0.0', trimmed] : splitHostAndRest(trimmed);
   const [host = '', port = '', ...rest] = parts ?? [];
   if (host === '' || rest.length > 0)
-    return `${GRAMMAR}; ${trimmed || 'nothing'} stands after the ;`;
+    return `${GRAMMAR}; found ${trimmed || 'nothing'} after the ;`;
   const clientPort = parsePort(port);
   if (clientPort === undefined) return `the client port ${port} must be from 1 to 65535`;
   return { clientHost: host, clientPort };
 }
 
-/** Whether `text` has only characters of host names and addresses. */
+/** Whether `text` contains only characters that are valid in host names and addresses. */
 export function isHost(text: string): boolean {
   return /^[\p{L}\p{M}\p{N}_.:-]+(%[\w.-]+)?$/u.test(text);
 }
@@ -66,7 +67,10 @@ export function parseRole(text: string): ServerRole | undefined {
   return role === 'participant' || role === 'observer' ? role : undefined;
 }
 
-/** `[::1]:1:2` and `host:1:2` as ['::1' or 'host', '1', '2']; undefined when a bracket is open. */
+/**
+ * Splits `[::1]:1:2` or `host:1:2` into the host and the other parts. Undefined for an unclosed
+ * bracket.
+ */
 function splitHostAndRest(text: string): string[] | undefined {
   if (!text.startsWith('[')) return split(text, ':');
   const match = /^\[([0-9a-fA-F:.%a-z]+)\](?::(.*))?$/.exec(text);
@@ -75,7 +79,7 @@ function splitHostAndRest(text: string): string[] | undefined {
   return rest === undefined ? [host] : [host, ...split(rest, ':')];
 }
 
-/** As Java's String.split, which drops empty parts at the end; blanks around a part go too. */
+/** Like Java's String.split, which drops trailing empty parts. Also trims each part. */
 function split(text: string, separator: string): string[] {
   const parts = text.split(separator).map((part) => part.trim());
   while (parts.at(-1) === '') parts.pop();

@@ -1,4 +1,4 @@
-/** The id of a server as people write it: in `myid`, and behind the dot of keys like `server.N`. */
+/** Parses a server id from `myid` or from the suffix of a key like `server.N`. */
 import { SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
 import { plainPunctuation } from './written-text.ts';
 
@@ -10,7 +10,7 @@ export function parseSid(text: string, max = SID_MAX): number | undefined {
   return /^\+?\d+$/.test(plain) && Number(plain) <= max ? Number(plain) : undefined;
 }
 
-/** The line of a `myid` that counts. `echo "1" > myid` on Windows writes the quotes as well. */
+/** The first non-comment line of `myid`. Strips the quotes that `echo "1"` writes on Windows. */
 export function myIdLine(text: string): string {
   const lines = plainPunctuation(text)
     .split(/[\r\n]/)

@@ -1,14 +1,14 @@
 /**
- * What somebody meant to type, for "did you mean". Only the spelling may differ: the nearest choice
- * by edit distance is often its opposite, as `--forget` for `--force` or `max` for `min`.
+ * Spelling suggestions for "did you mean". Only misspellings match, because the nearest choice by
+ * edit distance is often the opposite: `--forget` for `--force`, or `max` for `min`.
  */
 
 const ARTICLES = ['a', 'an', 'the'];
-/** Parts of a name or sentence whose absence leaves its meaning unchanged. */
+/** Parts of a name or sentence that can be omitted without changing its meaning. */
 const OPTIONAL = [/^picket/, /acknowledged/, /(?:ms|file|name)$/];
 const LENGTH_MAX = 200;
 
-/** The one choice that `text` misspells. Undefined if there is none, or more than one. */
+/** The choice that `text` misspells. Undefined unless there is exactly one. */
 export function likelyMeant(text: string, choices: readonly string[]): string | undefined {
   if (text.length > LENGTH_MAX) return undefined;
   const typed = wordsOf(text);
@@ -30,8 +30,8 @@ export function likelyMeant(text: string, choices: readonly string[]): string | 
 }
 
 /**
- * One letter is missing, extra, wrong or swapped with the next. Numbers and units (`Mb`, `Gb`) are
- * never typos, and another first letter usually makes another word.
+ * Whether one letter is missing, extra, wrong or transposed. Numbers and units (`Mb`, `Gb`) are
+ * never typos, and a different first letter usually means a different word.
  */
 export function isTypo(typed: string, word: string): boolean {
   if (typed === word || Math.min(typed.length, word.length) < 3) return false;
@@ -47,7 +47,7 @@ export function isTypo(typed: string, word: string): boolean {
   );
 }
 
-/** It works on letters, because people also run words together or split them elsewhere. */
+/** Compares the joined letters, because users also merge words or split them differently. */
 function hasOneTypo(letters: string, words: readonly string[]): boolean {
   return words.some((word, i) => {
     const [before, after] = [words.slice(0, i).join(''), words.slice(i + 1).join('')];

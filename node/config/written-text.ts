@@ -1,7 +1,7 @@
 /**
- * The one reader for files that a person writes: zoo.cfg, myid, passwords, keys, scenarios. An
- * editor may save them as UTF-8, UTF-16 or Latin-1, with a byte-order mark and with any line ends;
- * all of them give the same text. A file that is no plain text is refused with the cause.
+ * Reads all hand-written files: zoo.cfg, myid, passwords, keys and scenarios. UTF-8, UTF-16 and
+ * Latin-1 all decode to the same text, with or without a byte-order mark and with any line endings.
+ * A file that is not plain text is rejected with the reason.
  */
 import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
@@ -10,7 +10,7 @@ import { errorCode } from '../core/system-error.ts';
 const WRITTEN_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface WrittenText {
-  /** Lines end in \n and keep their numbers. There is no byte-order mark. */
+  /** Line endings are normalized to \n, preserving line numbers. Byte-order marks are removed. */
   readonly text: string;
   readonly encoding: 'UTF-8' | 'UTF-16' | 'Latin-1';
   readonly hasByteOrderMark: boolean;
@@ -18,9 +18,9 @@ export interface WrittenText {
 
 export class WrittenFileError extends Error {
   override readonly name = 'WrittenFileError';
-  /** The system's code, such as ENOENT; undefined where the content is the trouble. */
+  /** The system error code, such as ENOENT; undefined if the content is the problem. */
   readonly code: string | undefined;
-  /** Cause and remedy, as they follow the name of the file in the message. */
+  /** The cause and the remedy: the message without the file name. */
   readonly reason: string;
 
   constructor(file: string, reason: string, code?: string) {
@@ -38,12 +38,12 @@ export function readWrittenFile(file: string, bytesMax = WRITTEN_BYTES_MAX): Wri
   throw new WrittenFileError(file, `is ${format}; save it as plain text (UTF-8)`);
 }
 
-/** The text, or undefined where no such file can be seen. Throws WrittenFileError. */
+/** Returns undefined if the file does not exist. Throws WrittenFileError. */
 export function readTextIfThere(file: string): string | undefined {
   return fs.existsSync(file) ? readWrittenFile(file).text : undefined;
 }
 
-/** Reads up to the limit only, so a device without an end is refused too. */
+/** Stops at the size limit, so an endless device file is rejected too. */
 export function readWrittenBytes(file: string, bytesMax = WRITTEN_BYTES_MAX): Buffer {
   const chunks: Buffer[] = [];
   let fd: number | undefined;
@@ -66,22 +66,22 @@ export function readWrittenBytes(file: string, bytesMax = WRITTEN_BYTES_MAX): Bu
 }
 
 function whyUnreadable(file: string, code: string): string {
-  if (code === 'EISDIR') return 'is a directory; name a file';
-  if (code === 'EACCES') return 'cannot be read (EACCES); let this user read it';
+  if (code === 'EISDIR') return 'is a directory; specify a file';
+  if (code === 'EACCES') return 'cannot be read (EACCES); give this user read permission';
   if (code !== 'ENOENT') return `cannot be read (${code})`;
   const saved = savedAs(file);
   return saved === undefined ? 'does not exist' : `does not exist, but ${saved} does; rename it`;
 }
 
-/** Notepad and TextEdit add an extension to the name that was typed, and then hide it. */
+/** Finds the file under the extra extension that Notepad and TextEdit append and hide. */
 export function savedAs(file: string): string | undefined {
   return ['.txt', '.TXT', '.rtf'].map((end) => file + end).find((it) => fs.existsSync(it));
 }
 
-/** Never fails: bytes that are neither UTF-16 nor valid UTF-8 are Latin-1, as in Java. */
+/** Never fails: as in Java, bytes that are neither UTF-16 nor valid UTF-8 are read as Latin-1. */
 export function decodeWritten(bytes: Uint8Array): WrittenText {
   const [decoded, encoding] = decode(Buffer.from(bytes));
-  // Files that were joined with `cat` have a mark at the start of later lines too.
+  // Files that were joined with `cat` also have byte-order marks at the start of later lines.
   const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
   return { text, encoding, hasByteOrderMark: decoded.startsWith('\ufeff') };
 }
@@ -97,7 +97,7 @@ function decode(bytes: Buffer): [string, WrittenText['encoding']] {
   return [bytes.toString('latin1').replace(/^\xef\xbb\xbf/, '\ufeff'), 'Latin-1'];
 }
 
-/** `echo key=value >>` adds UTF-8 to a file that is UTF-16. Such lines have no zero byte. */
+/** `echo key=value >>` appends UTF-8 to a UTF-16 file. Such lines contain no zero bytes. */
 function withoutAppendedLines(bytes: Buffer): Buffer {
   const end = 2 * Math.ceil((bytes.lastIndexOf(0) + 1) / 2);
   const rest = bytes.subarray(end);
@@ -105,12 +105,12 @@ function withoutAppendedLines(bytes: Buffer): Buffer {
   return isLines && (rest.length % 2 === 1 || rest.includes('=')) ? bytes.subarray(0, end) : bytes;
 }
 
-/** Without a mark, UTF-16 shows by the zero that is one half of every ASCII character. */
+/** Without a byte-order mark, detects UTF-16 by the zero byte in every ASCII character. */
 function utf16Order(bytes: Buffer): 'little' | 'big' | undefined {
   if (bytes.length === 0 || bytes.length % 2 === 1) return undefined;
   if (bytes.readUInt16LE(0) === 0xfeff) return 'little';
   if (bytes.readUInt16BE(0) === 0xfeff) return 'big';
-  // A file that begins as ASCII is not UTF-16, however much of that was appended to it.
+  // A file that starts as ASCII is not UTF-16, however much UTF-16 was appended to it.
   if (/^[\s!-~]{8}/.test(bytes.toString('latin1', 0, 8))) return undefined;
   let balance = 0;
   for (let at = 0; at < bytes.length; at += 2) {
@@ -120,21 +120,21 @@ function utf16Order(bytes: Buffer): 'little' | 'big' | undefined {
   return balance > 0 ? 'little' : 'big';
 }
 
-/** What a file is, if it is no plain text. */
+/** Describes the format of a file that is not plain text. */
 export function otherFormat(text: string): string | undefined {
   if (text.startsWith('{\\rtf')) return 'rich text (RTF)';
   if (text.startsWith('PK\x03\x04')) return 'an office document or a ZIP archive';
   if (text.startsWith('%PDF-')) return 'a PDF document';
   if (/^\s*<(!doctype html|html)/i.test(text)) return 'a web page';
-  // Zeros further down may be the trace of a power cut in a file that is otherwise good.
+  // Zeros after the first line may come from a power cut in an otherwise valid file.
   if (/^[^\n]*\0/.test(text)) return 'binary data or UTF-32';
   return undefined;
 }
 
 /**
- * Typographic dashes, quotes and blanks as the plain ones that were typed; invisible characters are
- * dropped. For options, keys and numbers, never for paths, secrets or data. \x91 to \x97 are the
- * quotes and dashes of Windows-1252 in a file that was read as Latin-1.
+ * Replaces typographic dashes, quotes and spaces with ASCII, and drops invisible characters. Use it
+ * for options, keys and numbers, never for paths, secrets or data. \x91 to \x97 are Windows-1252
+ * quotes and dashes in a file that was read as Latin-1.
  */
 export function plainPunctuation(text: string): string {
   return text

@@ -1,14 +1,14 @@
-/** The part of a peer's configuration that concerns the Zab core, in the core's terms. */
+/** Derives the Zab core's configuration from the server's. */
 import type { ZabConfig } from '../core/zab/context.ts';
 import { WINDOW } from '../core/zab/history.ts';
 import { ENSEMBLE_ID_DIGITS } from '../core/zab/identity.ts';
 import { configText, quorumVerifierOf } from './config-text.ts';
 import type { PeerConfig } from './peer-config.ts';
 
-/** How long an election with a quorum of equal votes waits for a better vote, as in ZooKeeper. */
+/** As in ZooKeeper, how long an election waits for a better vote after a quorum agrees. */
 const FINALIZE_WAIT_MS = 200;
 
-/** `boot` names this run of the peer, in random hexadecimal digits. */
+/** `boot` is the random hexadecimal id of this incarnation. */
 export function zabConfigOf(config: PeerConfig, boot: string, historyWindow = WINDOW): ZabConfig {
   return {
     sid: config.sid,

@@ -1,4 +1,4 @@
-/** `picket bench` for a second against a real peer: figures for every load, and nothing left. */
+/** Short runs of `picket bench` against a real server: results for each workload, and cleanup. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -37,7 +37,7 @@ describe('picket bench', () => {
     await peer.stop();
   });
 
-  it('measures every load below a chroot, and removes what it made', async () => {
+  it('measures every workload under a chroot and removes its znodes', async () => {
     const args = ['bench', ...QUICK, '--server', `${peer.connectString}/app`, '--json'];
     const { results }: Results = JSON.parse(await run(process.execPath, [MAIN, ...args]));
     assert.deepEqual(
@@ -52,7 +52,7 @@ describe('picket bench', () => {
     assert.deepEqual(await client.getChildren('/app'), []);
   });
 
-  it('keeps to a rate, and leaves out a server that is not there', async () => {
+  it('keeps to a fixed rate and skips an unreachable server', async () => {
     const [port = 0] = await claimPorts(1);
     const servers = `127.0.0.1:${port},${peer.connectString}`;
     const program = bench('--server', servers, '--rate', '200', 'write');
@@ -61,7 +61,7 @@ describe('picket bench', () => {
     assert.match(output, /^write +200 .* none$/m);
   });
 
-  it('removes what it made when it is interrupted', async () => {
+  it('removes its znodes when interrupted', async () => {
     const program = bench('--server', peer.connectString, '--duration', '600', 'create');
     await until('znodes to be created', 20_000, async () => {
       const [name] = (await client.getChildren('/')).filter((it) => it.startsWith('picket-bench'));
@@ -75,7 +75,7 @@ describe('picket bench', () => {
     assert.deepEqual((await client.getChildren('/')).sort(), ['app', 'zookeeper']);
   });
 
-  it('says what is wrong with its arguments, and when nobody answers', async () => {
+  it('reports invalid arguments and unreachable servers', async () => {
     const unknown = bench('--server', peer.connectString, 'writes');
     assert.equal((await unknown.ended).code, 2);
     assert.match(unknown.output, /no load 'writes'; choose among write, create, read/);

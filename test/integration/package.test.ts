@@ -1,4 +1,4 @@
-/** What users get: the tarball that `npm pack` makes, installed outside the checkout, offline. */
+/** Installs the `npm pack` tarball offline, outside the checkout, and uses it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -19,13 +19,13 @@ describe('the package', { timeout: 300_000 }, () => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-package-'));
   const tarball = path.join(root, `picket-zk-${version}.tgz`);
 
-  // The tests run after a build: there is nothing left to prepare.
+  // The tests run after a build, so the prepare script is not needed.
   before(() =>
     run('npm', ['pack', '--ignore-scripts', '--pack-destination', root], { cwd: REPO_DIR }),
   );
   after(() => fs.rmSync(root, { recursive: true, force: true }));
 
-  test('installed in a folder, used by the commands that it prints', async () => {
+  test('works when installed locally, using the commands that it prints', async () => {
     const folder = path.join(root, 'folder');
     fs.mkdirSync(folder);
     await run('npm', [...INSTALL, tarball], { cwd: folder });
@@ -37,7 +37,7 @@ describe('the package', { timeout: 300_000 }, () => {
     await useAsPrinted(folder, 'npx picket');
   });
 
-  test('installed for all, with the same version everywhere', async (context) => {
+  test('works when installed globally, and reports the same version everywhere', async (context) => {
     const prefix = path.join(root, 'global');
     await run('npm', [...INSTALL, '-g', '--prefix', prefix, tarball]);
     const bin = [path.join(prefix, 'bin')];
@@ -55,7 +55,7 @@ describe('the package', { timeout: 300_000 }, () => {
     const list = `${installed}/deploy/bin/zkCli.sh -server 127.0.0.1:${port} ls /`;
     assert.match(await shell(root, list).succeeded(), /^\[zookeeper\]$/m);
 
-    // It works on a thread whose file is looked for by name.
+    // Without flock, the lock heartbeat runs in a worker thread whose file is loaded by name.
     await peer.stop('SIGTERM');
     const command = [`${installed}/deploy/bin/picket.js`, 'server', `${root}/zoo.cfg`];
     const lockless = new Program(process.execPath, command, { env: { PATH: '/nowhere' } });
@@ -72,7 +72,7 @@ describe('the package', { timeout: 300_000 }, () => {
     assert.equal(version === newest, isReleased, `${version} after the release ${newest}`);
   });
 
-  test('has serial ports without any package', { skip: NO_SOCAT }, async (context) => {
+  test('supports serial ports without any dependency', { skip: NO_SOCAT }, async (context) => {
     await run('tar', ['-xzf', tarball, '-C', root]);
     const shared = path.join(root, 'package/dist/node/shared');
     for (const arch of ['arm', 'arm64', 'x64']) {
@@ -90,7 +90,7 @@ describe('the package', { timeout: 300_000 }, () => {
       const port = new SerialPort({ path: '${cable.path}', baudRate: 9600 });
       port.write('here');
       port.once('data', () => port.close());`;
-    // Nor any other program, such as udevadm.
+    // It must not need external programs either, such as udevadm.
     const env = { PATH: '/nowhere' };
     const host = new Program(process.execPath, ['--input-type=module', '-e', program], { env });
     context.after(() => host.stop());

@@ -1,7 +1,7 @@
 /**
- * The two configurations that the course prints for ZooKeeper: three lines for a server alone, and
- * the same three with a line for each of three servers. They start as they are; only what one
- * machine cannot have three times (ports, hosts, directories) differs here.
+ * The two ZooKeeper configurations from the course: three lines for a standalone server, and the
+ * same with three server lines. They start unchanged, except for the ports, hosts and directories
+ * that must differ on one machine.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -38,12 +38,12 @@ function start(name: string, text: string): Program {
 async function clientAt(connectString: string): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 1000 });
   await client.connect();
-  // The bounds of a session timeout are 2 and 20 ticks of 2000 ms.
+  // The session timeout is bounded by 2 and 20 ticks of 2000 ms.
   assert.equal(client.sessionTimeoutMs, 4000);
   return client;
 }
 
-test('the file for a server alone', async () => {
+test('the standalone configuration starts', async () => {
   const [clientPort = 0] = await claimPorts(1);
   const dataDir = path.join(root, 'zookeeper');
   const program = start('zoo.cfg', `tickTime=2000\ndataDir=${dataDir}\nclientPort=${clientPort}\n`);
@@ -56,16 +56,16 @@ test('the file for a server alone', async () => {
   assert.deepEqual(await program.stop('SIGTERM'), { code: 0, signal: null });
 });
 
-test('the file for three servers, the same on each, without initLimit and syncLimit', async () => {
+test('the three-server configuration starts without initLimit and syncLimit', async () => {
   const [quorumPort = 0, electionPort = 0, ...clientPorts] = await claimPorts(5);
-  // Three hosts of one machine: as on three boards, the ports in the server lines are the same.
+  // Three loopback addresses allow identical ports in the server lines, as on three boards.
   const servers = [1, 2, 3]
     .map((sid) => `server.${sid}=127.0.0.${sid}:${quorumPort}:${electionPort}\n`)
     .join('');
   const programs = [1, 2, 3].map((sid) => {
     const dataDir = path.join(root, String(sid));
     fs.mkdirSync(dataDir);
-    // The first has no myid: its line is the one with an address of this machine.
+    // Server 1 has no myid, so it finds its line by this machine's address.
     if (sid !== 1) fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
     const lines = `tickTime=2000\ndataDir=${dataDir}\nclientPort=${clientPorts[sid - 1]}\n`;
     return start(`zoo${sid}.cfg`, lines + servers);

@@ -1,4 +1,4 @@
-/** What the commands that take a server have in common: its spellings, and a missing quorum. */
+/** Behavior shared by the commands that take a server: option syntax, and a missing quorum. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
@@ -12,7 +12,7 @@ function picket(t: TestContext, line: string): Program {
   return program;
 }
 
-/** One server of three, once its answer to `srvr` shows `state`. */
+/** Starts one server of three, and waits until its `srvr` response matches `state`. */
 async function alone(t: TestContext, state: RegExp, config: string[] = []): Promise<string> {
   const foreign = await claimMembers(2, 2);
   const ensemble = await PicketEnsemble.start(1, { foreign, config, wait: false });

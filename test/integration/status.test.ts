@@ -1,6 +1,6 @@
 /**
- * `picket status` on real sockets: servers that know certain things are asked by the command as
- * users run it; and three real peers tell how they lose their leader and then their majority.
+ * `picket status` over real sockets: first against stub servers with fixed views, then against
+ * three real servers that lose their leader and their quorum.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -19,7 +19,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** One that says this of the boards; null: it knows nothing of them. */
+/** Starts a stub server that reports this view. With null, it does not support `brds`. */
 async function server(view: EnsembleView | null, more = {}): Promise<WordServer> {
   const boards = view === null ? {} : { boards: boardsView(view) };
   const started = await WordServer.start({ ...boards, ...more }, view !== null);
@@ -27,7 +27,7 @@ async function server(view: EnsembleView | null, more = {}): Promise<WordServer>
   return started;
 }
 
-/** A port where somebody listens and says nothing. */
+/** A port that accepts connections and never responds. */
 async function mutePort(): Promise<number> {
   const mute = await RawServer.listen();
   cleanups.push(() => mute.close());
@@ -37,7 +37,7 @@ async function mutePort(): Promise<number> {
 const UNKNOWN: Partial<BoardView> = { role: null, health: null, celsius: null, card: null };
 
 describe('picket status', () => {
-  it('asks one server, and ends with 0 where all is well', async () => {
+  it('queries one server and exits with code 0 if the ensemble is healthy', async () => {
     const { clientPort } = await server(ensemble());
     const { code, text } = await picketStatus(clientPort);
     assert.equal(code, 0);
@@ -45,7 +45,7 @@ describe('picket status', () => {
     assert.match(text, /^3 +127\.0\.0\.1 +following +sound +53 °C +0 +mmcblk0, 3 % used$/m);
   });
 
-  it('ends with 30 where a board is degraded or missing', async () => {
+  it('exits with code 30 if a board is degraded or missing', async () => {
     for (const ill of [board(3, { health: 'degraded' }), board(3, { role: 'offline' })]) {
       const boards = [board(1), board(2, { role: 'leading' }), ill];
       const { clientPort } = await server(ensemble({ boards, mayFail: 0 }));
@@ -53,7 +53,7 @@ describe('picket status', () => {
     }
   });
 
-  it('lets each server speak for itself where there is no leader, and ends with 31', async () => {
+  it('queries each server directly if there is no leader, and exits with code 31', async () => {
     const alone = { leaderSid: null, mayFail: null };
     const own = board(2, {
       role: 'waiting',
@@ -64,7 +64,7 @@ describe('picket status', () => {
     const second = await server(ensemble({ ...alone, askedSid: 2, boards: [own] }));
     const boards = [
       board(1, { role: 'looking' }),
-      // Its last words are out of date.
+      // Its dying gasp is out of date.
       board(2, { role: 'looking', health: 'failed', clientPort: second.clientPort }),
       board(3, { ...UNKNOWN, role: 'looking', clientPort: await mutePort() }),
     ];
@@ -84,7 +84,7 @@ describe('picket status', () => {
     ]);
   });
 
-  it('finds the leader that the server asked has lost', async () => {
+  it('finds the leader when the queried server has lost it', async () => {
     const seen = [board(1, { behind: 5 }), board(2, { role: 'leading' }), board(3)];
     const second = await server(ensemble({ askedSid: 2, boards: seen }));
     const boards = [
@@ -103,7 +103,7 @@ describe('picket status', () => {
     ]);
   });
 
-  it("counts Apache's servers by what `srvr` says, their leader too", async () => {
+  it('counts ZooKeeper servers, including a leader, by their `srvr` responses', async () => {
     const version = { version: APACHE_VERSION };
     const [leader, follower] = [
       await server(null, { ...version, mode: 'leader' }),
@@ -112,7 +112,7 @@ describe('picket status', () => {
     const boards = [
       board(1),
       board(2, { ...UNKNOWN, clientPort: leader.clientPort }),
-      // It has looked for a leader a moment ago.
+      // The view still shows it as looking.
       board(3, { ...UNKNOWN, role: 'looking', clientPort: follower.clientPort }),
     ];
     const view = ensemble({ boards, mayFail: null });
@@ -134,7 +134,7 @@ describe('picket status', () => {
     assert.deepEqual([less.code, less.boards[2]?.role, less.mayFail], [30, 'offline', 0]);
   });
 
-  it('takes nobody for another who runs on the same host', async () => {
+  it('does not confuse servers that share a host', async () => {
     const shared = await server(null, { mode: 'follower' });
     for (const clientPort of [null, shared.clientPort]) {
       const [second, third] = [2, 3].map((sid) => board(sid, { ...UNKNOWN, clientPort }));
@@ -148,7 +148,7 @@ describe('picket status', () => {
     }
   });
 
-  it('shows what an older server says of itself, and ends with 32', async () => {
+  it('prints the `srvr` response of an older server and exits with code 32', async () => {
     const version = '3.9.5-picket-0.1.0, built on 2026-01-01';
     const { clientPort } = await server(null, { version });
     const { code, text } = await picketStatus(clientPort);
@@ -157,7 +157,7 @@ describe('picket status', () => {
     assert.match(text, /^Mode: follower$/m);
   });
 
-  it('asks all that it is given at once, and is not kept waiting by a silent one', async () => {
+  it('queries all given servers in parallel and does not wait for an unresponsive one', async () => {
     const { clientPort } = await server(ensemble());
     const mute = await mutePort();
     const timeOf = async (servers: string): Promise<number> => {
@@ -170,20 +170,20 @@ describe('picket status', () => {
     assert.ok(takenMs < patienceMs - 1000, `${takenMs} of ${patienceMs} ms`);
   });
 
-  it('says where nobody answers, and ends with 32', async () => {
+  it('reports that no server responds and exits with code 32', async () => {
     const { code, text } = await picketStatus(await mutePort());
     assert.equal(code, 32);
     assert.match(text, /^picket status: no server answers at 127\.0\.0\.1:\d+; does a peer run/);
   });
 
-  it('refuses a server that is none with 2', async () => {
+  it('rejects an invalid server address with exit code 2', async () => {
     const { code, text } = await picketStatus('a:b');
     assert.deepEqual([code, /port must be a number/.test(text)], [2, true]);
   });
 });
 
-describe('three peers', () => {
-  it('tell how they lose one after the other, whichever is asked', async () => {
+describe('three real servers', () => {
+  it('report the loss of one server and then of the quorum', async () => {
     const config = ['picket.trial=true'];
     const peers = await PicketEnsemble.start(3, { clientAddresses: true, config });
     cleanups.push(() => peers.stop());

@@ -1,4 +1,4 @@
-/** Commands as people type and paste them, and what strangers' text does on their terminal. */
+/** Commands as users type and paste them, and the effect of untrusted text on a terminal. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -46,7 +46,7 @@ function onTerminal(...args: string[]): Promise<string> {
   return run('script', ['-qec', command.map(quoted).join(' '), '/dev/null']);
 }
 
-test('options with the dashes and quotes of a slide count', async () => {
+test('accepts options with typographic dashes and quotes', async () => {
   const { output } = await picket('cli', '–server', `“${server}”`, 'create', '–s', '/slide');
   assert.match(output, /^Created \/slide\d{10}$/m);
   const status = await picket('status', `—server=‘${server}’`, '––json');
@@ -54,18 +54,18 @@ test('options with the dashes and quotes of a slide count', async () => {
   JSON.parse(status.output);
 });
 
-test('a number with a typographic minus counts, and data with a dash stays data', async () => {
+test('accepts a typographic minus in a number, and leaves a dash in data unchanged', async () => {
   const output = await shell('create /dash\nset –v −1 /dash –s\nget /dash –s\n');
   assert.match(output, /^–s\ncZxid/m);
 });
 
-test('data of two words gets a hint to quote it', async () => {
+test('suggests quotes for data that consists of two words', async () => {
   assert.match(await shell('create /two two words\n'), /in plain quotes: create \/two "two words"/);
   const output = await shell('create /set\nset /set “two words”\n');
   assert.match(output, /Only the first word .* set \/set "two words"/);
 });
 
-test('commands from a file that Notepad saved are run', async () => {
+test('runs commands from a file saved by Notepad', async () => {
   const text = '\ufeffcreate -s /saved Küche\r\n';
   for (const encoding of ['utf8', 'utf16le'] as const) {
     const [, made = ''] = /^Created (.*)$/m.exec(await shell(Buffer.from(text, encoding))) ?? [];
@@ -80,27 +80,27 @@ test('data and names are escaped on a terminal, and raw in a pipe', async () => 
   assert.ok((await shell('get /hostile\n')).includes(HOSTILE));
 });
 
-test('a refusal escapes the name that it repeats', async () => {
+test('an error message escapes the name that it quotes', async () => {
   for (const args of [[], ['spare', '--server', server], ['bench']]) {
     const { output } = await picket(...args, HOSTILE);
     assert.ok(output.includes('\\u001b]0;owned\\u0007'), JSON.stringify(output));
   }
 });
 
-test('a dump of the journal commands neither a terminal nor a spreadsheet', async () => {
+test('a journal dump escapes terminal controls and spreadsheet formulas', async () => {
   const { output } = await picket('log', 'dump', home.dataDir);
   assert.ok(output.includes('\\u009b2J') && output.includes('\\u202egpj'), output);
   assert.ok(output.includes('"a,\\u003dcmd|x;\\u0040SUM(1) -5"'), output);
 });
 
-test('a copy of the directory of a running peer is not said to be in use', async () => {
+test("a copy of a running server's directory is not reported as in use", async () => {
   const copy = path.join(home.dir, 'copy');
   await run('cp', ['-a', home.dataDir, copy]);
   assert.match((await picket('log', 'verify', home.dataDir)).output, /uses this directory/);
   assert.doesNotMatch((await picket('log', 'verify', copy)).output, /uses this directory/);
 });
 
-test("log verify names ZooKeeper's directory, and a journal folder, as what they are", async () => {
+test('log verify recognizes a ZooKeeper directory and a journal folder', async () => {
   const apache = path.join(home.dir, 'apache/version-2');
   fs.mkdirSync(apache, { recursive: true });
   fs.writeFileSync(path.join(apache, 'log.1'), '');

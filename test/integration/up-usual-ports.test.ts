@@ -1,4 +1,4 @@
-/** `picket up` where the usual ports are taken, in a network namespace of the test's own. */
+/** `picket up` when the default ports are in use. Runs in a private network namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -12,7 +12,7 @@ import { Program } from '../helpers/system/processes.ts';
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
 const skip = mosquittoMissing() || (!hasNamespaces && 'needs root and iproute2');
 
-test('beside a mosquitto and another ensemble', { skip }, async (context) => {
+test('starts next to a running mosquitto and another ensemble', { skip }, async (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
   const broker = new Program('unshare', [
     '-n',
@@ -55,7 +55,7 @@ test('beside a mosquitto and another ensemble', { skip }, async (context) => {
   assert.equal(asked.code, 2);
   assert.match(asked.output, /port 2181 \(client port of peer 1\) is in use/);
   await first.stop('SIGTERM');
-  assert.doesNotMatch(broker.output, /New connection/, 'never unasked');
+  assert.doesNotMatch(broker.output, /New connection/, 'no connection without --mqtt');
 
   const again = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
   assert.match(again.output, /is on 2191, as last time\.\n.*finds nothing there/);

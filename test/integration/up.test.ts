@@ -1,4 +1,4 @@
-/** `picket up`, with its real peers on loopback. */
+/** `picket up` with real servers on loopback. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
@@ -21,7 +21,7 @@ let directories = 0;
 
 after(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** A plan whose ports are all free at this moment. */
+/** A plan whose ports are all currently free. */
 async function freePlan(peers: number): Promise<UpPlan & { basePort: number }> {
   directories += 1;
   const dir = path.join(root, String(directories));
@@ -41,7 +41,7 @@ async function cli(plan: UpPlan, ...words: string[]): Promise<string> {
   return await new Program(process.execPath, args).succeeded();
 }
 
-/** Runs it in this process where it must refuse to start; what it printed. */
+/** Runs `picket up` in-process, expecting it to fail. Returns its exit code and output. */
 async function refused(
   options: UpArguments,
   command?: readonly string[],
@@ -56,7 +56,7 @@ async function refused(
 }
 
 describe('picket up', () => {
-  test('three peers: banner, events, a killed leader, back by hand, Ctrl-C, data stays', async (context) => {
+  test('three servers: banner, events, leader kill, manual restart, Ctrl-C, persistent data', async (context) => {
     const plan = await freePlan(3);
     const first = up(plan);
     context.after(() => first.stop());
@@ -109,7 +109,7 @@ describe('picket up', () => {
     assert.ok(!fs.existsSync(path.join(plan.dir, 'up.json')));
   });
 
-  test('one peer alone', async (context) => {
+  test('a standalone server', async (context) => {
     const plan = await freePlan(1);
     const running = up(plan);
     context.after(() => running.stop());
@@ -134,7 +134,7 @@ describe('picket up', () => {
     assert.deepEqual(await running.stop('SIGINT'), { code: 0, signal: null });
   });
 
-  test('peers left behind by a killed `picket up` are all found', async (context) => {
+  test('finds all servers left behind by a killed `picket up`', async (context) => {
     const plan = await freePlan(3);
     const running = up(plan);
     await running.waitFor(/Ctrl-C/, WAIT_MS);
@@ -154,13 +154,13 @@ describe('picket up', () => {
     assert.match(again.text, new RegExp(`${each} .*kill ${pids.join(' ')}$`, 's'));
   });
 
-  test('nobody reads on: up stops its peers, cli ends, both without a word', async () => {
+  test('when the output is closed, up stops its servers and cli exits, both silently', async () => {
     const plan = await freePlan(3);
     const { peers, dir, basePort } = plan;
     const args = `--peers ${peers.length} --dir ${dir} --base-port ${basePort}`;
     const run = (command: string) => {
       const program = `'${process.execPath}' '${MAIN}' ${command} 2>&1`;
-      // The exit code is held back, for the program may end before head has printed.
+      // Print the exit code last, because the program may exit before head prints.
       const piped = `{ ${program}; echo $? >&3; } | head -n 1 >&4`;
       const line = `exec 4>&1; echo "end $({ ${piped}; } 3>&1)"`;
       return new Program('sh', ['-c', line]).succeeded(WAIT_MS);
@@ -171,7 +171,7 @@ describe('picket up', () => {
     assert.match(said, /^Connecting to .*\nend \d+\n$/);
   });
 
-  test('taken ports are named, and nothing is started', async (context) => {
+  test('lists the ports that are in use and starts nothing', async (context) => {
     const plan = await freePlan(3);
     const server = net.createServer();
     context.after(() => server.close());
@@ -184,7 +184,7 @@ describe('picket up', () => {
     assert.ok(!fs.existsSync(plan.dir));
   });
 
-  test('options for a broker that cannot work are named, without their secrets', async () => {
+  test('reports invalid broker options without printing secrets', async () => {
     const { dir, basePort, mqtt } = await freePlan(1);
     const login = { mqtt: mqtt.url, mqttUsername: 'u' };
     for (const [options, message] of [
@@ -200,7 +200,7 @@ describe('picket up', () => {
     }
   });
 
-  test('fewer peers over old data are refused, with what to do', async () => {
+  test('refuses to shrink an existing ensemble, and suggests alternatives', async () => {
     const plan = await freePlan(3);
     for (const { dataDir, sid } of plan.peers) {
       fs.mkdirSync(dataDir, { recursive: true });
@@ -213,7 +213,7 @@ describe('picket up', () => {
     assert.match(text, /Begin anew with 2: .* up --peers 2 --dir \S+-2 --base-port \d+$/m);
   });
 
-  test('a peer that ends at once: its log is shown, the others are stopped', async () => {
+  test('prints the log of a server that exits immediately, and stops the others', async () => {
     const plan = await freePlan(2);
     const failing = [process.execPath, '-e', 'console.error("no such card"); process.exit(22)'];
     const { code, text } = await refused(
@@ -226,7 +226,7 @@ describe('picket up', () => {
     assert.match(text, /no such card/);
   });
 
-  test('stopped while starting, a peer that does not stop: the second Ctrl-C kills', async () => {
+  test('a second Ctrl-C kills a server that ignores the stop request during startup', async () => {
     const plan = await freePlan(1);
     const deaf = 'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
     const printed: string[] = [];
@@ -244,7 +244,7 @@ describe('picket up', () => {
     const [peer] = plan.peers;
     assert.ok(peer !== undefined);
     const isDeaf = () => fs.existsSync(peer.logFile) && fs.readFileSync(peer.logFile).length > 0;
-    await until('the peer to be deaf', WAIT_MS, isDeaf);
+    await until('the server to ignore SIGTERM', WAIT_MS, isDeaf);
     stop.abort();
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));
     kill.abort();

@@ -1,6 +1,4 @@
-/**
- * deploy/bin with a real peer: zkServer.sh and zkCli.sh as scripts written for ZooKeeper use them.
- */
+/** Runs zkServer.sh and zkCli.sh against a real server, as scripts for ZooKeeper would. */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -51,7 +49,7 @@ function notedPid(): number {
   return Number(fs.readFileSync(pidFile(), 'utf8'));
 }
 
-/** A process that has ended may stand in the table until its new parent waits for it. */
+/** An exited process remains a zombie until its new parent reaps it. */
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -92,7 +90,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.rmSync(dir, { recursive: true, force: true });
   });
 
-  it('finds ../conf/zoo.cfg beside bin, also as Notepad saves it', async (t) => {
+  it('finds ../conf/zoo.cfg next to bin, even if Notepad saved it', async (t) => {
     if (fs.existsSync('/etc/picket/zoo.cfg')) return t.skip('/etc/picket/zoo.cfg comes first');
     const script = path.join(dir, 'bin/zkServer.sh');
     for (const folder of ['bin', 'conf']) fs.mkdirSync(path.join(dir, folder));
@@ -111,7 +109,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     }
   });
 
-  it('says that the peer waits for an address that is not there yet', async () => {
+  it('reports that the server waits for an unavailable address', async () => {
     // An address that is reserved for documentation. Nothing is sent to it.
     fs.appendFileSync(config, '\nclientPortAddress=192.0.2.101\n');
     const { code, err } = await zkServer('start', config);
@@ -119,18 +117,18 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.match(err, /192\.0\.2\.101 is not an address of this machine/);
   });
 
-  it('shows what check finds in a file without dataDir', async () => {
+  it('prints the findings of picket check for a file without dataDir', async () => {
     fs.writeFileSync(config, `datadir=${dir}/data\nclientPort=${port}\n`);
     const { code, err } = await zkServer('start', config);
     assert.equal(code, 1);
     assert.match(err, /datadir/);
   });
 
-  it('runs when it is given to sh', async () => {
+  it('runs under sh', async () => {
     assert.match((await runScript('sh', [ZK_SERVER, 'version'])).out, /^Picket, version /);
   });
 
-  it('says so when Node.js is too old', async () => {
+  it('reports a Node.js version that is too old', async () => {
     const old = path.join(dir, 'old.cjs');
     fs.writeFileSync(old, "Object.defineProperty(process.versions, 'node', { value: '18.20.4' });");
     const { code, err } = await runScript(ZK_SERVER, ['start', config], {
@@ -140,7 +138,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.match(err, /^Picket needs Node.js 20.19 or newer; this is 18.20.4, .*\n$/m);
   });
 
-  it("starts, shows, restarts and stops a peer in ZooKeeper's words", async () => {
+  it("starts, queries, restarts and stops a server with ZooKeeper's output", async () => {
     const using = `Using config: ${config}\n`;
     const found = `Client port found: ${port}. Client address: 127.0.0.1. Client SSL: false.\n`;
     const notRunning = 'Error contacting service. It is probably not running.\n';
@@ -181,7 +179,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     });
   });
 
-  it('knows its peer also after two starts at once', async () => {
+  it('tracks its server after two concurrent starts', async () => {
     const started = await Promise.all([zkServer('start', config), zkServer('start', config)]);
     assert.deepEqual(started.map(({ code }) => code).sort(), [0, 1]);
     const restarted = await Promise.all([zkServer('restart', config), zkServer('restart', config)]);
@@ -194,7 +192,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.equal((await zkServer('status', config)).code, 1);
   });
 
-  it('says what is wrong with a configuration', async () => {
+  it('reports configuration errors', async () => {
     writeConfig('tickTime=fast');
     const { code, out, err } = await zkServer('start', config);
     assert.deepEqual([code, out], [1, 'Starting zookeeper ... FAILED TO START\n']);
@@ -205,7 +203,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.match(missing.err, /none\.cfg cannot be read/);
   });
 
-  it('shows the end of the log of a peer that did not come up', async () => {
+  it('prints the log tail of a server that failed to start', async () => {
     const other = path.join(dir, 'other');
     const taken = new Program(ZK_SERVER, ['start-foreground', config]);
     await taken.waitFor(/picket is up/);
@@ -219,14 +217,14 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     await taken.stop('SIGTERM');
   });
 
-  it('replaces itself by the peer in the foreground', async () => {
+  it('execs the server in the foreground', async () => {
     const peer = new Program(ZK_SERVER, ['start-foreground', config]);
     await peer.waitFor(/picket is up/);
     process.kill(peer.pid, 'SIGTERM');
     assert.deepEqual(await peer.ended, { code: 0, signal: null });
   });
 
-  it('does not end a process that has got the number of its peer', async () => {
+  it("does not kill a process that reuses the server's pid", async () => {
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(process.pid));
     const { code, out } = await zkServer('stop', config);
@@ -235,7 +233,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.ok(!fs.existsSync(pidFile()));
   });
 
-  it('knows its peer by the lock, whatever the file with its number says', async () => {
+  it('identifies its server by the lock, regardless of the pid file', async () => {
     const others = new Program(process.execPath, ['-e', 'setInterval(() => {}, 1000)', ' server ']);
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(others.pid));
@@ -270,7 +268,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.rmSync(path.join(dir, 'data', 'myid'));
   });
 
-  it('takes a name in the configuration folder', async () => {
+  it('resolves a file name in the configuration folder', async () => {
     const { err, out } = await zkServer('--config', dir, 'print-cmd');
     assert.match(err, new RegExp(`^Using config: ${config}$`, 'm'));
     assert.match(out, new RegExp(`^"node" ".*picket\\.js" server "${config}" > ".*\\.out" 2>&1`));
@@ -278,7 +276,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     assert.match(named.err, new RegExp(`^Using config: ${config}$`, 'm'));
   });
 
-  it('explains its use', async () => {
+  it('prints its usage', async () => {
     const { code, err } = await zkServer('begin');
     assert.equal(code, 2);
     assert.match(err, /^Usage: .* \{start\|start-foreground\|stop\|version\|restart\|status\|pr/);
@@ -322,7 +320,7 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
     assert.equal(cli.out, 'called with cli -server a:1 ls /\n');
   });
 
-  it('state the release that the server states', async () => {
+  it('report the same version as the server', async () => {
     const peer = new Program(ZK_SERVER, ['start-foreground', config]);
     await peer.waitFor(/picket is up/);
     const answer = await until('it to serve', 10_000, async () => {
@@ -338,7 +336,7 @@ describe('the scripts', { skip, timeout: 60_000 }, () => {
     await peer.stop('SIGTERM');
   });
 
-  it('are clean to shellcheck', (t) => {
+  it('pass shellcheck', (t) => {
     if (spawnSync('shellcheck', ['--version']).status !== 0) return t.skip('no shellcheck');
     const scripts = fs.readdirSync(BIN).filter((name) => name.endsWith('.sh'));
     const files = scripts.map((name) => path.join(BIN, name));

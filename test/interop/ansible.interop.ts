@@ -1,6 +1,6 @@
 /**
- * Ansible's community.general.znode: one playbook with every operation, whose results (changed or
- * not, values, errors) must be those that Apache's server gives.
+ * Runs every operation of Ansible's community.general.znode in one playbook. The results (changed,
+ * values, errors) must match those of a ZooKeeper server.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -17,14 +17,14 @@ interface Result {
   readonly stat?: { readonly dataLength: number; readonly version: number };
 }
 
-/** By the names of the tasks; those named here are looked at closer. */
+/** Results by task name. The named ones get further assertions. */
 interface Results {
   readonly [name: string]: Result;
   readonly got: Result;
   readonly listed: Result;
 }
 
-/** What each task answers: changed, failed, and the beginning of its message. */
+/** Each task's expected result: changed, failed, and the start of its message. */
 const EXPECTED: Readonly<Record<string, readonly [boolean, boolean, string]>> = {
   created: [true, false, 'Created a new znode.'],
   got: [false, false, 'The node was retrieved.'],

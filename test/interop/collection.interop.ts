@@ -1,6 +1,6 @@
 /**
- * The Ansible collection as a whole: it passes the linters, and what `ansible-galaxy` builds, or
- * takes from a git address, is complete and works.
+ * The Ansible collection passes the linters, and is complete and usable when `ansible-galaxy`
+ * builds it or installs it from git.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -12,7 +12,7 @@ import { filesIn } from '../tidy/source-files.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 const TIMEOUT_MS = 240_000;
-/** Nobody is there: all that an installation needs has to be in the collection. */
+/** No server listens there, so the collection must install without downloads. */
 const NO_GALAXY = { ANSIBLE_GALAXY_SERVER: 'http://127.0.0.1:9' };
 
 interopTest('the collection passes ansible-lint and yamllint', ['ansible', 'ansibleLint'], () =>
@@ -39,7 +39,7 @@ interopTest('the collection is built, and installed from a file and from git', [
   }),
 );
 
-/** Every module can be read about, and the files that are links here are whole. */
+/** Checks that every module has documentation and that symlinks became regular files. */
 async function assertWorks(target: string, env: Readonly<Record<string, string>>): Promise<void> {
   const installed = path.join(target, 'ansible_collections/picket/cluster');
   for (const name of ['LICENSE', 'CHANGELOG.md']) {

@@ -1,4 +1,4 @@
-/** What is asked of a Debian package without installing it: lintian, and a run under emulation. */
+/** Checks a Debian package without installing it: lintian, and a run under emulation. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { MAIN, ServerHome } from '../helpers/servers/server-home.ts';
@@ -10,14 +10,14 @@ export async function assertLintianIsClean(file: string, ...options: string[]): 
   await run('lintian', ['--fail-on=error,warning', ...options, file], { timeoutMs: SLOW_MS });
 }
 
-/** Unpacks a package beside its file, and resolves to that directory. */
+/** Unpacks a package next to its file. Resolves to the directory. */
 export async function unpacked(file: string): Promise<string> {
   const root = file.replace(/\.deb$/, '');
   await run('dpkg-deb', ['-x', file, root]);
   return root;
 }
 
-/** `node` is what `qemu` needs to run the Node.js for the package that is unpacked in `root`. */
+/** `node` holds the `qemu` arguments that run Node.js for the package unpacked in `root`. */
 export async function assertServesEmulated(
   root: string,
   qemu: string,
@@ -27,7 +27,7 @@ export async function assertServesEmulated(
   const home = new ServerHome();
   const [port = 0] = await claimPorts(1);
   home.configure(port);
-  // Loading serialport shows that the package has its machine code for the right processor.
+  // Loading serialport proves that the native module matches the architecture.
   const args = ['--require', `${program}/shared/serialport.cjs`, `${program}/cli/main.js`];
   const peer = new Program(qemu, [...node, ...args, 'server', home.configFile]);
   try {

@@ -1,6 +1,6 @@
 /**
- * `npm run test:packages`: lintian on all three packages as they are released, and the one for
- * armhf on the Node.js of Debian 13 under emulation. Takes minutes, and needs a mirror of Debian.
+ * `npm run test:packages`: runs lintian on all three release packages, and runs the armhf package
+ * on Debian 13's Node.js under emulation. Takes minutes and needs a Debian mirror.
  */
 import path from 'node:path';
 import { ARCH_NAMES } from '../../deploy/debian/architectures.ts';
@@ -24,7 +24,7 @@ for (const arch of ARCH_NAMES) {
     process.stdout.write(`${arch}: ${sizes}\n`);
     await assertLintianIsClean(file);
   };
-  interopTest(`${arch} is clean to lintian`, ['packaging'], () => withTempDir(check), TIMEOUT_MS);
+  interopTest(`${arch} passes lintian`, ['packaging'], () => withTempDir(check), TIMEOUT_MS);
 }
 
 interopTest(
@@ -43,7 +43,7 @@ async function serveOnArmhf(out: string): Promise<void> {
   await assertServesEmulated(root, 'qemu-arm-static', ['-L', system, `${system}/usr/bin/node`]);
 }
 
-/** Arguments with which mmdebstrap uses the same mirror and settings as apt. */
+/** Arguments that make mmdebstrap use the same mirror and settings as apt. */
 async function ownMirror(suite: string): Promise<string[]> {
   const mirrors = await run('apt-get', ['indextargets', '--format=$(REPO_URI)', 'Label: Debian']);
   const settings = (await run('apt-config', ['dump'])).match(/^Acquire::(?:Check-|https?::).*/gm);

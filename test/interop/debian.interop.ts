@@ -1,6 +1,6 @@
 /**
- * The Debian package, as far as every run of the checks can afford. `debian-release.ts` and the
- * trial `package-power` have what takes longer.
+ * The Debian package tests that are fast enough for every CI run. The slower ones are in
+ * `debian-release.ts` and the `package-power` trial.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -21,14 +21,14 @@ const BUILDER = path.join(REPO_DIR, 'dist/deploy/debian/main.js');
 const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP !== '1' && (softwareMissing(['packaging']) ?? false);
 
-// The other tests run while the boards wait. That rules out `interopTest`, which ends all programs
-// of this file when one test is over.
+// These tests run concurrently. That rules out `interopTest`, which stops all of this file's
+// programs after each test.
 describe('the Debian package', { skip, concurrency: 2 }, () => {
   test('works on boards with systemd', { skip: rigMissing() ?? false }, async () => {
     await runTrial('package');
   });
 
-  test('for arm64 is clean to lintian and serves under emulation', () =>
+  test('for arm64 passes lintian and serves under emulation', () =>
     withTempDir(async (out) => {
       const file = await buildPackage({ out, arch: 'arm64' });
       // The tag is about zstd, which only quick builds use.
@@ -38,7 +38,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       await assertServesEmulated(root, 'qemu-aarch64-static', node);
     }));
 
-  test('has a man page and completion with the commands of picket', () =>
+  test('has a man page and bash completion for all commands', () =>
     withTempDir(async (out) => {
       const root = await unpacked(await buildPackage({ out, arch: 'armhf' }));
       const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
@@ -56,7 +56,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       assert.deepEqual(await completions(root, 'cli -s'), ['-server']);
     }));
 
-  test('is the same file from any build, whatever the umask', () =>
+  test('builds reproducibly, regardless of the umask', () =>
     withTempDir(async (out) => {
       const file = await buildPackage({ out, arch: 'armhf' });
       const first = fs.readFileSync(file);
@@ -66,7 +66,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       assert.ok(first.equals(fs.readFileSync(file)));
     }));
 
-  test('is not built from bad options, or from another Node.js', async () => {
+  test('is not built with invalid options or a Node.js that has the wrong hash', async () => {
     const build = (option: string) => run(process.execPath, [BUILDER, option]);
     await assert.rejects(build('--arch=mips'), /--arch.*arm64, amd64, armhf/);
     await assert.rejects(build('--version=v1'), /--version is "v1": begin with a digit/);
@@ -76,7 +76,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
   });
 });
 
-/** What bash offers at a TAB behind `picket TYPED`. */
+/** The completions that bash offers for `picket TYPED`. */
 async function completions(root: string, typed: string): Promise<string[]> {
   const script = `. "$0"; COMP_WORDS=(picket "$@") COMP_CWORD=$#; _picket; echo "\${COMPREPLY[@]}"`;
   const file = `${root}/usr/share/bash-completion/completions/picket`;

@@ -1,6 +1,6 @@
 /**
- * The collection's module picket_ensemble on real ensembles, which lose servers and get them back:
- * it has to say what is so, and to wait until a server has what was committed before the question.
+ * The picket_ensemble module against real ensembles whose servers fail and return. It must report
+ * the state correctly, and wait until a server has everything that was committed before the call.
  */
 import assert from 'node:assert/strict';
 import { serverReport } from '../helpers/admin/four-letter.ts';
@@ -30,7 +30,7 @@ interface Result {
 
 type Ask = (args?: Readonly<Record<string, unknown>>, ...options: string[]) => Promise<Result>;
 
-interopTest('picket_ensemble: three peers and an observer', ['ansible'], () =>
+interopTest('picket_ensemble: three Picket servers and an observer', ['ansible'], () =>
   withEnsemble(PicketEnsemble.start(4, { observers: 1 }), (ensemble) => {
     return asking(ensemble, [4], async (ask) => {
       const leader = await awaitLeader(ensemble);
@@ -53,7 +53,7 @@ interopTest('picket_ensemble: three peers and an observer', ['ansible'], () =>
   }),
 );
 
-interopTest('picket_ensemble: three Apache servers', ['ansible', 'zookeeper'], () =>
+interopTest('picket_ensemble: three ZooKeeper servers', ['ansible', 'zookeeper'], () =>
   withEnsemble(ApacheEnsemble.start(3), (ensemble) =>
     asking(ensemble, [], async (ask) => {
       const leader = await awaitLeader(ensemble);
@@ -83,7 +83,7 @@ function asking(
   );
 }
 
-/** While clients write, a server that was away has in the end what there was at the question. */
+/** Under write load, a restarted server must catch up with the state at the time of the call. */
 async function comesBack(ensemble: Ensemble, away: number, ask: Ask): Promise<void> {
   const others = ensemble.servers.filter(({ sid }) => sid !== away).map(hostPort);
   const writer = new Writer('load', others.join(','), 20_000);

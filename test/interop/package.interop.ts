@@ -1,6 +1,6 @@
 /**
- * Picket from a git URL, as npm installs it: npm 10 in a folder, npm 11 for the whole machine. What
- * that gives runs on every Node line we promise. It needs the registry, for the build tools.
+ * Installs Picket from a git URL: locally with npm 10, globally with npm 11. The result must run on
+ * every supported Node.js version. Needs the npm registry for the build tools.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -12,12 +12,12 @@ import { run } from '../helpers/system/processes.ts';
 import { binaryOf, installLines, LINES } from '../versions/node-lines.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
-/** npm loads the build tools for each, some 200 MB. */
+/** Each install downloads about 200 MB of build tools. */
 const TIMEOUT_MS = 900_000;
 
-/** A repository with the files of this checkout as they are, committed or not. */
+/** Creates a repository with the checkout's current files, including uncommitted changes. */
 function repositoryIn(folder: string): string {
-  // A checkout may belong to another user than the one who tests it.
+  // The checkout may belong to a different user.
   const git = (cwd: string, ...args: string[]) =>
     execFileSync('git', ['-c', 'safe.directory=*', ...args], { cwd, encoding: 'utf8' });
   const listed = git(REPO_DIR, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
@@ -32,7 +32,7 @@ function repositoryIn(folder: string): string {
   return `git+file://${folder}`;
 }
 
-/** Runs `npm install` of that version. */
+/** Runs `npm install` with the given npm version. */
 async function install(npm: string, cwd: string, ...args: string[]): Promise<void> {
   const command = ['exec', '--yes', `--package=npm@${npm}`, '--', 'npm', 'install'];
   await run('npm', [...command, '--no-audit', '--no-fund', ...args], {

@@ -1,4 +1,4 @@
-/** The short trials of the playbooks. `npm run test:provisioning` has the long ones, too. */
+/** The short playbook trials. `npm run test:provisioning` also runs the long ones. */
 import { describe, test } from 'node:test';
 import { rigMissing, runTrial } from '../provisioning/rig/run-trial.ts';
 

@@ -1,6 +1,6 @@
 /**
- * `picket status` in the middle of a migration or an upgrade: Apache's servers, and peers of
- * version 0.1.0, say nothing of their boards, and are counted all the same.
+ * `picket status` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 servers do not
+ * report board health, but must still be counted.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ const WAIT_MS = 20_000;
 
 if (!onApache) {
   interopTest(
-    'picket status beside Apache servers, one of which leads',
+    'picket status with ZooKeeper servers, one of which is the leader',
     ['zookeeper'],
     async () => {
       const mixed = MixedEnsemble.start({
@@ -37,7 +37,7 @@ if (!onApache) {
           [null, null, 'sound'],
         );
         await ensemble.kill(other);
-        await until('the other one to be missed', WAIT_MS, async () => {
+        await until('the other server to be offline', WAIT_MS, async () => {
           const { code, boards, mayFail } = await statusJson(clientPort);
           return code === 30 && boards[other - 1]?.role === 'offline' && mayFail === 0;
         });
@@ -50,7 +50,7 @@ if (!onApache) {
 }
 
 for (const release of RELEASES) {
-  test(`picket status beside a server of ${release.version}`, {
+  test(`picket status with a ${release.version} server in the ensemble`, {
     skip: releasedMissing(release) ?? false,
   }, async () => {
     const released = buildReleased(release);
@@ -62,13 +62,13 @@ for (const release of RELEASES) {
     });
     try {
       for (const isOldLeading of [true, false]) {
-        await until('the right one to lead', WAIT_MS, async () => {
+        await until('the intended leader', WAIT_MS, async () => {
           const leader = await awaitLeader(ensemble);
           if ((leader === 3) === isOldLeading) return true;
           await ensemble.kill(leader, 'SIGUSR2');
           return false;
         });
-        await until('all to be well', WAIT_MS, async () => {
+        await until('the ensemble to be healthy', WAIT_MS, async () => {
           const { code, mayFail, boards } = await statusJson(ensemble.server(1).clientPort);
           const [first, , old] = boards;
           const isOldRight = old?.health === (reportsBoard ? 'sound' : null);

@@ -1,6 +1,6 @@
 /**
- * The collection's module picket_znode as a playbook calls it, on Picket and on Apache's server:
- * with check mode and diff, in place of community.general.znode, and when connections are lost.
+ * The picket_znode module in playbooks, against Picket and ZooKeeper: check mode and diff, as a
+ * replacement for community.general.znode, and with connection loss.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -32,13 +32,13 @@ interface Result {
   readonly diff?: readonly Diff[];
 }
 
-/** By the names of the tasks. */
+/** Results by task name. */
 type Results = ReadonlyMap<string, Result>;
 
 const CHANGED = 'changed';
 const SAME = 'same';
 
-/** What each task of picket_znode.yml does: a pattern is that of the message of a failure. */
+/** The expected outcome of each task in picket_znode.yml. A pattern matches a failure message. */
 const EXPECTED: Readonly<Record<string, typeof CHANGED | typeof SAME | RegExp>> = {
   predicted: CHANGED,
   not_there: /^\/team\/app\/text does not exist$/,
@@ -82,7 +82,7 @@ function assertAsExpected(results: Results): void {
   }
 }
 
-/** As `--diff` prints it: what was there, and what is. */
+/** The before and after values that `--diff` prints. */
 function diffsOf(result: Result | undefined): readonly (readonly string[])[] | undefined {
   return result?.diff?.map(({ before, after }) => [before, after]);
 }
@@ -94,17 +94,17 @@ async function resultsOf(
 ): Promise<Results> {
   const file = path.join(dir, 'results.json');
   const output = await runPlaybook(playbook, { ...variables, results: file }, dir);
-  assert.doesNotMatch(output, /not for logs|password/, 'a secret in what Ansible prints');
+  assert.doesNotMatch(output, /not for logs|password/, 'a secret in Ansible's output');
   return new Map(Object.entries(JSON.parse(fs.readFileSync(file, 'utf8'))));
 }
 
-interopTest('picket_znode: three peers', ['ansible'], () => withEnsemble(startThree(), tasks));
+interopTest('picket_znode: three Picket servers', ['ansible'], () => withEnsemble(startThree(), tasks));
 
-interopTest('picket_znode: one Apache server', ['ansible', 'zookeeper'], () =>
+interopTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =>
   withEnsemble(ApacheEnsemble.start(1), tasks),
 );
 
-interopTest('picket_znode in place of community.general.znode', ['ansible'], () =>
+interopTest('picket_znode as a replacement for community.general.znode', ['ansible'], () =>
   withEnsemble(startThree(), stepIn),
 );
 
@@ -145,7 +145,7 @@ function tasks(ensemble: Ensemble): Promise<void> {
   });
 }
 
-/** Each write whose connection is lost happens exactly once. */
+/** Each write must take effect exactly once, even if its connection is lost. */
 async function loseConnections(hosts: string, dir: string): Promise<void> {
   const args = ['-u', path.join(PROGRAMS_DIR, 'znode_lost.py'), hosts, '/lost'];
   await new Program(PYTHON, args, { env: collectionIn(dir) }).succeeded();
@@ -183,7 +183,7 @@ function stepIn(ensemble: Ensemble): Promise<void> {
   });
 }
 
-/** One after the other, as they are printed, but for the addresses. */
+/** Runs the manual's examples in order, with only the addresses replaced. */
 function examples(ensemble: Ensemble): Promise<void> {
   return withTempDir(async (dir) => {
     const blocks = blocksOf(readFile('docs/znode-module.md'));

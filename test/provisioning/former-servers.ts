@@ -1,4 +1,4 @@
-/** The ensembles that people have before they use the playbooks, set up as they would by hand. */
+/** Manually installed ensembles, as users have them before they adopt the playbooks. */
 import path from 'node:path';
 import process from 'node:process';
 import { buildReleased, RELEASES, type Release } from '../helpers/apache/released.ts';
@@ -12,7 +12,7 @@ export function checkoutScript({ version }: Release): string {
   return `sudo -u pi /opt/picket-${version}/deploy/bin/zkServer.sh`;
 }
 
-/** What boards have to see in order to run the released versions. */
+/** The bind mounts that boards need to run the released versions. */
 export function checkoutBinds(): string[] {
   return [
     ...RELEASES.map((it) => `${buildReleased(it).directory}:/opt/picket-${it.version}`),
@@ -21,7 +21,7 @@ export function checkoutBinds(): string[] {
   ];
 }
 
-/** Odd boards have their data in the user's home, even ones in a directory of its own. */
+/** Odd boards keep their data in the user's home, even boards in a dedicated directory. */
 export async function startCheckouts(site: Site, release: Release): Promise<void> {
   const start = (board: Board): Promise<string> => {
     const dataDir = board.number % 2 === 1 ? '/home/pi/data' : '/srv/znodes';

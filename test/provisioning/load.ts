@@ -1,4 +1,4 @@
-/** Clients that write and hold locks while playbooks run, one beginning at each board. */
+/** Clients that write and hold locks while playbooks run. Each starts at a different board. */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
 import { LOAD, Writer } from '../helpers/clients/writer.ts';
@@ -10,7 +10,7 @@ const PAUSE_MS = 150;
 let writersMade = 0;
 
 export class Load {
-  /** Connections that broke at another board than the one that a playbook had taken away. */
+  /** Connection losses at boards other than the one that the playbook took down. */
   readonly strayLosses: string[] = [];
   private readonly site: Site;
   private readonly writers: readonly Writer[];
@@ -27,8 +27,8 @@ export class Load {
   }
 
   /**
-   * Runs `work` under load. Fails unless `boards` then have all that was acknowledged, and every
-   * session its lock. Resolves to a line that says what clients saw.
+   * Runs `work` under load, then asserts that `boards` have every acknowledged write and that every
+   * session still holds its lock. Resolves to a one-line summary of the client experience.
    */
   static async during(
     site: Site,
@@ -99,6 +99,6 @@ export class Load {
       );
     }
     const writes = this.writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
-    return `${writes} writes, at most ${Math.round(this.longestGapMs)} ms without one`;
+    return `${writes} writes, longest gap ${Math.round(this.longestGapMs)} ms`;
   }
 }

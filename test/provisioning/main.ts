@@ -1,7 +1,7 @@
 /**
- * `npm run test:provisioning`: runs the files in `trials/` on virtual boards that boot systemd.
- * `-- NAME…` chooses trials, and `--only PATTERN` tests in them.
- * `-- --boards N [--zookeeper] --hold` boots boards and keeps them for trying things by hand.
+ * `npm run test:provisioning`: runs the files in `trials/` on virtual boards that boot systemd. `--
+ * NAME…` selects trials, and `--only PATTERN` selects tests in them. `-- --boards N [--zookeeper]
+ * --hold` boots boards and keeps them running for manual experiments.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -22,9 +22,9 @@ function print(text: string): void {
 async function succeedsInLab(program: readonly string[], ...args: string[]): Promise<boolean> {
   const missing = rigMissing();
   if (missing !== undefined) throw new Error(`no virtual boards on this machine: ${missing}`);
-  // The lab has no route to Debian's mirror, so the image is built before it is entered.
+  // The lab cannot reach the Debian mirror, so build the image before entering it.
   await cardImage(false);
-  // Nor has it a route to npm.
+  // The lab cannot reach the npm registry either.
   await fetchNodeForPackage();
   return await runInLab(BOARDS_MAX, program, args);
 }

@@ -1,4 +1,4 @@
-/** A playbook whose board loses its power at the worst moment: while its server is stopped. */
+/** Cuts a board's power at the worst moment of a playbook: while its server is stopped. */
 import assert from 'node:assert/strict';
 import { until } from '../helpers/system/processes.ts';
 import type { Load } from './load.ts';
@@ -7,13 +7,13 @@ import { type Site, WAIT_MS } from './site.ts';
 export interface PowerCut {
   readonly playbook: string;
   readonly args?: readonly string[];
-  /** Which of the playbook's turns is hit, from 1. */
+  /** The rolling step to interrupt, counted from 1. */
   readonly turn: number;
-  /** The leader of boards 1 to 5 loses its power, too. */
+  /** Also cut the power of the leader among boards 1 to 5. */
   readonly withLeader?: boolean;
 }
 
-/** The run has to stop with the ensemble serving, and the next one has to end well. */
+/** The run must fail with the ensemble still serving, and the next run must succeed. */
 export async function playThroughPowerCut(site: Site, load: Load, cut: PowerCut): Promise<void> {
   const { playbook, args = [], turn, withLeader = false } = cut;
   const play = site.begin(playbook, [...args, '-e', 'picket_timeout=25']);

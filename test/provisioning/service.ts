@@ -1,4 +1,4 @@
-/** What systemd on a virtual board says about Picket's services. */
+/** Queries systemd on a virtual board about Picket's services. */
 import { until } from '../helpers/system/processes.ts';
 import type { Board } from './rig/board.ts';
 

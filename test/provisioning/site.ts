@@ -1,4 +1,4 @@
-/** What the owner of some boards has: an inventory, packages beside it, and playbooks to run. */
+/** A user's installation: boards, an inventory, packages, and methods to run playbooks. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -13,12 +13,12 @@ import { Rig, type RigOptions } from './rig/rig.ts';
 
 export const WAIT_MS = 120_000;
 export const LOWER_VERSION = '0.1.9';
-/** The task in which a playbook takes a board away. */
+/** Matches the task in which a playbook takes down a board. */
 const TURN = /^TASK .* : (?:Stop, .* of|Reboot|Put ZooKeeper .* of) board(\d)\]/;
 
 export class Site {
   readonly rig: Rig;
-  /** The boards that the last playbook has taken away, in their order. */
+  /** The boards that the last playbook took down, in order. */
   turns: Board[] = [];
   private readonly inventory: string;
 
@@ -27,7 +27,7 @@ export class Site {
     this.inventory = path.join(rig.dir, 'inventory.ini');
   }
 
-  /** All boards are in the inventory, and there is a package of `version` or of this checkout. */
+  /** Lists all boards in the inventory, and builds a package of `version` or of this checkout. */
   static async start(options: RigOptions, version?: string): Promise<Site> {
     const site = new Site(await Rig.start(options));
     site.list(site.rig.boards.map(({ number }) => number));
@@ -40,7 +40,7 @@ export class Site {
     await buildPackage(version === undefined ? { out } : { out, version });
   }
 
-  /** Writes the inventory. `more` has further variables for the line of a board. */
+  /** Writes the inventory. `more` holds additional variables per board. */
   list(numbers: readonly number[], more: Readonly<Record<number, string>> = {}, tail = ''): void {
     const lines = numbers.map((number) => {
       const { name, address } = this.rig.board(number);
@@ -67,14 +67,14 @@ export class Site {
     return result;
   }
 
-  /** The playbook fails with this message, and has taken no board away. */
+  /** Asserts that the playbook fails with this message without taking down a board. */
   async refuses(message: RegExp, playbook: string, ...args: string[]): Promise<void> {
     const { code, output } = await this.begin(playbook, args).done;
     assert.ok(code !== 0 && message.test(output), `${message} in ${output}`);
     assert.deepEqual(this.turns, []);
   }
 
-  /** Kills site.yml as soon as a task that `isPlace` chooses is done on one board. */
+  /** Kills site.yml as soon as a task that matches `isPlace` completes on one board. */
   async cutOffSite(isPlace: (task: string) => boolean): Promise<PlayResult> {
     let isThere = false;
     const play = this.begin('site', [], (line) => {
@@ -84,7 +84,7 @@ export class Site {
     return await play.done;
   }
 
-  /** Cuts the power of all boards at once, and gives it back. */
+  /** Cuts the power of all boards simultaneously, then restores it. */
   async blackout(): Promise<void> {
     await Promise.all(this.rig.boards.map((board) => board.cutPower()));
     await Promise.all(this.rig.boards.map((board) => board.powerOn()));
@@ -94,7 +94,7 @@ export class Site {
     return parseSrvr(await fourLetter(2181, 'srvr', 3000, address));
   }
 
-  /** Resolves when all of `boards` serve. */
+  /** Resolves when all of `boards` are serving. */
   reports(boards = this.rig.boards): Promise<ServerReport[]> {
     return Promise.all(
       boards.map((board) => until(`${board.name} to serve`, WAIT_MS, () => this.report(board))),
@@ -117,7 +117,7 @@ export class Site {
     }
   }
 
-  /** Fails unless all of `boards` have the same tree, and the same digest. */
+  /** Asserts that all of `boards` have the same tree and digest. */
   async tree(boards = this.rig.boards): Promise<ClientTree> {
     const trees = await Promise.all(boards.map((board) => this.withClient(board, readTree)));
     return assertSameTrees(

@@ -1,6 +1,6 @@
 /**
- * Finds the servers of a connect string that take sessions: load on the others would only measure
- * how long it takes to give up.
+ * Finds the servers of a connect string that accept sessions. Load on the others would only measure
+ * timeouts.
  */
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { refusalReason } from '../refusal-reason.ts';
@@ -8,7 +8,7 @@ import { LoadSession } from './load-session.ts';
 
 export interface AnsweringServers {
   readonly servers: readonly HostPort[];
-  /** `host:port: reason` for each server that took no session. */
+  /** `host:port: reason` for each server that accepted no session. */
   readonly problems: readonly string[];
 }
 
@@ -23,7 +23,7 @@ export async function answeringServers(hosts: readonly HostPort[]): Promise<Answ
   };
 }
 
-/** Resolves to null when the server takes a session, else to the reason. */
+/** Resolves to null if the server accepts a session, otherwise to the reason. */
 function whyNot(host: HostPort): Promise<string | null> {
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve(refusalReason(host, error));

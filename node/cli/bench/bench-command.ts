@@ -1,7 +1,6 @@
 /**
- * `picket bench`: measures how fast a cluster is. Puts load on a running ensemble, Picket's or
- * ZooKeeper's, and prints how many operations a second it took and how long each lasted. It works
- * below a znode of its own, which it removes at the end, also after Ctrl-C.
+ * `picket bench`: puts load on a running Picket or ZooKeeper ensemble and prints throughput and
+ * latency. It works under a dedicated znode, which it removes on exit, including after Ctrl-C.
  */
 
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
@@ -24,16 +23,16 @@ export interface BenchOptions {
   readonly outstanding: number;
   readonly size: number;
   readonly duration: number;
-  /** Requests a second; without it, as many as the servers take. */
+  /** Requests per second; unlimited by default. */
   readonly rate?: number;
   readonly json: boolean;
 }
 
-/** Resolves to the exit code. `names` chooses among the workloads; none means all. */
+/** Resolves to the exit code. `names` selects the workloads; an empty list selects all. */
 export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
   const unknown = names.find((name) => !isWorkload(name));
   if (unknown !== undefined) {
-    say(`there is no load '${unknown}'; choose among ${Object.keys(WORKLOADS).join(', ')}`);
+    say(`unknown workload '${unknown}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
     return ExitCode.invalidInvocation;
   }
   let hosts: readonly HostPort[];
@@ -64,14 +63,14 @@ async function measureAll(
   stopping: AbortSignal,
 ): Promise<number> {
   const { servers, problems } = await answeringServers(hosts);
-  for (const problem of problems) say(`without ${problem}`);
-  if (servers.length === 0) throw new Error(`no server of ${options.server} takes a session`);
+  for (const problem of problems) say(`skipping ${problem}`);
+  if (servers.length === 0) throw new Error(`no server of ${options.server} accepts a session`);
   const work = workOf(options, servers);
   const print = options.json
     ? () => undefined
     : (line: string) => process.stdout.write(`${line}\n`);
   const names = servers.map(formatHostPort);
-  const rate = work.rate === null ? 'as many requests as there can be' : `${work.rate} requests/s`;
+  const rate = work.rate === null ? 'no rate limit' : `${work.rate} requests/s`;
   print(
     `${names.join(', ')}: ${work.connections} connections, up to ${work.outstanding} requests ` +
       `outstanding on each, ${work.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
@@ -88,7 +87,7 @@ async function measureAll(
   } finally {
     await tree.remove().catch((error: Error) => {
       const remove = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
-      say(`${error.message}; to remove what is left of the load: ${remove}`);
+      say(`${error.message}; to remove the remaining benchmark znodes, run: ${remove}`);
     });
   }
   for (const remark of all.map(remarkOn)) if (remark !== null) say(remark);
@@ -142,7 +141,7 @@ function say(text: string): void {
   process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
 
-/** Shows a line that the next one overwrites. */
+/** Prints a line that the next call overwrites. */
 function showProgress(text: string): void {
   process.stderr.write(`\r\u001b[K${text}`);
 }

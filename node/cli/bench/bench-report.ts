@@ -1,21 +1,21 @@
-/** What `picket bench` prints: a line for each kind of load, or everything as JSON. */
+/** The output of `picket bench`: one line per workload, or JSON. */
 import type { LoadResult, LoadShape } from './load-driver.ts';
 import type { Workload } from './workloads.ts';
 
 export interface Measured {
   readonly workload: Workload;
   readonly result: LoadResult;
-  /** Share of the time in which the load generator had something to do, 0 to 1. */
+  /** Fraction of the time that the load generator was busy, 0 to 1. */
   readonly generatorBusy: number;
 }
 
 const PERCENTILES = [50, 99, 99.9] as const;
-/** Above this share, the servers may be waiting for the generator. */
+/** Above this utilization, the generator may be the bottleneck. */
 const BUSY_LIMIT = 0.9;
 
 export const HEADING = [
   'load'.padEnd(8),
-  'a second'.padStart(12),
+  'ops/s'.padStart(12),
   ...[...PERCENTILES.map((percent) => `p${percent}`), 'max'].map((name) => name.padStart(11)),
   '  errors',
 ].join('');
@@ -32,13 +32,14 @@ export function lineOf({ workload, result }: Measured): string {
   ].join('');
 }
 
-/** A remark that a reader of the figures needs; null when there is none. */
+/** A caveat about the result, or null. */
 export function remarkOn({ workload, result, generatorBusy }: Measured): string | null {
-  if (result.latency.count === 0) return `${workload}: nothing succeeded`;
+  if (result.latency.count === 0) return `${workload}: no request succeeded`;
   if (generatorBusy < BUSY_LIMIT) return null;
   return (
-    `${workload}: this program was busy ${Math.round(100 * generatorBusy)} % of the time; ` +
-    'the servers may be faster. Run a second bench at the same time, best on another machine.'
+    `${workload}: the load generator was busy ${Math.round(100 * generatorBusy)} % of the ` +
+    'time; the servers may be faster. Run a second benchmark in parallel, preferably on ' +
+    'another machine.'
   );
 }
 

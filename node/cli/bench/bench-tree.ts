@@ -1,6 +1,6 @@
 /**
- * The znodes that a load works on, and their removal. All are below one znode of the load's own;
- * nothing else in the tree is changed.
+ * Creates and removes the benchmark's znodes. They all live under one dedicated root; the rest of
+ * the tree is not modified.
  */
 import { parseConnectString } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -11,12 +11,12 @@ const DELETES_IN_ONE = 100;
 const DELETES_AT_ONCE = 8;
 
 export class BenchTree {
-  /** The path of that znode as the client sees it, below the chroot of the connect string. */
+  /** Path of the root znode, relative to the chroot of the connect string. */
   readonly root: string;
   private readonly chroot: string;
   private readonly client: ZooKeeperClient;
 
-  /** Rejects when no server answers or the znode cannot be created. */
+  /** Rejects if no server responds or the root znode cannot be created. */
   static async make(connectString: string): Promise<BenchTree> {
     const client = new ZooKeeperClient({ connectString });
     const { chroot } = parseConnectString(connectString);
@@ -37,7 +37,7 @@ export class BenchTree {
     this.root = root;
   }
 
-  /** The full path of a directory, as a server knows it. */
+  /** The server-side path of a directory, including the chroot. */
   fullPath(name: string): string {
     return `${this.chroot}${this.root}/${name}`;
   }
@@ -54,7 +54,7 @@ export class BenchTree {
     return names.map((child) => `${this.fullPath(name)}/${child}`);
   }
 
-  /** Deletes every directory with its znodes, and ends the session. */
+  /** Deletes all benchmark znodes and closes the session. */
   async remove(): Promise<void> {
     try {
       for (const name of await this.client.getChildren(this.root)) {
@@ -66,7 +66,7 @@ export class BenchTree {
     }
   }
 
-  /** Ends the session; every znode stays. */
+  /** Closes the session and keeps the znodes. */
   async leave(): Promise<void> {
     await this.client.close();
   }

@@ -1,10 +1,10 @@
 /**
- * Latencies of any number of requests in a few kilobytes. Each power of two is cut into 128 equal
- * parts, so that a percentile is off by less than a hundredth of its value.
+ * A fixed-size latency histogram of a few kilobytes. Each power of two has 128 buckets, so the
+ * error of a percentile is below 1%.
  */
 const SUB_BITS = 7;
 const SUB = 2 ** SUB_BITS;
-/** 2^32 microseconds are more than an hour; a longer latency counts as that. */
+/** 2^32 microseconds is over an hour; longer latencies are clamped. */
 const US_MAX = 2 ** 32 - 1;
 const BUCKETS = (32 - SUB_BITS + 1) * SUB;
 
@@ -26,10 +26,7 @@ export class LatencyHistogram {
     return this.maxUs / 1000;
   }
 
-  /**
-   * The latency that `percent` of the requests did not exceed, in milliseconds; 0 when there are
-   * none.
-   */
+  /** The latency at the given percentile, in milliseconds; 0 if the histogram is empty. */
   percentileMs(percent: number): number {
     const wanted = Math.max(1, Math.ceil((percent / 100) * this.count));
     let seen = 0;

@@ -1,41 +1,40 @@
 /**
- * The client interface of the load generator: one connection that takes requests and reports when
- * each was answered. It knows neither the time nor how many requests will come, so the same
- * generator can drive servers that speak other protocols. Requests are counted, not handled one by
- * one: those that leave together are mostly answered together, and work for each single request
- * would take processor time from servers on the same machine.
+ * The load generator's client interface: one connection that sends requests and reports their
+ * completion. It has no clock and no request schedule, so the same generator can drive servers with
+ * other protocols.
+ *
+ * Requests are handled as counts, not individually. Requests that are sent together mostly complete
+ * together, and per-request work would take CPU time from servers on the same machine.
  */
 
 export interface LoadClient {
-  /** Puts `count` requests into the next flush. `dueMs` comes back with the answers. */
+  /** Queues `count` requests for the next flush. `dueMs` is passed back on completion. */
   send(count: number, dueMs: number): void;
-  /** Sends what has been put together, in one piece. */
+  /** Sends the queued requests in one write. */
   flush(): void;
-  /** Ends the session and the connection; resolves when the server knows. */
+  /** Closes the session and the connection. Resolves when the server has confirmed it. */
   close(): Promise<void>;
 }
 
 export interface LoadEvents {
-  /** The connection takes requests from now on. */
+  /** The connection is ready for requests. */
   ready(): void;
-  /**
-   * `count` operations have ended; `error` is the name of their error, null when they succeeded.
-   */
+  /** `count` operations completed. `error` is the name of their error, or null on success. */
   done(count: number, dueMs: number, error: string | null): void;
-  /** There is room for `count` more requests, which `turnOver` will ask for. */
+  /** The connection has capacity for `count` more requests; send them in `turnOver`. */
   free(count: number): void;
-  /** Everything that had arrived is reported: time to send and to flush. */
+  /** All received responses have been reported: send more requests and flush. */
   turnOver(): void;
-  /** The connection is lost, with all outstanding requests. Not called after `close`. */
+  /** The connection and its outstanding requests are lost. Not called after `close`. */
   lost(reason: Error): void;
 }
 
-/** Opens the connection at once. `attempt` counts from 0 for each `index`. */
+/** Opens the connection immediately. `attempt` counts from 0 for each `index`. */
 export type OpenLoadClient = (index: number, attempt: number, events: LoadEvents) => LoadClient;
 
-/** The item for connection `n` when `items` are dealt out in turn. `items` must not be empty. */
+/** Picks the item for connection `n`, round-robin. `items` must not be empty. */
 export function dealt<T>(items: readonly T[], n: number): T {
   const item = items[n % items.length];
-  if (item === undefined) throw new Error('there is nothing to deal out');
+  if (item === undefined) throw new Error('cannot pick from an empty list');
   return item;
 }

@@ -1,15 +1,16 @@
 /**
- * Drives connections for a while and measures. Without a rate each connection has `outstanding`
- * requests under way at all times: that finds the highest rate of a cluster. With a rate requests
- * are due at fixed times, whether the ones before are answered or not, and the latency of each
- * counts from when it was due: so the latency shows how long clients would have waited while a
- * cluster stalls.
+ * Drives the connections for a fixed time and measures the result.
+ * - Without a rate (closed loop), each connection keeps `outstanding` requests in flight, which
+ *   finds the maximum throughput.
+ * - With a rate (open loop), requests are due at fixed times regardless of earlier responses.
+ *   Latency counts from the due time, so it includes the time that clients would wait during a
+ *   stall.
  */
 import type { Cancel, Timers } from '../../core/clock.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
 import type { LoadClient, OpenLoadClient } from './load-client.ts';
 
-/** How long to wait for connections at the start, and for answers at the end. */
+/** Timeout for connecting at the start, and for the last responses at the end. */
 const PATIENCE_MS = 15_000;
 const REOPEN_MS = 50;
 
@@ -18,23 +19,23 @@ const NO_ANSWER = 'no answer';
 
 export interface LoadShape {
   readonly connections: number;
-  /** The most unanswered requests of one connection. */
+  /** Maximum number of requests in flight per connection. */
   readonly outstanding: number;
-  /** Measured time; operations during `warmupMs` before it do not count. */
+  /** Measurement time. Operations in the preceding `warmupMs` do not count. */
   readonly durationMs: number;
   readonly warmupMs: number;
-  /** Requests a second of all connections together; null for as many as the servers take. */
+  /** Requests per second across all connections; null for no limit. */
   readonly rate: number | null;
 }
 
 export interface LoadResult {
-  /** Successful operations in the measured time. */
+  /** Successful operations per second during the measurement. */
   readonly perSecond: number;
   /** Latency of the same operations. */
   readonly latency: LatencyHistogram;
-  /** Successful operations of the whole run, the warm-up included. */
+  /** Successful operations in the whole run, including the warm-up. */
   readonly answered: number;
-  /** How many operations failed, by the name of the error, over the whole run. */
+  /** Failed operations in the whole run, by error name. */
   readonly errors: ReadonlyMap<string, number>;
 }
 
@@ -43,9 +44,9 @@ interface Lane {
   client: LoadClient | null;
   isReady: boolean;
   attempts: number;
-  /** Requests sent and not answered. */
+  /** Requests in flight. */
   outstanding: number;
-  /** With a rate: requests that have been due, and how many of them were sent. */
+  /** With a rate: the number of requests due so far, and the number of those sent. */
   due: number;
   begun: number;
 }
@@ -63,10 +64,10 @@ export class LoadDriver {
   private startMs = 0;
   private fromMs = 0;
   private toMs = 0;
-  /** With a rate: requests that have been due on all connections. */
+  /** With a rate: the number of requests due so far across all connections. */
   private released = 0;
   private answered = 0;
-  /** When the present turn of the event loop began; null until `nowMs` is first called in it. */
+  /** Cached time of this event-loop iteration; null until its first call to `nowMs`. */
   private turnMs: number | null = null;
   private lastLoss: Error | null = null;
   private settle: (failure?: Error) => void = () => undefined;
@@ -80,19 +81,19 @@ export class LoadDriver {
     this.lanes = Array.from({ length: shape.connections }, (_, index) => newLane(index));
   }
 
-  /** Successful operations in the measured time so far. */
+  /** Successful operations measured so far. */
   get operations(): number {
     return this.latency.count;
   }
 
-  /** Rejects when not all connections come up; later failures are part of the result. */
+  /** Rejects if a connection cannot be established. Later failures are part of the result. */
   async run(): Promise<LoadResult> {
     const over = new Promise<Error | undefined>((resolve) => {
       this.settle = resolve;
     });
     this.cancelDeadline = this.timers.after(PATIENCE_MS, () => {
       const reason = this.lastLoss?.message ?? 'no answer';
-      this.finish(new Error(`not all connections came up: ${reason}`));
+      this.finish(new Error(`not all connections were established: ${reason}`));
     });
     for (const lane of this.lanes) this.dial(lane);
     const failure = await over;
@@ -104,7 +105,7 @@ export class LoadDriver {
     return { perSecond, latency, answered, errors };
   }
 
-  /** Ends the measured time now, if it is not over. */
+  /** Stops the measurement early. */
   stop(): void {
     if (this.phase === 'connecting') this.finish();
     if (this.phase !== 'running') return;
@@ -149,7 +150,7 @@ export class LoadDriver {
     if (this.phase === 'draining') this.finishIfIdle();
   }
 
-  /** Sends the requests that are due on a connection, as far as it has room. */
+  /** Sends the requests that are due on a connection, up to its in-flight limit. */
   private pump(lane: Lane): void {
     const { client } = lane;
     if (client === null) return;
@@ -174,13 +175,13 @@ export class LoadDriver {
     lane.outstanding += count;
   }
 
-  /** The clock is read once for everything that arrived together and is sent in return. */
+  /** Reads the clock once per batch of responses and follow-up requests. */
   private nowMs(): number {
     this.turnMs ??= this.timers.nowMs();
     return this.turnMs;
   }
 
-  /** When request `n` of all connections is due; it goes to connection `n` modulo their number. */
+  /** Due time of request `n`. Requests are assigned to the connections round-robin. */
   private dueAtMs(n: number): number {
     return this.startMs + (n * 1000) / (this.shape.rate ?? 1);
   }
@@ -221,7 +222,7 @@ export class LoadDriver {
   }
 
   private drain(): void {
-    // A late timer must not hold back requests that were due in the measured time.
+    // Release the requests that became due during the measurement, even if the timer is late.
     this.cancelRelease();
     if (this.shape.rate !== null) this.release();
     this.phase = 'draining';

@@ -1,7 +1,7 @@
 /**
- * One ZooKeeper session under load. Requests are frames that were encoded before; only their xid is
- * set here. Of a reply only the header is read, in place: so a reply allocates no object, and
- * replies that came together are reported together.
+ * One ZooKeeper session under load. Requests are pre-encoded frames; only the xid is patched here.
+ * Only the header of a reply is read, in place, so replies allocate nothing. Replies that arrive
+ * together are reported together.
  */
 import { errorName } from '../../client/client-error.ts';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -28,18 +28,20 @@ const ERR_AT = 12;
 export interface LoadSessionEvents {
   ready(): void;
   /**
-   * `count` requests in a row with this tag were answered; `error` is the name of their error, null
-   * when they succeeded.
+   * `count` consecutive requests with this tag completed. `error` is the name of their error, or
+   * null on success.
    */
   replies(count: number, tag: number, error: string | null): void;
-  /** A watch has fired. The znode's path ends at `end` in `bytes`, which are valid until return. */
+  /**
+   * A watch fired. The path ends at offset `end` of `bytes`, which is valid only during the call.
+   */
   event(bytes: Buffer, end: number): void;
-  /** Everything that had arrived is reported. */
+  /** All received frames have been reported. */
   turnOver(): void;
   lost(reason: Error): void;
 }
 
-/** A request as a frame that `LoadSession.send` takes any number of times. */
+/** Encodes a request as a reusable frame for `LoadSession.send`. */
 export function requestFrame(request: Request): Buffer {
   const writer = new JuteWriter();
   encodeRequestFrame(writer, 0, request);
@@ -48,19 +50,19 @@ export function requestFrame(request: Request): Buffer {
 
 const PING = requestFrame({ type: OpCode.ping });
 const CLOSE = requestFrame({ type: OpCode.closeSession });
-/** Makes sure that a follower has the znodes that were made for the load. */
+/** Ensures that a follower has the znodes that were created for the benchmark. */
 const SYNC = requestFrame({ type: OpCode.sync, path: '/' });
 
 export class LoadSession {
   private readonly socket: LoadSocket;
   private readonly events: LoadSessionEvents;
-  /** Gets the frames that span two chunks. */
+  /** Reassembles frames that span chunks. */
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly tags = new TagRing();
   private state: 'greeting' | 'syncing' | 'ready' = 'greeting';
   private sentXid = 0;
   private answeredXid = 0;
-  /** The number of replies that are not reported yet; all have the same tag and error code. */
+  /** Number of replies not yet reported. They all have the same tag and error code. */
   private repliesInRow = 0;
   private tagInRow = 0;
   private errInRow = 0;
@@ -79,7 +81,7 @@ export class LoadSession {
     this.pings = setInterval(() => this.ping(), PING_INTERVAL_MS);
   }
 
-  /** Sends the frames that stand between `from` and `to`, and all of `frames` unless given. */
+  /** Sends the frames between offsets `from` and `to`; by default, all of them. */
   send(frames: Buffer, tag: number, from = 0, to = frames.length): void {
     let at = this.socket.write(frames, from, to);
     const { pending } = this.socket;
@@ -125,7 +127,7 @@ export class LoadSession {
     const at = this.parser.buffered === 0 ? this.walk(chunk) : 0;
     if (at < chunk.length) {
       this.parser.push(chunk.subarray(at));
-      // The parser copies the rest of the chunk when no whole frame is left.
+      // The parser copies the rest of the chunk when no complete frame is left.
       for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
         this.onFrame(frame, 0, frame.length);
       }
@@ -134,13 +136,13 @@ export class LoadSession {
     this.events.turnOver();
   }
 
-  /** Handles the whole frames in the chunk; returns the offset of the first incomplete one. */
+  /** Handles the complete frames in the chunk. Returns the offset of the first incomplete one. */
   private walk(chunk: Buffer): number {
     let at = 0;
     while (chunk.length - at >= LENGTH_BYTES + HEADER_BYTES) {
       const start = at + LENGTH_BYTES;
       const end = start + chunk.readInt32BE(at);
-      // The parser refuses a frame that is too short or has an impossible length.
+      // Leave frames with an invalid length to the parser, which rejects them.
       if (end < start + HEADER_BYTES || end > chunk.length) break;
       this.onFrame(chunk, start, end);
       at = end;
@@ -173,11 +175,11 @@ export class LoadSession {
   private answered(xid: number, err: number): void {
     this.answeredXid = following(this.answeredXid);
     if (xid !== this.answeredXid || this.tags.length === 0) {
-      throw new Error(`reply ${xid} came in place of ${this.answeredXid}`);
+      throw new Error(`received reply ${xid}, expected ${this.answeredXid}`);
     }
     const tag = this.tags.shift();
     if (this.state === 'syncing') {
-      if (err !== 0) throw new Error(`sync was answered with ${errorName(err)}`);
+      if (err !== 0) throw new Error(`sync failed with ${errorName(err)}`);
       this.state = 'ready';
       this.events.ready();
       return;

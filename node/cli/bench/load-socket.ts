@@ -1,7 +1,7 @@
 /**
- * A socket for load: everything written in a turn leaves in one piece, and everything that arrives
- * comes in one buffer that all sockets share. A generator that allocates memory for each chunk
- * would take processor time from the servers that it measures.
+ * The load generator's socket. It coalesces the writes of an event-loop iteration, and reads into
+ * one buffer that all sockets share. Allocating per chunk would take CPU time from the servers
+ * under test.
  */
 import net from 'node:net';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -9,19 +9,16 @@ import { fillMessage } from '../../core/system-error.ts';
 
 const READ_BYTES = 64 * 1024;
 const WRITE_BYTES = 16 * 1024;
-/**
- * The longest wait from dialling to the first byte, and from the end of this side to that of the
- * other.
- */
+/** Timeout from connecting to the first byte, and from closing to the remote side's close. */
 const PATIENCE_MS = 5_000;
 
 const received = Buffer.allocUnsafe(READ_BYTES);
 
 export interface LoadSocketEvents {
   connected(): void;
-  /** `chunk` is valid until this returns. An error that this throws ends the socket. */
+  /** `chunk` is valid only during the call. Throwing an error closes the socket. */
   data(chunk: Buffer): void;
-  /** Once, unless `end` was called. */
+  /** Called at most once, and never after `end`. */
   lost(reason: Error): void;
 }
 
@@ -50,8 +47,8 @@ export class LoadSocket {
   }
 
   /**
-   * Appends a copy of `bytes`, or of the part from `from` to `to`, to the next flush; returns where
-   * it stands in `pending`.
+   * Queues a copy of `bytes`, or of the range `from` to `to`, for the next flush. Returns its
+   * offset in `pending`.
    */
   write(bytes: Buffer, from = 0, to = bytes.length): number {
     const at = this.length;
@@ -62,7 +59,7 @@ export class LoadSocket {
     return at;
   }
 
-  /** The bytes that the next flush will send; the caller may change what `write` has put there. */
+  /** The bytes for the next flush. The caller may patch the bytes that `write` queued. */
   get pending(): Buffer {
     return this.out;
   }
@@ -71,11 +68,11 @@ export class LoadSocket {
     if (this.length === 0 || this.isOver) return;
     this.socket.write(this.out.subarray(0, this.length));
     this.length = 0;
-    // The kernel still reads the rest from the old buffer.
+    // The unfinished write still references the old buffer.
     if (this.socket.writableLength > 0) this.out = Buffer.allocUnsafe(WRITE_BYTES);
   }
 
-  /** Sends what is pending, and resolves when the other side has closed, too. */
+  /** Flushes and closes. Resolves when the remote side has closed too. */
   end(): Promise<void> {
     this.flush();
     this.isOver = true;

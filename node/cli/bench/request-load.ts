@@ -1,4 +1,4 @@
-/** Reads, writes and creates of single znodes: what one connection of the load sends. */
+/** One connection of the read, write, mixed and create workloads. */
 import type { HostPort } from '../../client/connect-string.ts';
 import type { LoadClient, LoadEvents } from './load-client.ts';
 import { LoadSession } from './load-session.ts';

@@ -1,7 +1,7 @@
 /**
- * The requests of the load, encoded before it begins. Those on existing znodes are in random order,
- * one behind the other, so that any number of them is one copy of memory; a create is one frame in
- * which the znode's number and data are set.
+ * The benchmark's requests, encoded in advance. Requests on existing znodes are stored contiguously
+ * in random order, so sending any number of them is a single memory copy. A create is one frame
+ * whose znode number and data are patched.
  */
 import { randomBytes } from 'node:crypto';
 import { OpCode } from '../../core/request/op-code.ts';
@@ -10,34 +10,30 @@ import { dealt } from './load-client.ts';
 import { type LoadSession, requestFrame } from './load-session.ts';
 
 export interface Requests {
-  /** Puts `count` requests into the next flush of `session`. */
+  /** Queues `count` requests for the next flush of `session`. */
   send(session: LoadSession, count: number, tag: number): void;
 }
 
-/**
- * The most requests that are encoded, and the most bytes for them; with large data there are fewer.
- */
+/** Limits on the number and the total size of the pre-encoded requests. */
 const FRAMES_MAX = 2000;
 const BYTES_MAX = 8 * 1024 * 1024;
-/** The most frames copied at a time. */
+/** Maximum number of frames per copy. */
 const RUN_MAX = 64;
 
 const LENGTH_BYTES = 4;
 const ZERO = 0x30;
 const NINE = 0x39;
 const NUMBER_DIGITS = 10;
-/**
- * Data repeat after so many bytes, which is too far for the compression of a snapshot to notice.
- */
+/** Data repeats at this distance, which is too far apart for snapshot compression to exploit. */
 const POOL_BYTES = 256 * 1024;
 
-/** Makes one frame, with a znode and data of its own choice. */
+/** Encodes one frame, choosing the znode and the data. */
 export type MakeFrame = () => Buffer;
 
-/** Frames in the order in which they were made, from a random place on. */
+/** Sends consecutive pre-encoded frames, starting at a random position. */
 export class EncodedRequests implements Requests {
   private readonly bytes: Buffer;
-  /** Where each frame begins, and where the last one ends. */
+  /** The offset of each frame, followed by the end of the last one. */
   private readonly starts: Float64Array;
 
   constructor(make: MakeFrame) {
@@ -63,10 +59,10 @@ export class EncodedRequests implements Requests {
   }
 }
 
-/** New znodes below `parent`, numbered from 0. */
+/** Creates znodes under `parent`, numbered from 0. */
 export class CreateRequests implements Requests {
   private readonly frame: Buffer;
-  /** The last digit of the number in the path. */
+  /** Offset of the last digit of the number in the path. */
   private readonly lastDigit: number;
   private readonly dataAt: number;
   private readonly dataBytes: number;
@@ -101,12 +97,12 @@ export class CreateRequests implements Requests {
   }
 }
 
-/** getData of any of the znodes. */
+/** getData on a random znode. */
 export function reads(paths: readonly string[]): MakeFrame {
   return () => requestFrame({ type: OpCode.getData, path: anyOf(paths), watch: false });
 }
 
-/** setData of any of the znodes, to random data. */
+/** setData on a random znode, with random data. */
 export function writes(paths: readonly string[], dataBytes: number): MakeFrame {
   return () => {
     const data = randomBytes(dataBytes);
@@ -115,8 +111,8 @@ export function writes(paths: readonly string[], dataBytes: number): MakeFrame {
 }
 
 /**
- * `readShare` (0 to 1) of the requests are reads, at random places, but exactly that many in each
- * hundred: otherwise a run with fewer writes would make its servers look faster.
+ * Mixes reads and writes in random order. Every hundred requests contain exactly `readShare` (0 to
+ * 1) reads; otherwise a run with fewer writes would make the servers look faster.
  */
 export function mixture(readShare: number, read: MakeFrame, write: MakeFrame): MakeFrame {
   let left = 0;

@@ -1,8 +1,8 @@
-/** A queue of numbers, in memory that is used again and again. */
+/** A queue of numbers in a growable ring buffer. */
 const CAPACITY_MIN = 64;
 
 export class TagRing {
-  /** Their number is a power of two. */
+  /** The capacity is a power of two. */
   private tags = new Float64Array(CAPACITY_MIN);
   private head = 0;
   private count = 0;

@@ -1,7 +1,7 @@
 /**
- * Watch notifications: one connection sets znodes, many others watch them all. A notification is
- * one operation, from the time its set was due. A watch fires once, so the watcher reads the znode
- * again, with a new watch, and only then may that znode be set again.
+ * The watch workload: one connection sets znodes, and many others watch all of them. Each
+ * notification is one operation, timed from when its setData was due. A watch fires once, so a
+ * znode is set again only after every watcher has renewed its watch with a read.
  */
 import { randomBytes } from 'node:crypto';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -15,7 +15,7 @@ interface Watched {
   readonly read: Buffer;
   readonly write: Buffer;
   dueMs: number;
-  /** Answers and notifications that must come before the znode can be set again. */
+  /** Responses and notifications still expected before the znode can be set again. */
   missing: number;
 }
 
@@ -24,8 +24,8 @@ export interface WatchLoadOptions {
   readonly servers: readonly HostPort[];
   readonly watchers: number;
   /**
-   * At least as many paths as the load has requests outstanding. Each ends in its index in this
-   * list, so that its last digits identify it in a notification.
+   * At least one path per outstanding request. Each path ends in its index in this list, which
+   * identifies it in a notification.
    */
   readonly paths: readonly string[];
   readonly dataBytes: number;
@@ -37,7 +37,7 @@ export class WatchLoad implements LoadClient {
   private readonly watchers: readonly LoadSession[];
   private readonly znodes: readonly Watched[];
   private readonly free: number[];
-  /** The number of sessions and watches that are not there yet. */
+  /** Number of sessions and watches that are not established yet. */
   private unready: number;
 
   /** `first` is the index of the writer's server. */
@@ -71,7 +71,7 @@ export class WatchLoad implements LoadClient {
     for (let i = 0; i < count; i += 1) {
       const index = this.free.pop();
       const znode = this.znodes[index ?? -1];
-      if (index === undefined || znode === undefined) throw new Error('every znode is being set');
+      if (index === undefined || znode === undefined) throw new Error('no idle znode to set');
       znode.dueMs = dueMs;
       znode.missing = 1 + 2 * this.watchers.length;
       this.writer.send(znode.write, index);
@@ -142,7 +142,7 @@ export class WatchLoad implements LoadClient {
     if (this.unready === 0) this.events.ready();
   }
 
-  /** Without one of the connections, the rounds under way cannot end. */
+  /** The rounds in progress cannot complete once any connection is lost. */
   private onLost(reason: Error): void {
     this.close().catch(() => undefined);
     this.events.lost(reason);

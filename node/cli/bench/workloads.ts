@@ -1,9 +1,7 @@
 /**
- * The entry to the load generator of `picket bench`. A workload and its settings come in, a driver
- * that measures it goes out. Never is a znode touched outside the tree of the load, and never does
- * the generator allocate for a single request, or it would measure itself.
- *
- * This file lists the kinds of load, and prepares one run of one of them.
+ * The load generator of `picket bench`: lists the workloads and prepares a driver for one run. It
+ * never touches a znode outside the benchmark's subtree. It never allocates per request, because it
+ * would then measure itself.
  */
 
 import type { HostPort } from '../../client/connect-string.ts';
@@ -31,7 +29,7 @@ export const WORKLOADS = {
 } as const satisfies Record<string, string>;
 export type Workload = keyof typeof WORKLOADS;
 
-/** Znodes that are read and written. */
+/** Number of znodes to read and write. */
 const ZNODES = 1000;
 const READ_SHARE = 0.9;
 
@@ -42,7 +40,7 @@ export interface Work extends LoadShape {
   readonly dataBytes: number;
 }
 
-/** Makes the znodes that the work needs below `tree`, and what drives it. */
+/** Creates the workload's znodes in `tree` and returns its driver. */
 export async function prepare(work: Work, tree: BenchTree, timers: Timers): Promise<LoadDriver> {
   const shape = work.workload === 'watch' ? { ...work, connections: 1 } : work;
   return new LoadDriver(shape, await clientsOf(work, tree), timers);

@@ -1,11 +1,11 @@
-/** The first steps of `picket server` and `picket host`. */
+/** Startup steps shared by `picket server` and `picket host`. */
 import type { Log } from '../../core/log-sink.ts';
 import { errorMessage } from '../../core/system-error.ts';
 import { moveLookupsToChild } from '../../net/resolver-process.ts';
 import { createLogger } from '../../runtime/logger.ts';
 import { surviveSignals } from '../../server/signals.ts';
 
-/** Returns the log, or null after reporting that its settings are invalid. */
+/** Returns the logger, or null after reporting invalid log settings. */
 export function setUpDaemon(): Log | null {
   let log: Log;
   try {

@@ -1,4 +1,4 @@
-/** `picket server FILE`: one peer in the foreground. */
+/** `picket server FILE`: runs one server in the foreground. */
 
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -14,7 +14,7 @@ import { packageVersion } from '../package-files.ts';
 import { setUpDaemon } from './daemon.ts';
 import { keepHeapSmall } from './small-heap.ts';
 
-/** Resolves to the exit code when the peer has ended. */
+/** Resolves to the exit code when the server has stopped. */
 export async function runServer(file: string): Promise<number> {
   keepHeapSmall();
   const log = setUpDaemon();

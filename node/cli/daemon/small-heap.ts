@@ -1,27 +1,27 @@
 /**
- * Keeps a peer's heap small. The tree lies outside the heap, and most of what a request allocates
- * soon becomes garbage. By default, the engine lets 32 MiB of garbage gather before it collects,
- * and lets the rest of the heap grow fourfold. But with room for only a megabyte, each collection
- * copies the objects still in use, which costs a loaded peer a tenth of its processor time. So the
- * heap gets more room while there is load.
+ * Keeps the server's heap small. The tree is stored off-heap, and most per-request allocations are
+ * short-lived. By default, V8 lets 32 MiB of garbage accumulate before it collects, and lets the
+ * old generation grow fourfold. A 1 MB young generation is too small, though: copying the live
+ * objects at each collection costs a busy server a tenth of its CPU time. So the young generation
+ * grows under load.
  */
 import process from 'node:process';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** Both halves of the young generation. The engine shrinks it by itself when a peer is idle. */
+/** Both semi-spaces of the young generation. V8 shrinks it when the server is idle. */
 const YOUNG_BYTES = 8 * 1024 * 1024;
-/** The interval of the pause monitor, too. */
+/** Same interval as the pause monitor. */
 const LOOK_MS = 500;
 
 /**
- * Call this when the peer's modules are loaded. If it came later, the heap would keep the size that
- * it reaches in a recovery. If it came earlier, the changed flags would make the engine reject the
- * compiled form of Node's own modules, and loading those would take four times as long.
+ * Call this right after the server's modules are loaded. Any later, and the heap would keep the
+ * size that it reaches during recovery. Any earlier, and the changed flags would make V8 reject the
+ * code cache of Node's built-in modules, which would then take four times as long to load.
  */
 export function keepHeapSmall(): void {
-  // Loaded now, because the first port that listens would load it later.
+  // Load it before the flags change; the first `listen` would otherwise load it later.
   process.getBuiltinModule('node:cluster');
-  // The old generation is collected when it is twice what the last collection left.
+  // Collect the old generation when it has doubled since the last collection.
   setFlagsFromString('--heap-growing-percent=100');
   // Waking other threads for a young generation of a few megabytes costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
@@ -32,7 +32,7 @@ export function keepHeapSmall(): void {
   }, LOOK_MS).unref();
 }
 
-/** The young generation grows by this factor when as much as it holds has survived it. */
+/** V8 grows the young generation by this factor once the surviving bytes exceed its capacity. */
 function growYoung(factor: number): number {
   setFlagsFromString(`--semi-space-growth-factor=${factor}`);
   return factor;

@@ -1,4 +1,4 @@
-/** Access control lists as zkCli reads and prints them. */
+/** Parses and formats ACLs as zkCli does. */
 import { type Acl, type AclList, Perms } from '../../core/tree/acl/acl.ts';
 
 const LETTERS: readonly (readonly [string, number])[] = [
@@ -10,8 +10,8 @@ const LETTERS: readonly (readonly [string, number])[] = [
 ];
 
 /**
- * `scheme:id:perms,...`; an id may hold colons (`digest:user:hash:cdrwa`). Undefined when an entry
- * does not have that form. `warn` gets each error; an unknown letter is left out.
+ * Parses `scheme:id:perms,...`. An id may contain colons (`digest:user:hash:cdrwa`). Returns
+ * undefined if an entry is malformed. `warn` receives each error; unknown letters are skipped.
  */
 export function parseAcl(text: string, warn: (line: string) => void): AclList | undefined {
   const list: Acl[] = [];
@@ -29,7 +29,7 @@ export function parseAcl(text: string, warn: (line: string) => void): AclList | 
   return list;
 }
 
-/** The reverse of `parseAcl`. */
+/** The inverse of `parseAcl`. */
 export function aclText(acl: AclList): string {
   return acl.map(({ perms, id }) => `${id.scheme}:${id.id}:${permsText(perms)}`).join(',');
 }

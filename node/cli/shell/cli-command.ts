@@ -1,7 +1,7 @@
 /**
- * `picket cli`: works as zkCli.sh does. With a command after the options it runs only that command;
- * at a terminal it is a shell with a prompt; from a pipe it runs a command a line until the end.
- * Results go to stdout and everything else to stderr, in zkCli's words.
+ * `picket cli`, compatible with zkCli.sh. It runs the command that follows the options, or an
+ * interactive shell on a terminal, or one command per line from a pipe. Results go to stdout and
+ * everything else to stderr, with zkCli's wording.
  */
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readClientConfiguration } from './client-configuration.ts';
@@ -11,7 +11,7 @@ import { CLI_USAGE, parseCliOptions } from './options.ts';
 import { pipedLines } from './piped-lines.ts';
 import { Shell } from './shell.ts';
 
-/** The arguments after `cli`. Resolves to the exit code of the last command. */
+/** `argv` holds the arguments after `cli`. Resolves to the exit code of the last command. */
 export async function runCli(argv: readonly string[]): Promise<number> {
   const parsed = parseCliOptions(argv);
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
@@ -33,7 +33,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
   try {
     if (options.command.length > 0) await shell.runWords(options.command);
     else {
-      terminal.out('Welcome to Picket! Type help for the commands.');
+      terminal.out('Welcome to Picket! Type help to list the commands.');
       if (isTerminal) await runInteractive(shell, terminal);
       else await runPiped(shell);
     }

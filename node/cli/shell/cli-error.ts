@@ -1,8 +1,8 @@
-/** The errors of shell commands, and zkCli's words for what a server refuses. */
+/** Shell command errors, and zkCli's messages for server errors. */
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 
-/** Exit status of an unknown command, as in zkCli and in sh. */
+/** Exit code for an unknown command, as in zkCli and sh. */
 export const EXIT_NOT_FOUND = 127;
 
 export class CliError extends Error {
@@ -15,7 +15,7 @@ export class CliError extends Error {
   }
 }
 
-/** The session is over. zkCli prints this as a result and does not count it as a failure. */
+/** The session is closed. zkCli prints this as a result and does not count it as a failure. */
 export class NotConnectedError extends Error {
   constructor() {
     super('Not connected');
@@ -35,7 +35,7 @@ const TEXTS = new Map<number, string>([
   [ErrorCode.badVersion, 'version No is not valid '],
   [ErrorCode.quotaExceeded, 'Quota has exceeded '],
 ]);
-/** Errors that concern no path. */
+/** Errors without a path. */
 const WHOLE_TEXTS = new Map<number, string>([
   [
     ErrorCode.reconfigInProgress,
@@ -48,9 +48,9 @@ const WHOLE_TEXTS = new Map<number, string>([
   ],
 ]);
 
-/** The line for an error, whatever was thrown. */
+/** Formats any thrown value as one line. */
 export function errorText(error: unknown): string {
-  // When the client itself refuses a path, the cause names the error in it.
+  // If the client itself rejects a path, the cause has the specific message.
   if (hasCode(error, ErrorCode.badArguments) && error.cause instanceof Error) {
     return error.cause.message;
   }

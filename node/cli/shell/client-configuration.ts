@@ -1,17 +1,17 @@
 /**
- * The file of -client-configuration: properties of ZooKeeper's Java client. This client uses none
- * of them, so it warns of each, and refuses those that ask for protection that it does not have.
+ * Reads the -client-configuration file, which holds properties of ZooKeeper's Java client. This
+ * client uses none of them: it warns about each, and rejects a file that requires TLS.
  */
 import { parseProperties } from '../../config/properties.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
 
-/** Warnings, one for each key. Throws CliError when the file cannot be read or asks for TLS. */
+/** Returns one warning per key. Throws CliError if the file is unreadable or requires TLS. */
 export function readClientConfiguration(file: string): string[] {
   const warnings: string[] = [];
   for (const { key, value } of parseProperties(textOf(file)).entries) {
     if (key === 'zookeeper.client.secure' && value.toLowerCase() === 'true') {
-      throw new CliError(`${file}: ${key}=true asks for TLS, which this client does not speak`);
+      throw new CliError(`${file}: ${key}=true requires TLS, which this client does not support`);
     }
     warnings.push(`${file}: ${key} has no effect here`);
   }

@@ -3,36 +3,36 @@ import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { CliError } from './cli-error.ts';
 import { type Flags, parseFlags } from './flags.ts';
 
-/** Where lines are printed: results to `out`, everything else to `err`, as in zkCli. */
+/** Results go to `out` and everything else to `err`, as in zkCli. */
 export interface CliOutput {
   out(line: string): void;
   err(line: string): void;
 }
 
 export interface CommandContext extends CliOutput {
-  /** A client that may be connecting; watches that are set with `true` are shown. */
+  /** The client, which may still be connecting. Events of watches set with `true` are printed. */
   readonly client: ZooKeeperClient;
 }
 
 export interface Command {
   readonly name: string;
-  /** The text after the name in the list of commands. */
+  /** The text that follows the name in the command list. */
   readonly usage: string;
   /** The flags of the command; see `parseFlags`. */
   readonly letters: string;
-  /** Flags of several letters, each with a value. */
+  /** Multi-letter flags, each of which takes a value. */
   readonly names?: readonly string[];
-  /** Letters of which at most one may be given; `missing` is the error when one is required. */
+  /** Mutually exclusive flags. If one is required, `missing` is the error message. */
   readonly oneOf?: { readonly letters: string; readonly missing?: string };
-  /** The operand that is data for a znode, counted from 0. */
+  /** Index of the operand that holds znode data. */
   readonly dataAt?: number;
   readonly operandsMin: number;
   readonly operandsMax?: number;
-  /** Throws CliError, or what the client rejects with. */
+  /** Throws CliError or a client error. */
   run(context: CommandContext, flags: Flags): Promise<void>;
 }
 
-/** Runs a command; `words` has no command name. */
+/** Runs a command. `words` excludes the command name. */
 export async function runCommand(
   command: Command,
   context: CommandContext,
@@ -64,8 +64,8 @@ function checkOneOf({ oneOf }: Command, words: readonly string[], flags: Flags):
 }
 
 /**
- * zkCli before 3.5 took `get path true` for a watch. This still works, and prints the present form
- * (`form`). True when a watch is asked for in either way.
+ * Returns whether a watch is requested. The `get path true` syntax of zkCli before 3.5 still works,
+ * and prints a deprecation notice with the current syntax (`form`).
  */
 export function wantsWatch(name: string, form: string, output: CliOutput, flags: Flags): boolean {
   if (flags.operands.length < 2) return flags.has('w');

@@ -1,6 +1,6 @@
 /**
- * The completions of the Tab key: commands for the first word, their options behind a dash, znodes
- * for a word with a slash, also inside quotes, and the few fixed words of some commands.
+ * Tab completion: commands for the first word, options after a dash, znodes for a word that starts
+ * with a slash (also inside quotes), and the keywords of some commands.
  */
 import { printable } from '../../core/printable.ts';
 import { Shell } from './shell.ts';
@@ -12,20 +12,20 @@ export interface CompletionSource {
 }
 
 interface LastWord {
-  /** As typed, with the quote that is still open. */
+  /** The word as typed, including its unclosed quote. */
   readonly raw: string;
   readonly quote: string;
   readonly text: string;
 }
 
-/** Fixed words by command, or by command and the option before the word. */
+/** Keywords by command, or by command and preceding option. */
 const WORDS = new Map<string, readonly string[]>([
   ['printwatches', ['on', 'off']],
   ['addWatch -m', ['PERSISTENT', 'PERSISTENT_RECURSIVE']],
   ['addauth', ['digest']],
 ]);
 
-/** The candidates, and the part of the line that they replace: readline's contract. */
+/** Returns the candidates and the part of the line that they replace, as readline requires. */
 export async function completeLine(
   source: CompletionSource,
   line: string,
@@ -44,14 +44,16 @@ export async function completeLine(
 function lastWord(line: string): LastWord {
   let last: LastWord = { raw: '', quote: '', text: '' };
   for (const { text, quote, isOpen, at, end } of scanWords(line)) {
-    // A word that has ended, by its closing quote or by white space, is not completed.
+    // Do not complete a word that is terminated by a closing quote or by whitespace.
     const isOver = quote !== '' && !isOpen;
     last = isOver || end < line.length ? last : { raw: line.slice(at), quote, text };
   }
   return last;
 }
 
-/** Leaves out names that need a quote where none is open, and those that command a terminal. */
+/**
+ * Omits names that contain control characters, and names that the current quoting cannot express.
+ */
 async function completePath(source: CompletionSource, word: LastWord): Promise<string[]> {
   const { quote, text, raw } = word;
   const slash = text.lastIndexOf('/');
@@ -66,7 +68,7 @@ async function completePath(source: CompletionSource, word: LastWord): Promise<s
   ).sort();
 }
 
-/** When only one word fits, a space ends it. A path may go on. */
+/** Appends a space to a unique match. Paths do not use this, because they may continue. */
 function wholeWords(words: readonly string[], prefix: string): string[] {
   const fitting = startingWith(words, prefix);
   return fitting.length === 1 ? fitting.map((word) => `${word} `) : fitting;

@@ -1,4 +1,4 @@
-/** The commands about the ensemble and the client's identity: config, reconfig, whoami. */
+/** The commands for the ensemble and the client's identity: config, reconfig, whoami. */
 
 import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
@@ -50,7 +50,7 @@ const WHO_AM_I: Command = {
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [CONFIG, RECONFIG, WHO_AM_I];
 
-/** Version and client addresses of a configuration: the part that a client needs to connect. */
+/** Extracts the version and the client addresses from a configuration. */
 function clientConfig(text: string): string {
   let version = '';
   const addresses: string[] = [];
@@ -88,7 +88,7 @@ function reconfiguration(flags: Flags): Reconfiguration {
   };
 }
 
-/** Hexadecimal, as `config` shows it. */
+/** The version is hexadecimal, as `config` prints it. */
 function parseVersion(text: string | undefined): number {
   if (text === undefined) return -1;
   const value = /^-?[\da-f]+$/i.test(text) ? Number.parseInt(text, 16) : Number.NaN;
@@ -96,7 +96,7 @@ function parseVersion(text: string | undefined): number {
   throw new CliError('-v must be followed by a long (configuration version)');
 }
 
-/** The membership lines of a configuration file; the leader checks them. */
+/** The membership lines of a configuration file. The leader validates them. */
 function membersOf(file: string): string {
   let text: string;
   try {

@@ -1,7 +1,7 @@
 /**
- * The flags of a shell command (`create -s -e path data`): single letters, in any place, `-se` for
- * both, `-v 3` or `-v3` for one with a value; a few are whole words with a value (`-add x`). `--`
- * ends them, so that data may begin with a dash.
+ * Parses the flags of a shell command (`create -s -e path data`). Flags are single letters in any
+ * position; they can be combined (`-se`) and can take a value (`-v 3` or `-v3`). A few are words
+ * with a value (`-add x`). `--` terminates the flags, so that data can start with a dash.
  */
 import { plainPunctuation } from '../../config/written-text.ts';
 import { plainValue } from '../pasted-options.ts';
@@ -10,15 +10,15 @@ import { CliError } from './cli-error.ts';
 export interface Flags {
   has(letter: string): boolean;
   value(letter: string): string | undefined;
-  /** A whole number from -2^31 to 2^31 - 1, or undefined when the flag is absent. */
+  /** A 32-bit signed integer, or undefined if the flag is absent. */
   int(letter: string): number | undefined;
   readonly operands: readonly string[];
 }
 
 /**
- * `letters` are the flags that the command knows; a letter followed by `:` takes a value. `names`
- * are flags of several letters, each with a value. A typographic dash begins a flag too, except in
- * the operand number `dataAt`, which is the user's text. Throws CliError.
+ * `letters` lists the command's flags; a letter followed by `:` takes a value. `names` lists the
+ * multi-letter flags, which all take a value. A typographic dash also starts a flag, except in
+ * operand `dataAt`, which is user data. Throws CliError.
  */
 export function parseFlags(
   letters: string,
@@ -57,7 +57,7 @@ function isFlag(word: string, letters: string, names: readonly string[]): boolea
   return /^-\w/.test(word) && (letters.includes(word.charAt(1)) || names.includes(word.slice(1)));
 }
 
-/** Takes the flags of one word; true when `next` was taken as a value. */
+/** Parses the flags in one word. Returns true if `next` was consumed as a value. */
 function takeFlags(
   letters: string,
   word: string,
@@ -89,7 +89,7 @@ function parseInt32(letter: string, typed: string | undefined): number | undefin
   const text = plainValue(typed);
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || value !== (value | 0)) {
-    throw new CliError(`-${letter} takes a whole number of 32 bits, not '${text}'`);
+    throw new CliError(`-${letter} takes a 32-bit integer, not '${text}'`);
   }
   return value;
 }

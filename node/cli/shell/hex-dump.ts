@@ -1,11 +1,11 @@
-/** Bytes as a table, in the form that zkCli borrows from Netty. */
+/** Hex dump in the Netty format that zkCli uses. */
 
 const ROW = 16;
 const OFFSET = '         ';
 const RULE = `+${'-'.repeat(49)}+`;
 const FULL_RULE = `+--------${RULE}----------------+`;
 
-/** One line for each 16 bytes between a head and a foot; no bytes are one empty line. */
+/** One line per 16 bytes, with a header and a footer. Empty data yields one empty line. */
 export function hexDumpLines(data: Uint8Array): string[] {
   if (data.length === 0) return [''];
   const head = Array.from({ length: ROW }, (_, i) => `  ${i.toString(16)}`).join('');

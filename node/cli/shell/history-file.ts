@@ -1,8 +1,7 @@
 /**
- * The lines of earlier interactive sessions, newest first, in one small file of the user's state
- * directory (XDG_STATE_HOME, `~/.local/state` unless set). Where the file cannot be read or
- * written, the shell works without it. Lines that begin with a space, and those with a password
- * (addauth), are not kept.
+ * The shell's history, stored newest first in a file under XDG_STATE_HOME (default
+ * `~/.local/state`). The shell also works if the file cannot be read or written. Lines that start
+ * with a space or contain a password (addauth) are not saved.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -13,13 +12,13 @@ const HISTORY_BYTES_MAX = 1024 * 1024;
 
 export function historyFile(env: NodeJS.ProcessEnv = process.env): string {
   const { XDG_STATE_HOME } = env;
-  // The XDG specification says that relative paths are to be ignored.
+  // The XDG specification requires ignoring relative paths.
   const isUsable = XDG_STATE_HOME !== undefined && path.isAbsolute(XDG_STATE_HOME);
   const base = isUsable ? XDG_STATE_HOME : path.join(os.homedir(), '.local', 'state');
   return path.join(base, 'picket', 'cli-history');
 }
 
-/** Newest first, as node:readline wants them. */
+/** Newest first, as node:readline expects. */
 export function loadHistory(file: string): string[] {
   try {
     if (fs.statSync(file).size > HISTORY_BYTES_MAX) return [];
@@ -30,7 +29,7 @@ export function loadHistory(file: string): string[] {
   }
 }
 
-/** Replaces the file, readable by its owner only; returns whether that succeeded. */
+/** Replaces the file, which only its owner can read. Returns whether that succeeded. */
 export function saveHistory(file: string, lines: readonly string[]): boolean {
   const kept = lines.filter(isKept).slice(0, HISTORY_LINES_MAX);
   const temporary = `${file}.${process.pid}.tmp`;

@@ -1,6 +1,6 @@
 /**
- * The shell at a terminal: line editing, completion, and a history that is kept between sessions.
- * Watch events that arrive while a line is being typed are printed above it.
+ * The interactive shell: line editing, completion and persistent history. Watch events that arrive
+ * while the user is typing are printed above the input line.
  */
 import readline from 'node:readline';
 import { printableLines } from '../../core/printable.ts';
@@ -10,7 +10,7 @@ import { HISTORY_LINES_MAX, historyFile, loadHistory, saveHistory } from './hist
 import { LineQueue } from './line-queue.ts';
 import type { Shell } from './shell.ts';
 
-/** The first prompt waits this long for the connection, so that it says CONNECTED. */
+/** How long the first prompt waits for the connection, so that it shows CONNECTED. */
 const CONNECT_WAIT_MS = 5_000;
 
 /** Prints above a line that is being edited. */
@@ -35,7 +35,7 @@ export class TerminalOutput implements CliOutput {
   }
 
   private write(stream: NodeJS.WriteStream, text: string): void {
-    // Any client may have written this text. A program behind a pipe needs it unchanged.
+    // Any client may have written this text: escape it for a terminal, but not for a pipe.
     const line = stream.isTTY ? printableLines(text) : text;
     if (!this.isEditing) {
       stream.write(`${line}\n`);
@@ -75,7 +75,7 @@ export async function runInteractive(shell: Shell, output: TerminalOutput): Prom
     while (!shell.isOver) {
       const line = await ask(editor, lines, output, shell.prompt);
       if (line === undefined) break;
-      // Ctrl-C ends the shell even while a command waits for a server.
+      // Ctrl-C exits the shell even while a command is waiting for a server.
       await Promise.race([shell.runLine(line), lines.closed]);
     }
   } finally {

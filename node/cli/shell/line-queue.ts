@@ -1,11 +1,11 @@
 /**
- * Lines from a terminal, one at a time. Lines that arrive while a command still runs (typed ahead,
- * or pasted several at once) wait their turn.
+ * Yields terminal lines one at a time. Lines that are typed or pasted while a command is running
+ * are queued.
  */
 import type readline from 'node:readline';
 
 export class LineQueue {
-  /** Resolves when the input has ended: Ctrl-D, Ctrl-C. */
+  /** Resolves when the input is closed by Ctrl-D or Ctrl-C. */
   readonly closed: Promise<void>;
   private readonly lines: string[] = [];
   private isClosed = false;
@@ -25,7 +25,7 @@ export class LineQueue {
     });
   }
 
-  /** The next line, or undefined when there is none and the input has ended. */
+  /** The next line, or undefined once the input is closed and the queue is empty. */
   async next(): Promise<string | undefined> {
     while (this.lines.length === 0 && !this.isClosed) {
       await new Promise<void>((resolve) => {

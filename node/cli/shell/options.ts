@@ -1,4 +1,6 @@
-/** The options of `picket cli`: zkCli's, with one dash or two, before an optional command. */
+/**
+ * The options of `picket cli`: zkCli's options, with one or two dashes, then an optional command.
+ */
 
 import { plainPunctuation } from '../../config/written-text.ts';
 import { ownCommand } from '../invocation.ts';
@@ -9,9 +11,9 @@ export interface CliOptions {
   readonly server: string;
   readonly timeoutMs: number;
   readonly readOnly: boolean;
-  /** A file of properties of the Java client. */
+  /** A properties file for the Java client. */
   readonly clientConfiguration?: string;
-  /** The command and its arguments; empty for a shell. */
+  /** The command and its arguments; empty to start a shell. */
   readonly command: readonly string[];
 }
 
@@ -58,7 +60,7 @@ export function parseCliOptions(argv: readonly string[]): ParsedOptions {
         }
       }
     } else if (option !== '-waitforconnection') {
-      // This CLI always waits for the connection, so zkCli's option for that changes nothing.
+      // This CLI always waits for the connection, so zkCli's -waitforconnection has no effect.
       return failure(`unknown option ${name}; usage: ${CLI_USAGE}`);
     }
   }

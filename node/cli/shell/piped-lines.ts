@@ -1,4 +1,4 @@
-/** The lines of a pipe or a file of commands, each as soon as it is there. */
+/** Yields the lines of a pipe or a command file as soon as they arrive. */
 import readline from 'node:readline';
 import { Readable } from 'node:stream';
 import { decodeWritten } from '../../config/written-text.ts';
@@ -10,7 +10,7 @@ export async function* pipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<
   }
 }
 
-/** UTF-16 cannot be cut at the byte of a line end. It comes from a file, so it is read whole. */
+/** UTF-16 cannot be split at newline bytes. Such input comes from a file, so it is read in full. */
 async function* withoutUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const held: Buffer[] = [];
   let isUtf16: boolean | undefined;

@@ -1,6 +1,6 @@
 /**
- * The commands about quotas: setquota, listquota, delquota. A quota is two znodes below
- * /zookeeper/quota: its limits, which these commands write, and the server's counts.
+ * The quota commands: setquota, listquota, delquota. A quota is two znodes under /zookeeper/quota:
+ * the limits, which these commands write, and the usage, which the server maintains.
  */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -95,7 +95,7 @@ const DELETE_QUOTA: Command = {
 
 export const QUOTA_COMMANDS: readonly Command[] = [SET_QUOTA, LIST_QUOTA, DELETE_QUOTA];
 
-/** The limit that the flag sets; undefined, after an error message, when its value is not valid. */
+/** The limit that the flag sets. Prints an error and returns undefined if the value is invalid. */
 function askedLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers> | undefined {
   const [letter = '', key = 'count'] = KEYS.find(([known]) => flags.has(known)) ?? [];
   const text = flags.value(letter) ?? '';
@@ -114,7 +114,7 @@ function askedLimit(context: CommandContext, flags: Flags): Partial<QuotaNumbers
   return undefined;
 }
 
-/** Quotas do not nest: the server counts a change for the nearest one only. */
+/** Quotas cannot nest: the server charges a change only to the nearest quota. */
 async function refuseNested(client: ZooKeeperClient, path: string): Promise<void> {
   const below = await listSubtree(client, ROOT + path).catch((error) => {
     if (hasCode(error, ErrorCode.noNode)) return [];
@@ -176,7 +176,7 @@ async function warnOfTooMuch(
   if (isBelow(limits.bytes, bytes) || isBelow(limits.byteHardLimit, bytes)) warn('bytes', bytes);
 }
 
-/** Deletes the two znodes, and those above them that no other quota needs. */
+/** Deletes the quota's two znodes, and any ancestors that no other quota needs. */
 async function deleteQuota(client: ZooKeeperClient, path: string): Promise<void> {
   for (const name of await client.getChildren(path)) await client.delete(`${path}/${name}`);
   for (let at = path; at !== ROOT; at = at.slice(0, at.lastIndexOf('/'))) {
@@ -198,14 +198,14 @@ async function whereQuotaExists(
   }
 }
 
-/** The odd `=` in the middle hides the later keys from servers that do not know them. */
+/** The extra `=` in the middle hides the later keys from servers that do not support them. */
 function limitsText(limits: QuotaNumbers): string {
   const { count, bytes, byteHardLimit, countHardLimit } = limits;
   const hard = `byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`;
   return `count=${count},bytes=${bytes}=;${hard}`;
 }
 
-/** The text as it is stored: hard limits only when it has some. */
+/** Formats a quota as it is stored, with hard limits only if it has any. */
 function quotaText(data: Buffer | null): string {
   const numbers = parseQuota(data);
   if (data?.includes('HardLimit')) return limitsText(numbers);

@@ -1,4 +1,4 @@
-/** The commands that read: get, ls, stat, getAcl, sync, the subtree's size, ephemerals. */
+/** The read commands: get, ls, stat, getAcl, sync, getAllChildrenNumber, getEphemerals. */
 import { ZooKeeperError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { aclLines } from './acl-text.ts';
@@ -122,16 +122,16 @@ const JAVA_REPLY_BYTES_MAX = 0xfffff;
 const REPLY_HEAD_BYTES = 100;
 
 /**
- * Java's clients, zkCli.sh among them, close the connection at a longer reply and report only
- * ConnectionLoss. Null for a list that they accept.
+ * Java clients, including zkCli.sh, close the connection on an oversized reply and report only
+ * ConnectionLoss. Returns null if the list fits.
  */
 export function longListWarning(children: readonly string[]): string | null {
   const bytes = children.reduce((sum, name) => sum + 4 + Buffer.byteLength(name), REPLY_HEAD_BYTES);
   if (bytes <= JAVA_REPLY_BYTES_MAX) return null;
   return (
-    `Java clients lose their connection over this list: it takes ${bytes} bytes, and they take ` +
-    `${JAVA_REPLY_BYTES_MAX}. Start them with -Djute.maxbuffer=${2 * bytes}, zkCli.sh with ` +
-    `CLIENT_JVMFLAGS=-Djute.maxbuffer=${2 * bytes}.`
+    `Java clients lose their connection when they read this list: it is ${bytes} bytes, and ` +
+    `their limit is ${JAVA_REPLY_BYTES_MAX}. Start them with -Djute.maxbuffer=${2 * bytes}, ` +
+    `and zkCli.sh with CLIENT_JVMFLAGS=-Djute.maxbuffer=${2 * bytes}.`
   );
 }
 

@@ -1,6 +1,7 @@
 /**
- * Explains why a server refuses more data: clients only see SystemError when the memory for znodes
- * or for watches is full. A Picket server tells what is full; ZooKeeper's does not.
+ * Explains why a server rejects more data. Clients see only SystemError when the memory limit for
+ * znodes or watches is reached. Picket reports the details through the four-letter word `room`;
+ * ZooKeeper does not.
  */
 import { askWord } from '../../client/four-letter-word.ts';
 import { CliError } from './cli-error.ts';
@@ -10,9 +11,9 @@ const TIMEOUT_MS = 3000;
 const MIB = 1024 * 1024;
 
 interface Room {
-  /** Where the leader is, in words. */
+  /** Human-readable description of the leader. */
   readonly leader: string;
-  /** The server that was asked is the one that decides about the size of the tree. */
+  /** The queried server is the one that enforces the tree size limit. */
   readonly isLeader: boolean;
   readonly treeBytes: number;
   readonly treeBytesMax: number;
@@ -21,7 +22,7 @@ interface Room {
   readonly clientWatchBytesMax: number;
 }
 
-/** The explanation for a command's SystemError; null when the server gives none. */
+/** Explains a command's SystemError. Null if the server reports no details. */
 export async function reasonOfRefusal(
   server: string | undefined,
   isAboutWatch: boolean,
@@ -31,7 +32,7 @@ export async function reasonOfRefusal(
   return isAboutWatch ? watchReason(room, server) : treeReason(room);
 }
 
-/** The text of a server's answer to `room`; null for any other. */
+/** Parses the response to `room`. Null for any other response. */
 export function parseRoom(answer: string, server: string): Room | null {
   const values = new Map(
     answer.split('\n').map((line): [string, string] => {
@@ -56,16 +57,17 @@ export function parseRoom(answer: string, server: string): Room | null {
 export function treeReason({ leader, isLeader, treeBytes, treeBytesMax }: Room): string {
   const most = isLeader ? ` of ${mib(treeBytesMax)}` : '';
   return (
-    `The tree is full: ${leader} refuses what adds to it. It takes ${mib(treeBytes)}${most}; ` +
-    'delete znodes, or raise picket.tree.bytesMax there, and on the others, which may lead next.'
+    `The tree is full: ${leader} rejects writes that enlarge it. The tree uses ` +
+    `${mib(treeBytes)}${most}; delete znodes, or raise picket.tree.bytesMax there and on every ` +
+    'other server that can become leader.'
   );
 }
 
 export function watchReason(room: Room, server = 'this server'): string {
   const { watchBytes, watchBytesMax, clientWatchBytesMax } = room;
   return (
-    `There is no room for another watch: those of all clients take ${mib(watchBytes)} of ` +
-    `${mib(watchBytesMax)} at ${server}, and one client may take ${mib(clientWatchBytesMax)}; ` +
+    `The memory limit for watches is reached: all clients together use ${mib(watchBytes)} of ` +
+    `${mib(watchBytesMax)} at ${server}, and one client may use ${mib(clientWatchBytesMax)}; ` +
     'remove watches, or raise picket.watches.bytesMax there.'
   );
 }
@@ -80,9 +82,10 @@ export const ROOM: Command = {
     await client.connect();
     const { server } = client;
     const room = await askRoom(server);
-    if (room === null) throw new CliError(`${server} does not say: it is no Picket server`);
+    if (room === null)
+      throw new CliError(`${server} does not report its memory use: it is not a Picket server`);
     const { leader, isLeader, treeBytes, treeBytesMax, watchBytes, watchBytesMax } = room;
-    const decides = isLeader ? ` of ${mib(treeBytesMax)}` : `; ${leader} decides about more`;
+    const decides = isLeader ? ` of ${mib(treeBytesMax)}` : `; ${leader} enforces the limit`;
     out(`znodes: ${mib(treeBytes)}${decides} (picket.tree.bytesMax)`);
     out(`watches: ${mib(watchBytes)} of ${mib(watchBytesMax)} (picket.watches.bytesMax)`);
   },
@@ -96,7 +99,7 @@ async function askRoom(server: string | undefined): Promise<Room | null> {
   return parseRoom(await askWord('room', { host, port, timeoutMs: TIMEOUT_MS }), server);
 }
 
-/** Small sizes are printed to the byte, because tests of the limits set them small. */
+/** Small sizes are printed in bytes, because tests use small limits. */
 function mib(bytes: number): string {
   return bytes < MIB ? `${bytes} bytes` : `${(bytes / MIB).toFixed(1)} MiB`;
 }

@@ -1,10 +1,9 @@
 /**
- * The entry to the shell of `picket cli`. Lines come in from a prompt, a pipe or the arguments of
- * the process, results and errors go out through `CliOutput`, in zkCli's words. Never does a
- * command print past that, and never is a text changed that scripts for zkCli wait for.
+ * The shell of `picket cli`. It runs one command per line from a prompt, a pipe or the process
+ * arguments, and holds the numbered history and the current client, which `connect` and `close`
+ * replace.
  *
- * This file runs one command a line. It has the numbered history, and the client that `connect` and
- * `close` replace.
+ * Commands print only through `CliOutput`. Never change text that zkCli scripts may wait for.
  */
 
 import { hasCode } from '../../client/client-error.ts';
@@ -27,7 +26,7 @@ import { WATCH_COMMANDS } from './watch-commands.ts';
 import { splitWords } from './words.ts';
 import { WRITE_COMMANDS } from './write-commands.ts';
 
-/** `history` shows this many before the present one. */
+/** Number of earlier commands that `history` shows. */
 const HISTORY_SHOWN = 10;
 /** Older lines can no longer be redone. */
 const HISTORY_MAX = 10_000;
@@ -45,7 +44,7 @@ const COMMANDS = new Map(
 
 type BuiltIn = (shell: Shell, words: readonly string[]) => Promise<void> | void;
 
-/** The commands about the shell itself: name, usage, action. */
+/** The shell's built-in commands: name, usage, action. */
 const BUILT_INS = new Map<string, readonly [string, BuiltIn]>([
   ['close', ['', (shell) => shell.close()]],
   ['connect', ['host:port', (shell, words) => shell.connect(words[0])]],
@@ -73,7 +72,7 @@ export class Shell {
   private readonly beingAsked = new Set<string>();
   private readonly disposal = new AbortController();
 
-  /** Begins to connect. Throws an Error on an invalid connect string. */
+  /** Starts connecting. Throws if the connect string is invalid. */
   constructor(options: CliOptions, output: CliOutput) {
     this.options = options;
     this.output = output;
@@ -86,12 +85,12 @@ export class Shell {
     return `[zk: ${this.host}(${this.client.state}) ${this.count}] `;
   }
 
-  /** The exit code of the last command, which becomes that of the process. */
+  /** The exit code of the last command, which becomes the exit code of the process. */
   get exitCode(): number {
     return this.status;
   }
 
-  /** True after `quit`: no further line is to be run. */
+  /** True after `quit`. */
   get isOver(): boolean {
     return this.hasQuit;
   }
@@ -101,7 +100,7 @@ export class Shell {
     return [...COMMANDS.keys(), ...BUILT_INS.keys()].sort();
   }
 
-  /** The options of a command, each with its dash. */
+  /** The options of a command, including their dashes. */
   static optionsOf(name: string): string[] {
     const command = COMMANDS.get(name);
     if (command === undefined) return [];
@@ -117,7 +116,7 @@ export class Shell {
     });
   }
 
-  /** Runs one line and counts it; a blank one does nothing. Never rejects. */
+  /** Runs one line and adds it to the history. Ignores blank lines. Never rejects. */
   async runLine(line: string): Promise<void> {
     const words = splitWords(line);
     if (words.length === 0) return;
@@ -127,11 +126,11 @@ export class Shell {
     this.count += 1;
   }
 
-  /** Runs a command that is already split into words, and keeps its exit code. Never rejects. */
+  /** Runs a command that is already split into words, and records its exit code. Never rejects. */
   async runWords(words: readonly string[]): Promise<void> {
     try {
       await this.dispatch(words);
-      // `quit` keeps the exit code of the command before it.
+      // `quit` preserves the exit code of the previous command.
       if (!this.hasQuit) this.status = 0;
     } catch (error) {
       const isFailure = !(error instanceof NotConnectedError);
@@ -154,13 +153,13 @@ export class Shell {
     clearTimeout(timer);
   }
 
-  /** The children of a path, for completion; empty when there are none or the server is away. */
+  /** The children of a path, for completion. Empty if the server is unreachable. */
   async childrenOf(path: string): Promise<string[]> {
     if (!this.client.state.startsWith('CONNECTED')) return [];
     return await this.client.getChildren(path).catch(() => []);
   }
 
-  /** Ends the session without a message, because the input is over. */
+  /** Closes the session silently at the end of the input. */
   async dispose(): Promise<void> {
     this.isSilent = true;
     this.disposal.abort();
@@ -207,7 +206,7 @@ export class Shell {
 
   async redo(number: string | undefined): Promise<void> {
     if (number === undefined || !/^\d+$/.test(number)) {
-      throw new CliError('redo takes the number of a command: see history');
+      throw new CliError('redo takes a command number: see history');
     }
     const line = Number(number) < this.count ? this.history.get(Number(number)) : undefined;
     if (line === undefined) throw new CliError('Command index out of range');
@@ -222,10 +221,10 @@ export class Shell {
     this.output.out(`Picket CLI version: ${packageVersion()}`);
   }
 
-  /** After a SystemError, prints what is full on the server. */
+  /** After a SystemError, prints which server limit was reached. */
   private async explain(error: unknown, [name]: readonly string[]): Promise<void> {
     if (!hasCode(error, ErrorCode.systemError)) return;
-    // A full tree refuses writes only; of the other commands, watches may find no room.
+    // A full tree rejects only writes. Other commands can hit only the watch limit.
     const isWrite = [...WRITE_COMMANDS, ...QUOTA_COMMANDS].some((command) => command.name === name);
     const reason = await reasonOfRefusal(this.client.server, !isWrite);
     if (reason !== null) this.output.err(reason);
@@ -245,7 +244,7 @@ export class Shell {
       throw new CliError(`Command not found: Command not found ${name}`, EXIT_NOT_FOUND);
     }
     const { client, output } = this;
-    // Wrong arguments are reported before the wait for a server, and without one.
+    // Argument errors are reported without waiting for a server, even if none is reachable.
     await runCommand(
       command,
       {
@@ -276,12 +275,12 @@ export class Shell {
 
   private show(state: SessionEvent, type: WatchEventType, path: string | null): void {
     if (this.isSilent || !this.showsWatches) return;
-    // Printed in one piece, because a terminal shows it above the line that is being edited.
+    // Use a single write, because a terminal prints it above the line that is being edited.
     const event = `WatchedEvent state:${state} type:${type} path:${path}`;
     this.output.out(`\nWATCHER::\n\n${event}`);
   }
 
-  /** Prints each failure once for each server and reason, because the client goes on trying. */
+  /** Prints a failure only once per server and reason, because the client keeps retrying. */
   private async tellFailure(server: string, failure: Error): Promise<void> {
     const [address] = parseConnectString(server).hosts;
     if (this.isSilent || address === undefined || this.beingAsked.has(server)) return;

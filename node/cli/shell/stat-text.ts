@@ -1,4 +1,4 @@
-/** A Stat as zkCli prints it, one field a line. */
+/** Formats a Stat as zkCli does, one field per line. */
 
 import { formatJavaDate } from '../../admin/words/java-date.ts';
 import type { Stat } from '../../core/tree/stat.ts';

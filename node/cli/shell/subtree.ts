@@ -1,22 +1,22 @@
-/** Lists a subtree with one request for each znode, a level at a time, in the order of zkCli. */
+/** Lists a subtree in zkCli's order. It fetches one level at a time, with one request per znode. */
 import { hasCode } from '../../client/client-error.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 
-/** Requests under way at once. */
+/** Maximum number of requests in flight. */
 const BATCH = 100;
 
 /**
- * `root`, its children sorted, then for each of these its children and all below them, and so on: a
- * znode always stands before those below it. Rejects when `root` is not there; a znode that is
- * deleted meanwhile is listed without children.
+ * Returns `root`, its sorted children, and then each child's descendants in the same order, so a
+ * znode always precedes its descendants. Rejects if `root` does not exist. A znode that is deleted
+ * during the walk is listed without children.
  */
 export async function listSubtree(
   client: ZooKeeperClient,
   root: string,
   watch = false,
 ): Promise<string[]> {
-  // As zkCli: the root's data is watched too.
+  // As in zkCli, the root's data is watched too.
   if (watch) await client.getData(root, true);
   const childrenByPath = new Map<string, string[]>();
   const paths = [root];

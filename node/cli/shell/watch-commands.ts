@@ -1,9 +1,9 @@
-/** The commands about watches that stay: addWatch, removewatches. */
+/** The watch commands: addWatch, removewatches. */
 import type { WatchGroup } from '../../client/watch-registry.ts';
 import { type Command, usageError } from './command.ts';
 import type { Flags } from './flags.ts';
 
-/** The letters of removewatches, in the order in which zkCli looks for them. */
+/** The flags of removewatches, in zkCli's order of precedence. */
 const GROUPS: readonly (readonly [string, WatchGroup])[] = [
   ['c', 'children'],
   ['d', 'data'],

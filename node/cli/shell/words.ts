@@ -1,20 +1,19 @@
 /** Splits a line of the shell into words, with zkCli's rules for quotes. */
 
-/** A word with the quote it began with, which may still be open at the end of the line. */
+/** A word and its opening quote, which may still be unclosed at the end of the line. */
 export interface ShellWord {
   readonly text: string;
   readonly quote: string;
   readonly isOpen: boolean;
-  /** Offset of the word, its quote included, and the offset at which the line goes on. */
+  /** Start and end offsets of the word, including its quotes. */
   readonly at: number;
   readonly end: number;
 }
 
 /**
- * Words are separated by white space. Double or single quotes at the beginning of a word keep
- * everything up to the next one of the same kind together, the other kind included; there is no
- * escape. A quote inside a word is an ordinary character; what follows one that is never closed is
- * the last word.
+ * Words are separated by whitespace. A word that starts with a single or double quote extends to
+ * the next quote of the same kind; there is no escape character. A quote inside a word is an
+ * ordinary character. After an unclosed quote, the rest of the line is the last word.
  */
 export function* scanWords(line: string): IterableIterator<ShellWord> {
   let at = 0;
@@ -34,7 +33,7 @@ export function* scanWords(line: string): IterableIterator<ShellWord> {
   }
 }
 
-/** The words of a whole line; a quote that is never closed is dropped. */
+/** Splits a complete line into words. An unclosed quote is dropped. */
 export function splitWords(line: string): string[] {
   const words: string[] = [];
   for (const { text, isOpen } of scanWords(line)) {

@@ -1,4 +1,4 @@
-/** The commands that change something: create, set, delete, deleteall, setAcl, addauth. */
+/** The write commands: create, set, delete, deleteall, setAcl, addauth. */
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import type { CreateOptions } from '../../client/client-options.ts';
 import type { ZooKeeperClient } from '../../client/zookeeper-client.ts';
@@ -47,7 +47,7 @@ const SET: Command = {
   operandsMin: 2,
   async run(context, flags) {
     const [path = '', data = ''] = flags.operands;
-    // zkCli before 3.5 took a version there.
+    // zkCli before 3.5 accepted a version as the third operand.
     if (/\D/.test(flags.operands.slice(2).join(' '))) {
       context.err(`Only the first word is stored. ${quotingHint('set', flags)}`);
     }
@@ -84,7 +84,7 @@ const DELETE_ALL: Command = {
   async run(context, flags) {
     const [path = ''] = flags.operands;
     const batch = batchOf(flags);
-    // The root and what is under /zookeeper belong to the server: `deleteall /` empties the rest.
+    // The root and /zookeeper belong to the server, so `deleteall /` deletes everything else.
     const isOurs = (other: string) => other !== '/' && !/^\/zookeeper(\/|$)/.test(other);
     const paths = await listSubtree(context.client, path);
     const doomed = path === '/' ? paths.filter(isOurs) : paths;
@@ -127,7 +127,7 @@ export const WRITE_COMMANDS: readonly Command[] = [
   ADD_AUTH,
 ];
 
-/** Sets the list on each znode. When one refuses, it prints that and goes on, as zkCli does. */
+/** Sets the ACL on each znode. Like zkCli, it prints a failure and continues. */
 async function setAclBelow(
   context: CommandContext,
   root: string,
@@ -147,7 +147,7 @@ async function setAclBelow(
 function quotingHint(name: string, { operands: [path, ...words] }: Flags): string {
   const data = words.join(' ').replace(/^[“„‘](.*)[”“’]$/, '$1');
   const quote = data.includes('"') ? "'" : '"';
-  return `Put data with blanks in plain quotes: ${name} ${path} ${quote}${data}${quote}`;
+  return `Put data that contains spaces in straight quotes: ${name} ${path} ${quote}${data}${quote}`;
 }
 
 function decodeBase64(text: string): Buffer {
@@ -196,7 +196,7 @@ function parseTtl(text: string): number {
   return ttlMs;
 }
 
-/** Throws the error that zkCli shows for an invalid list: InvalidACL without a path. */
+/** Throws zkCli's error for an invalid ACL: InvalidACL without a path. */
 function aclFor(context: CommandContext, text: string, isCreate: boolean): AclList {
   const acl = parseAcl(text, (line) => context.err(line));
   if (acl !== undefined) return acl;
@@ -205,7 +205,7 @@ function aclFor(context: CommandContext, text: string, isCreate: boolean): AclLi
   throw error;
 }
 
-/** False when a znode could not be deleted; a znode that is already gone is no failure. */
+/** Returns false if a znode could not be deleted. An already deleted znode is not a failure. */
 async function deleteBottomUp(
   client: ZooKeeperClient,
   paths: readonly string[],

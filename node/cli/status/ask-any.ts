@@ -1,4 +1,4 @@
-/** Asks several servers at once how the boards are, and takes the answer that says most. */
+/** Queries several servers in parallel for board status and picks the most informative response. */
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
 import { type Answer, askServer } from './ask-server.ts';
 
@@ -7,7 +7,7 @@ export interface Asked {
   readonly answer: Answer;
 }
 
-/** As soon as one has a leader, the others are not waited for. */
+/** Stops waiting for the others as soon as one server reports a leader. */
 export async function askAny(hosts: readonly HostPort[]): Promise<Asked> {
   const enough = new AbortController();
   const asked = hosts.map(async (server) => {
@@ -19,10 +19,13 @@ export async function askAny(hosts: readonly HostPort[]): Promise<Asked> {
   return all.reduce((best, each) => (worthOf(each.answer) > worthOf(best.answer) ? each : best));
 }
 
-/** For when nobody has answered. */
+/** The error message for when no server responds. */
 export function silenceText(hosts: readonly HostPort[]): string {
   const names = hosts.map(formatHostPort).join(', ');
-  return `no server answers at ${names}; does a peer run there, and is this its clientPort?`;
+  return (
+    `no server responds at ${names}; check that a server is running there and that this is its ` +
+    'clientPort'
+  );
 }
 
 const WORTH_MAX = 3;

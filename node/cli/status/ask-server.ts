@@ -1,4 +1,4 @@
-/** Asks one server how the boards are: `brds`, or `srvr` where that word is not known. */
+/** Queries one server for board status with `brds`, falling back to `srvr`. */
 import type { BoardsAnswer } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import { askWord } from '../../client/four-letter-word.ts';
@@ -7,14 +7,14 @@ import { isPlainAnswer } from './plain-answer.ts';
 
 export type Answer =
   | { readonly kind: 'boards'; readonly boards: BoardsAnswer }
-  /** An earlier Picket, or Apache's: it knows nothing of boards. `lines` are those of `srvr`. */
+  /** ZooKeeper or an older Picket, which lacks `brds`. `lines` is the response to `srvr`. */
   | { readonly kind: 'plain'; readonly lines: readonly string[] }
   | { readonly kind: 'silent' };
 
-/** For both words together. */
+/** Total timeout for both four-letter words. */
 const PATIENCE_MS = 2000;
 
-/** `signal` gives the question up: another server has answered well enough. */
+/** `signal` aborts the request once another server has given a sufficient response. */
 export async function askServer(to: HostPort, signal?: AbortSignal): Promise<Answer> {
   const untilMs = performance.now() + PATIENCE_MS;
   const ask = async (word: string): Promise<string> => {

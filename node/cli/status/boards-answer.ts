@@ -1,6 +1,6 @@
 /**
- * Reads the answer to `brds`. It comes from the network, perhaps from a later version or from
- * somebody else's program: what is unknown becomes null, and no text can control a terminal.
+ * Decodes the response to `brds`. The input is untrusted and may come from a later version or
+ * another program: unknown values become null, and control characters are replaced.
  */
 import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { type BoardFacts, boardFactsOf } from '../../core/boards/board-facts.ts';
@@ -13,11 +13,11 @@ import { type VoterList, verifierOf } from '../../core/zab/voter-list.ts';
 import type { IdConflict } from '../../net/peer/election-identity.ts';
 
 const TEXT_MAX = 300;
-/** A reason may name many servers. */
+/** A reason may list many servers. */
 const REASON_MAX = 1000;
 const PORT_MAX = 65_535;
 
-/** Null when it is no such answer. */
+/** Returns null if the text is not a `brds` response. */
 export function decodeBoards(text: string): BoardsAnswer | null {
   const { version, timeMs, hasGroups, hasVote, domains, voters, ...view } = parseObject(text);
   const { askedSid, leaderSid, boards, mayFail, waitsFor, otherKeySids, idConflicts } = view;
@@ -34,7 +34,7 @@ export function decodeBoards(text: string): BoardsAnswer | null {
     boards: views,
     mayFail: countOf(mayFail),
     timeMs: atMs,
-    // Without a word on groups, nobody may count by majority.
+    // If `hasGroups` is missing, it is unsafe to assume a majority quorum.
     hasGroups: hasGroups !== false,
     hasVote: hasVote !== false,
     domains: {
@@ -59,7 +59,7 @@ function foreignOf(value: unknown): { sid: number; ensembleId: string } | null {
   return number === null || !isIdText(ensembleId) ? null : { sid: number, ensembleId };
 }
 
-/** Without characters that control a terminal or change the direction of what follows. */
+/** Replaces control characters, including those that change the text direction. */
 export function harmless(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
 }
@@ -97,7 +97,7 @@ function bridgeOf({ mqtt }: Fields): Pick<BoardsAnswer, 'mqtt'> {
   return { mqtt: { state, reason: textOf(reason), ...counts } };
 }
 
-/** Earlier versions say nothing of it. */
+/** Older versions do not report the voters. */
 function votersOf(value: unknown): VotersView {
   const { own, others, remembered } = objectOf(value);
   return {
@@ -148,7 +148,7 @@ function objectOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** At most one entry for each sid there can be. */
+/** Decodes at most one entry per possible sid. */
 function listOf<T>(value: unknown, decode: (item: unknown) => T | null): readonly T[] {
   const items: readonly unknown[] = Array.isArray(value) ? value.slice(0, MEMBER_SID_MAX + 1) : [];
   return items.map(decode).filter((item) => item !== null);

@@ -1,7 +1,7 @@
 /**
- * All boards of an ensemble, put together from what one server knows, and from what those say for
- * themselves of which it knows too little: Apache's servers, earlier versions of Picket, and
- * everybody while there is no leader.
+ * Assembles the status of all boards from one server's view. Servers that are missing from that
+ * view are queried directly: ZooKeeper servers, older Picket versions, and all servers while there
+ * is no leader.
  */
 import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
@@ -13,9 +13,11 @@ import { type BridgeStatus, bridgesOf } from '../mqtt/bridge-status.ts';
 import { type Answer, askServer } from './ask-server.ts';
 
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
-  /** How long its health has been what it is. */
+  /** Time since its health last changed. */
   readonly forMs: number | null;
-  /** Present if a waiting server has answered; null: not while its readings stay as they are. */
+  /**
+   * Present if a waiting server responded. Null if it will not rejoin until its readings improve.
+   */
   readonly rejoinsInMs?: number | null;
 }
 
@@ -24,18 +26,18 @@ export interface EnsembleStatus
     BoardsAnswer,
     'waitsFor' | 'otherKeySids' | 'idConflicts' | 'ensembleId' | 'foreignServers'
   > {
-  /** impaired: it works, but some board is missing, degraded or unknown. */
+  /** `impaired`: the ensemble is serving, but a board is missing, degraded or unknown. */
   readonly state: 'well' | 'impaired' | 'noQuorum';
-  /** The server that was asked, or one that has a leader where it has none. */
+  /** The source of this view: the queried server, or one with a leader if it has none. */
   readonly toldBySid: number;
   readonly leaderSid: number | null;
-  /** How many more boards may fail, whichever they are; null: not known. */
+  /** How many more failures of any boards the ensemble tolerates; null if unknown. */
   readonly mayFail: number | null;
   readonly boards: readonly BoardStatus[];
-  /** Groups and weights decide what a quorum is, not a plain majority. */
+  /** The quorum is hierarchical (groups and weights), not a plain majority. */
   readonly hasGroups: boolean;
   readonly domains: DomainFindings;
-  /** As the server that was asked has them. */
+  /** The voter lists as seen by the queried server. */
   readonly voters: VotersView;
   /** The MQTT bridge of each server that reports one. */
   readonly mqtt?: readonly BridgeStatus[];
@@ -49,7 +51,7 @@ export const WORKING: ReadonlySet<BoardRole | null> = new Set([
   'observing',
 ]);
 
-/** By the modes of `srvr`. */
+/** Roles by `srvr` mode. */
 const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
   ['leader', 'leading'],
   ['standalone', 'leading'],
@@ -58,15 +60,15 @@ const MODES: ReadonlyMap<string, BoardRole> = new Map<string, BoardRole>([
   ['read-only', 'looking'],
 ]);
 
-/** `first` has come from `port`, where the others' clients connect, too, unless they say more. */
+/** `first` came from `port`, which is assumed to be the client port of servers that report none. */
 export async function ensembleStatus(first: BoardsAnswer, port: number): Promise<EnsembleStatus> {
   const answers = await askSingly(first, port);
   const views = [...answers.values()].flatMap((it) => (it.kind === 'boards' ? [it.boards] : []));
   const view = views.find(({ leaderSid }) => leaderSid !== null) ?? first;
   const { askedSid, waitsFor, otherKeySids, idConflicts } = first;
-  // An observer hears no votes once it has a leader, but the servers that it has no news of answer.
+  // An observer that has a leader receives no votes, so fall back to the direct responses.
   const { ensembleId, foreignServers = foreignAmong(views, ensembleId) } = view;
-  // The others' zoo.cfg may not name the server that was asked.
+  // The zoo.cfg of the other servers may not list the queried server.
   const isListed = view.boards.some(({ sid }) => sid === askedSid);
   const unlisted = isListed ? [] : first.boards.filter(({ sid }) => sid === askedSid);
   const boards = [...view.boards, ...unlisted].map((board) =>
@@ -105,7 +107,7 @@ function foreignAmong(
   });
 }
 
-/** A server's own word on its list replaces what the server that was asked has heard of it. */
+/** A server's own report of its voter list overrides the queried server's view of it. */
 function votersOf(asked: VotersView, views: readonly BoardsAnswer[]): VotersView {
   if (asked.own === '') return asked;
   const lists = new Map(asked.others.map(({ sid, voters }) => [sid, voters]));
@@ -114,15 +116,15 @@ function votersOf(asked: VotersView, views: readonly BoardsAnswer[]): VotersView
   return { ...asked, others: others.map(([sid, voters]) => ({ sid, voters })) };
 }
 
-/** What servers say of themselves, by sid: `first`, and those of which it cannot say more. */
+/** Returns responses by sid: `first`, and one from each server that it does not fully describe. */
 async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
   const { askedSid, leaderSid, boards } = first;
   const answers = new Map<number, Answer>([[askedSid, { kind: 'boards', boards: first }]]);
   const isUnknown = ({ sid, role, health }: BoardView): boolean => {
     if (sid === askedSid) return false;
-    // The leader knows only why a waiting server stopped, not how its board is now.
+    // The leader has only the reason why a waiting server stopped, not its current health.
     if (role === 'waiting') return true;
-    // Each server knows only its own connection to the broker.
+    // Each server reports only its own connection to the broker.
     if (first.mqtt !== undefined && role !== 'offline') return true;
     return leaderSid === null || role === null || (health === null && role !== 'offline');
   };
@@ -132,7 +134,7 @@ async function askSingly(first: BoardsAnswer, port: number): Promise<Answers> {
   const places = boards.map((board) => formatHostPort(placeOf(board)));
   const asked = boards.filter(isUnknown).map(async (board) => {
     const place = placeOf(board);
-    // Where several run on one host and nothing tells their ports, nobody knows who would answer.
+    // Skip servers on one host whose client ports are unknown: any of them could respond.
     if (places.filter((other) => other === formatHostPort(place)).length > 1) return;
     answers.set(board.sid, await askServer(place));
   });
@@ -149,7 +151,7 @@ function statusOf(board: BoardView, view: BoardsAnswer, answer: Answer | undefin
   const known = withDuration(board, view.timeMs);
   if (answer === undefined) return known;
   if (answer.kind === 'plain') return { ...known, role: roleIn(answer.lines) ?? known.role };
-  // Its leader knows better than somebody who cannot reach its port for clients.
+  // Trust the leader's view if only the server's client port is unreachable.
   const isAtWork = view.leaderSid !== null && WORKING.has(known.role);
   return isAtWork || (view.leaderSid !== null && known.role === 'waiting')
     ? known
@@ -165,7 +167,7 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
   };
 }
 
-/** What an answer to `srvr` says; null for one that says nothing of it. */
+/** The role in a `srvr` response, or null if it has none. */
 function roleIn(lines: readonly string[]): BoardRole | null {
   const mode = lines.find((line) => line.startsWith('Mode: '))?.slice('Mode: '.length);
   if (mode !== undefined) return MODES.get(mode) ?? null;
@@ -176,7 +178,10 @@ function isWell({ role, health }: BoardStatus): boolean {
   return WORKING.has(role) && (health === 'sound' || health === null);
 }
 
-/** For a leader that does not say: Apache's, or an earlier Picket. Null where groups decide. */
+/**
+ * Computes the fault tolerance if the leader (ZooKeeper or an older Picket) does not report it.
+ * Null for a hierarchical quorum.
+ */
 function countSpares(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;

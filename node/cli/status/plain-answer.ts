@@ -1,25 +1,25 @@
-/** What can be said of a server that answers `srvr` only: Apache's, or an earlier Picket. */
+/** Status output for a server that supports only `srvr`: ZooKeeper or an older Picket. */
 
 const VERSION = /^Zookeeper version: ([\w.]+)(?:-picket-([\w.-]+))?/;
 const REFUSAL = 'srvr is not executed because it is not in the whitelist';
 const NOT_SERVING = 'not currently serving requests';
 
-/** Whether these lines are an answer to `srvr` at all: anything may listen on a port. */
+/** Whether the lines are a `srvr` response. Any program could be listening on the port. */
 export function isPlainAnswer(lines: readonly string[]): boolean {
   const [first = ''] = lines;
   return VERSION.test(first) || first.includes(REFUSAL) || first.includes(NOT_SERVING);
 }
 
-/** `server` is where the lines come from. */
+/** `server` is the address that sent the lines. */
 export function plainLines(server: string, lines: readonly string[]): string[] {
   const [first = ''] = lines;
   if (first.includes(REFUSAL)) {
-    return [`${server} may not answer: put srvr into its 4lw.commands.whitelist.`];
+    return [`${server} rejects srvr: add srvr to its 4lw.commands.whitelist.`];
   }
   return [
     `${server} runs ${softwareIn(first)}.`,
-    'It knows nothing of boards: ask a server with this version of Picket.',
-    'It says of itself:',
+    'It does not report board health: query a server that runs this version of Picket.',
+    'Its response to srvr:',
     '',
     ...lines,
   ];

@@ -1,6 +1,6 @@
 /**
- * `picket status`: says how an ensemble is, asked of any one of its servers, from any machine, also
- * while nobody leads. Its exit code tells a script the same.
+ * `picket status`: reports the health of an ensemble, in its output and its exit code. It works
+ * from any machine through any one server, even without a leader.
  */
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -10,10 +10,10 @@ import { plainLines } from './plain-answer.ts';
 import { statusLines } from './status-text.ts';
 
 export interface StatusOptions {
-  /** One server is enough; of several, the first that has a leader counts. */
+  /** One server is enough. With several, the first one that has a leader is used. */
   readonly server: string;
   readonly json: boolean;
-  /** Say also what each board is. */
+  /** Also print each board's hardware details. */
   readonly facts: boolean;
 }
 

@@ -1,7 +1,7 @@
-/** What `picket status` prints for people: a sentence, a table of the boards, and what to know. */
+/** The text output of `picket status`: a headline, a table of the boards, and notes. */
 
 import type { BoardRole } from '../../core/boards/board-report.ts';
-import { durationText, sparesText } from '../../core/boards/board-words.ts';
+import { durationText } from '../../core/boards/board-words.ts';
 import { lethalText, serversText, sharedText } from '../../core/boards/domains.ts';
 import { AWAITS_ALL } from '../../core/zab/amnesia.ts';
 import { listed } from '../../core/zab/voter-list.ts';
@@ -12,15 +12,15 @@ import { type BoardStatus, type EnsembleStatus, WORKING } from './ensemble-statu
 const COLUMNS_MAX = 80;
 const GAP = '  ';
 const NOTHING = '–';
-const UNKNOWN = 'not known';
+const UNKNOWN = 'unknown';
 const HEADER = ['server', 'host', 'role', 'health', 'temp', 'behind', 'card'] as const;
 const HOST = 1;
-/** Below this, a host name is not cut. */
+/** Host names are never truncated below this width. */
 const HOST_MIN = 12;
 const INDENT = ' '.repeat('server'.length + GAP.length);
 const ABSENT: ReadonlySet<BoardRole | null> = new Set(['offline', 'waiting', null]);
 
-/** `askedSid` is the server that was asked. `hasFacts`: it also says what each board is. */
+/** `askedSid` is the queried server. `hasFacts` adds each board's hardware details. */
 export function statusLines(status: EnsembleStatus, askedSid: number, hasFacts = false): string[] {
   const notes = [...notesOn(status, askedSid)].flatMap((note) => wrapped(note, ''));
   return [
@@ -35,35 +35,44 @@ function summaryOf(status: EnsembleStatus): string {
   const { state, leaderSid, mayFail } = status;
   const { own, others, remembered } = status.voters;
   if (leaderSid === null && remembered.some((list) => list !== own)) {
-    return 'This server has no leader, and its zoo.cfg has other voters than it last served with.';
+    return (
+      'Unhealthy. This server has no leader, and the voters in its zoo.cfg differ from its ' +
+      'last known voters.'
+    );
   }
   if (leaderSid === null && others.length > 0) {
-    return 'This server has no leader, and not all servers have the same voters in their zoo.cfg.';
+    return (
+      'Unhealthy. This server has no leader, and the servers have different voters in their ' +
+      'zoo.cfg.'
+    );
   }
   if (leaderSid === null && status.foreignServers !== undefined) {
-    return 'There is no leader, and the servers hold the data of different ensembles.';
+    return 'Unhealthy. No leader: the servers hold the data of different ensembles.';
   }
-  if (leaderSid === null) return `No server leads, so nothing can be written. ${outlookOf(status)}`;
-  const spares = mayFail === null ? '' : `, and ${sparesText(mayFail)}`;
-  const leads = `server ${leaderSid} leads${spares}.`;
-  if (state === 'well' && hasBridgeProblem(status.mqtt)) {
-    return `The ensemble works, but its MQTT bridge needs attention: ${leads}`;
-  }
-  return state === 'well'
-    ? `All is well: ${leads}`
-    : `The ensemble works, but not all boards are well: ${leads}`;
+  if (leaderSid === null)
+    return `Unhealthy. No leader, so writes are unavailable. ${outlookOf(status)}`;
+  const tolerance = mayFail === null ? '' : ` ${toleranceText(mayFail)}`;
+  const summary = `Leader: server ${leaderSid}.${tolerance}`;
+  if (state !== 'well') return `Degraded. ${summary}`;
+  const bridge = hasBridgeProblem(status.mqtt) ? ' The MQTT bridge needs attention.' : '';
+  return `Healthy. ${summary}${bridge}`;
 }
 
-/** What has to happen before there is a leader. */
+function toleranceText(failures: number): string {
+  if (failures === 0) return 'Tolerates no failures.';
+  return `Tolerates ${failures} ${failures === 1 ? 'failure' : 'failures'}.`;
+}
+
+/** Describes what is missing for an election. */
 function outlookOf({ boards, hasGroups, waitsFor }: EnsembleStatus): string {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   const present = voters.filter(({ role }) => !ABSENT.has(role)).length;
   const verb = present === 1 ? 'is' : 'are';
-  const there = `${present} of ${voters.length} voting servers ${verb} there`;
+  const there = `${present} of ${voters.length} voters ${verb} online`;
   const missing = Math.floor(voters.length / 2) + 1 - present;
   if (hasGroups || waitsFor?.includes(AWAITS_ALL)) return `${there}.`;
-  if (missing > 0) return `${there}; ${missing} more must come back.`;
-  return `${there} and look for a leader.`;
+  if (missing > 0) return `${there}; a quorum needs ${missing} more.`;
+  return `${there} and electing a leader.`;
 }
 
 function tableOf(boards: readonly BoardStatus[], hasFacts: boolean): string[] {
@@ -90,20 +99,20 @@ function cellsOf(board: BoardStatus): readonly string[] {
     String(sid),
     host,
     role ?? UNKNOWN,
-    health ?? (role === 'offline' ? NOTHING : UNKNOWN),
+    health === 'sound' ? 'healthy' : (health ?? (role === 'offline' ? NOTHING : UNKNOWN)),
     celsius === null ? NOTHING : `${Math.round(celsius)} °C`,
     behind === null ? NOTHING : String(behind),
     card ?? NOTHING,
   ];
 }
 
-/** Why a board is not well, and since when. */
+/** Why a board is unhealthy, and for how long. */
 function storyOf({ reason, forMs, health, rejoinsInMs }: BoardStatus): string[] {
   if (health === 'sound' || (reason === '' && forMs === null)) return [];
   const duration = forMs === null ? '' : `for ${durationText(forMs)}`;
-  if (reason === '') return wrapped(`nothing was heard of it ${duration}`, INDENT);
+  if (reason === '') return wrapped(`unreachable ${duration}`, INDENT);
   if (duration === '') return wrapped(reason, INDENT);
-  // A failed server that has not answered is known only by its dying gasp.
+  // For a failed server that did not respond, the only source is its dying gasp.
   if (health === 'failed' && rejoinsInMs === undefined && forMs !== null) {
     return wrapped(`stopped ${durationText(forMs)} ago: ${reason}`, INDENT);
   }
@@ -116,33 +125,36 @@ function factLines({ facts, role }: BoardStatus): string[] {
   const lines = Object.values(facts).flatMap((fact) => wrapped(fact, INDENT));
   const hasHost = Object.keys(facts).some((name) => name !== 'supply');
   if (hasHost || role === 'offline') return lines;
-  return [...lines, ...wrapped('no host runs there that could say what this board is', INDENT)];
+  return [
+    ...lines,
+    ...wrapped('no hardware details: no host agent is running on this board', INDENT),
+  ];
 }
 
 function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   const { toldBySid, boards, domains, waitsFor, otherKeySids } = status;
   if (toldBySid !== askedSid) {
-    yield `Server ${askedSid}, which was asked, has no leader; server ${toldBySid} has told this.`;
+    yield `The queried server ${askedSid} has no leader; this report comes from server ${toldBySid}.`;
   }
   if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
   const mute = boards.filter(({ role, health }) => health === null && role !== 'offline');
   for (const isWorking of [true, false]) {
     const sids = mute.filter(({ role }) => WORKING.has(role) === isWorking).map(({ sid }) => sid);
     const why = isWorking
-      ? 'Apache ZooKeeper and earlier versions of Picket do not say'
-      : `no leader has reported it to server ${toldBySid}; ask there with --server`;
-    if (sids.length > 0) yield `Nothing is known of the health of ${serversText(sids)}: ${why}.`;
+      ? 'Apache ZooKeeper and earlier versions of Picket do not report it'
+      : `no leader has reported it to server ${toldBySid}; use --server to query it directly`;
+    if (sids.length > 0) yield `The health of ${serversText(sids)} is unknown: ${why}.`;
   }
   if (otherKeySids !== undefined) {
     const between = `between server ${askedSid} and ${serversText(otherKeySids)}`;
     yield `Warning: the cluster key differs ${between}: see picket.cluster.keyFile.`;
   }
   for (const { sid, ensembleId } of status.foreignServers ?? []) {
-    // The server that was asked has given its own reason.
+    // The queried server's own reason is already printed above.
     if (sid === askedSid || status.leaderSid === null) continue;
     const ids = `${ensembleId}, not ${status.ensembleId}`;
     const problem = `server ${sid} is ignored, because it holds the data of ensemble ${ids}`;
-    const remedy = 'To keep that data and let it join empty, stop it and run there';
+    const remedy = 'To keep that data and let the server join empty, stop it and run on its board';
     yield `Warning: ${problem}. ${remedy}: picket set-aside ZOO.CFG`;
   }
   for (const conflict of status.idConflicts ?? []) yield `Warning: ${idConflictText(conflict)}.`;
@@ -156,22 +168,22 @@ function* notesOnVoters({ voters, boards }: EnsembleStatus, askedSid: number): G
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
     const here = `${listed(own)} at server ${askedSid}`;
-    yield `Warning: server ${sid} has other voters in its zoo.cfg: ${listed(list)}, not ${here}.`;
+    yield `Warning: server ${sid} has different voters in its zoo.cfg: ${listed(list)}, not ${here}.`;
   }
   const former = remembered.filter((list) => list !== own);
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');
   if (former.length === 0 || !isLooking) return;
   const last = former.map(listed).join(' and ');
-  const both = `it needs a majority of them as well as of its zoo.cfg (${listed(own)})`;
+  const both = `it needs a majority of both those and the voters in its zoo.cfg (${listed(own)})`;
   yield `Server ${askedSid} last served with the voters ${last}, and ${both}: see picket members.`;
 }
 
-/** Exactly as wide; a text that does not fit ends in …. */
+/** Pads or truncates the text to exactly `width`. Truncated text ends in an ellipsis. */
 function cut(text: string, width: number): string {
   return text.length <= width ? text.padEnd(width) : `${text.slice(0, width - 1)}…`;
 }
 
-/** Lines of whole words, each with `indent` before it; a word that is too long is broken. */
+/** Word-wraps and indents the text. A word that is longer than a line is split. */
 function wrapped(text: string, indent: string): string[] {
   const width = COLUMNS_MAX - indent.length;
   const lines = text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S{${width}}`, 'gu')) ?? [];

@@ -1,6 +1,6 @@
 /**
- * The MQTT broker of `picket up`: aedes, on loopback only, in memory. With it, events can be
- * watched without installing anything; a real cluster uses a broker of its own.
+ * The embedded MQTT broker of `picket up`: aedes, in memory and on loopback only. It lets users
+ * watch events without installing anything. A real cluster uses an external broker.
  */
 import net from 'node:net';
 import type { Aedes } from 'aedes';

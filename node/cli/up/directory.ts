@@ -1,7 +1,7 @@
 /**
- * The directory of a local ensemble: DIR/<sid>/{zoo.cfg,peer.log,data/myid} for each peer, and
- * DIR/up.json, which names the processes, so that a later `picket up` finds processes that an
- * earlier one left behind. The data stay between runs.
+ * The directory of a local ensemble. Each server has DIR/<sid>/{zoo.cfg,peer.log,data/myid}.
+ * DIR/up.json lists the processes, so that `picket up` can detect leftovers from an earlier run.
+ * The data persists between runs.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -15,31 +15,30 @@ import { majorityOf, type PeerPlan, type UpPlan, zooCfg } from './plan.ts';
 import { besideCommand, keepPorts } from './ports.ts';
 import { UpError } from './up-error.ts';
 
-/** A log longer than this is set aside when the next run starts. */
+/** A larger log is rotated at the next start. */
 const LOG_BYTES_MAX = 8 * 1024 * 1024;
 const LOG_TAIL_BYTES = 16 * 1024;
 
 interface RecordedProcess {
   readonly pid: number;
-  /** A word of its command line, to tell it from another process with the same id. */
+  /** A word of the command line, to detect pid reuse. */
   readonly mark: string;
   readonly what: string;
 }
 
-/** How many peers have data in the directory. */
+/** Counts the servers that have data in the directory. */
 export function peersIn(dir: string): number {
   if (!fs.existsSync(dir)) return 0;
   return fs.readdirSync(dir).filter((name) => isPeerDir(dir, name)).length;
 }
 
 /**
- * Throws UpError when an ensemble still runs in the directory, or when it holds one that cannot
- * become one of this size; resolves to the number of peers it holds.
+ * Resolves to the number of servers in the directory. Throws UpError if an ensemble is still
+ * running there, or if the existing ensemble cannot safely be resized.
  *
- * An ensemble can grow while it is stopped, as long as the peers with data are a majority of the
- * new number: a peer without data has no vote until it has been synchronised, so every possible
- * leader has all acknowledged writes. A smaller ensemble could elect a leader that has missed the
- * last writes.
+ * A stopped ensemble can grow as long as the servers with data are a majority of the new size: a
+ * server without data has no vote until it is synchronized, so every possible leader has all
+ * acknowledged writes. A smaller ensemble could elect a leader that missed the last writes.
  */
 export async function checkDirectory(plan: UpPlan): Promise<number> {
   await refuseRunning(plan);
@@ -49,18 +48,17 @@ export async function checkDirectory(plan: UpPlan): Promise<number> {
   if (found < wanted && found >= majorityOf(wanted)) return found;
   const { basePort } = plan.options;
   throw UpError.usage(
-    `${shown(plan.dir)} holds the data of ${count(found, 'peer')}, which ${wanted} cannot take ` +
-      'over without a risk to what was acknowledged\n' +
-      `Go on with ${found}:          ${upCommand({ dir: plan.dir, basePort })}\n` +
-      `Begin anew with ${wanted}:     ` +
+    `${shown(plan.dir)} holds the data of ${count(found, 'server')}; resizing to ${wanted} ` +
+      'could lose acknowledged writes\n' +
+      `Continue with ${found}:     ${upCommand({ dir: plan.dir, basePort })}\n` +
+      `Start fresh with ${wanted}:  ` +
       upCommand({ peers: wanted, dir: unusedNeighbour(plan), basePort }),
   );
 }
 
 /**
- * Throws an error that names all processes that run here: those that an earlier run left behind,
- * and those that a person has started on the same data. Only the lock of each data directory shows
- * the latter.
+ * Throws an error that lists all processes that use the directory: leftovers of an earlier run, and
+ * servers started manually. The latter are visible only through the data directory locks.
  */
 async function refuseRunning(plan: UpPlan): Promise<void> {
   const running = new Map<number, string>();
@@ -70,21 +68,23 @@ async function refuseRunning(plan: UpPlan): Promise<void> {
   for (const { sid, dataDir } of plan.peers) {
     const pid = lockOwner(dataDir);
     if (pid === null) {
-      throw UpError.usage(`peer ${sid} runs on ${dataDir} in another container: stop it there`);
+      throw UpError.usage(
+        `server ${sid} is running on ${dataDir} in another container: stop it there`,
+      );
     }
-    if (pid !== undefined) running.set(pid, `peer ${sid}`);
+    if (pid !== undefined) running.set(pid, `server ${sid}`);
   }
   if (running.size === 0) return;
   const named = [...running].map(([pid, what]) => `${what} (pid ${pid})`).join(', ');
-  const [verb, them] = running.size === 1 ? ['runs', 'it'] : ['run', 'them'];
+  const [verb, them] = running.size === 1 ? ['is', 'it'] : ['are', 'them'];
   throw UpError.usage(
-    `${named} of an earlier start still ${verb} on ${plan.dir}\n` +
-      `For other peers beside ${them}: ${await besideCommand(plan, unusedNeighbour(plan))}\n` +
-      `To stop ${them}: ${killCommand([...running.keys()])}`,
+    `${named} from an earlier run ${verb} still running on ${plan.dir}\nTo start another ` +
+      `ensemble: ${await besideCommand(plan, unusedNeighbour(plan))}\nTo stop ${them}: ` +
+      `${killCommand([...running.keys()])}`,
   );
 }
 
-/** Creates what is missing and writes the configurations afresh. Throws UpError. */
+/** Creates missing files and overwrites the configurations. Throws UpError. */
 export function writeFiles(plan: UpPlan): Login {
   try {
     fs.mkdirSync(plan.dir, { recursive: true });
@@ -102,11 +102,11 @@ export function writeFiles(plan: UpPlan): Login {
   }
 }
 
-/** Notes which processes run here, `picket up` itself first. */
+/** Records the running processes, starting with `picket up` itself. */
 export function writeRecord(plan: UpPlan, pids: ReadonlyMap<PeerPlan, number>): void {
   const record: RecordedProcess[] = [{ pid: process.pid, mark: 'up', what: 'picket up' }];
   for (const [peer, pid] of pids) {
-    record.push({ pid, mark: peer.configFile, what: `peer ${peer.sid}` });
+    record.push({ pid, mark: peer.configFile, what: `server ${peer.sid}` });
   }
   fs.writeFileSync(recordFile(plan.dir), `${JSON.stringify(record, null, 2)}\n`);
 }
@@ -115,7 +115,7 @@ export function removeRecord(plan: UpPlan): void {
   fs.rmSync(recordFile(plan.dir), { force: true });
 }
 
-/** The last lines that a peer wrote. */
+/** The last lines of a server's log. */
 export function logTail(peer: PeerPlan, lines: number): string {
   if (!fs.existsSync(peer.logFile)) return '';
   const file = fs.openSync(peer.logFile, 'r');
@@ -140,7 +140,7 @@ function writePeer(plan: UpPlan, peer: PeerPlan, login: Login): void {
   }
 }
 
-/** A directory for another ensemble, named for the number of its peers. */
+/** An unused directory name for another ensemble, based on its size. */
 function unusedNeighbour({ dir, peers }: UpPlan): string {
   const name = `${dir}-${peers.length}`;
   for (let n = 2, other = name; ; n += 1, other = `${name}-${n}`) {
@@ -156,10 +156,7 @@ function recordFile(dir: string): string {
   return path.join(dir, 'up.json');
 }
 
-/**
- * An invalid record is ignored: the ports and the lock of each data directory still protect the
- * data.
- */
+/** An invalid record is ignored: the ports and the directory locks still protect the data. */
 function readRecord(dir: string): RecordedProcess[] {
   let value: unknown;
   try {
@@ -178,16 +175,16 @@ function isRecordedProcess(value: unknown): value is RecordedProcess {
 }
 
 function isRunning(pid: number, mark: string): boolean {
-  // Windows reuses pids quickly, and ends the peers together with `picket up`.
+  // Windows reuses pids quickly, and terminates the servers together with `picket up`.
   if (pid === process.pid || process.platform === 'win32') return false;
   try {
     process.kill(pid, 0);
   } catch (error) {
-    // EPERM: the process runs, but belongs to another user.
+    // EPERM means that the process exists but belongs to another user.
     if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) return false;
   }
   try {
-    // Another process may have this pid by now. Only Linux has this file.
+    // The pid may have been reused. Only Linux has this file.
     return fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').includes(mark);
   } catch {
     return !fs.existsSync('/proc/self/cmdline');

@@ -1,4 +1,4 @@
-/** The super user of a local ensemble. Its password is random, and kept in DIR/password. */
+/** The super user of a local ensemble. Its random password is stored in DIR/password. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,11 +10,11 @@ const USER = 'super';
 export interface Login {
   readonly user: string;
   readonly password: string;
-  /** For zoo.cfg, which does not hold the password. */
+  /** Written to zoo.cfg instead of the password. */
   readonly digest: string;
 }
 
-/** Makes the password at the first start. The directory must exist. */
+/** Generates the password on the first start. The directory must exist. */
 export function loginOf(dir: string): Login {
   const file = path.join(dir, 'password');
   if ((fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0) === 0) {

@@ -14,21 +14,21 @@ export function banner(
   login: Login,
 ): string {
   const peers = processes.map(({ peer, pid }) => {
-    const role = peer.sid === leader ? 'leads' : '     ';
-    return `  peer ${peer.sid}  ${role}  127.0.0.1:${peer.clientPort}  pid ${pid}`;
+    const role = peer.sid === leader ? 'leader' : '      ';
+    return `  server ${peer.sid}  ${role}  127.0.0.1:${peer.clientPort}  pid ${pid}`;
   });
   const pages = plan.peers.map(({ pagePort }) => `http://127.0.0.1:${pagePort}/`);
   const registries = plan.peers.map(({ registryPort }) => `http://127.0.0.1:${registryPort}/ISoS`);
   const [first] = plan.peers;
   return [
     '',
-    `Picket is up: ${count(plan.peers.length, 'peer')}.`,
+    `Picket is up: ${count(plan.peers.length, 'server')}.`,
     ...peers,
     '',
     `Clients connect to  ${plan.connectString}`,
     `Try it              ${ownCommand()} cli -server 127.0.0.1:${first?.clientPort}`,
-    `Open the page       ${pages.join('  ')}`,
-    `Log in there as     ${login.user}, password ${login.password}`,
+    `Web UI              ${pages.join('  ')}`,
+    `Web UI login        ${login.user}, password ${login.password}`,
     `Service registry    ${registries.join('  ')}`,
     `Watch all changes   ${watchHint(plan)}`,
     `Data and logs       ${shown(plan.dir)}`,
@@ -45,27 +45,27 @@ export function diedMessage(
   rest: number[],
 ): string {
   const { peer, pid } = died;
-  const lines = [`peer ${peer.sid} (pid ${pid}) ${howItEnded(end)}; ${goOn(plan, rest)}`];
-  if (end.signal === null) lines.push(`  what it wrote:    ${shown(peer.logFile)}`);
-  lines.push(`  restart it, in another terminal:  ${restartCommand(peer)}`);
+  const lines = [`server ${peer.sid} (pid ${pid}) ${howItEnded(end)}; ${goOn(plan, rest)}`];
+  if (end.signal === null) lines.push(`  its log:  ${shown(peer.logFile)}`);
+  lines.push(`  restart it in another terminal:  ${restartCommand(peer)}`);
   return lines.join('\n');
 }
 
 export function howItEnded({ code, signal }: ProcessEnd): string {
   if (signal === 'SIGKILL') return 'was killed by SIGKILL';
-  if (signal !== null) return `was ended by ${signal}`;
+  if (signal !== null) return `was terminated by ${signal}`;
   if (code === null) return 'could not be started';
   const entry = exitCodeTable.find((row) => row.code === code);
   return entry === undefined
-    ? `ended with exit code ${code}`
-    : `ended with exit code ${code} (${entry.meaning}; ${asTyped(entry.remedy)})`;
+    ? `exited with code ${code}`
+    : `exited with code ${code} (${entry.meaning}; ${asTyped(entry.remedy)})`;
 }
 
 export function restartCommand(peer: PeerPlan): string {
   return `${ownCommand()} server ${quoted(shown(peer.configFile))}`;
 }
 
-/** The command that starts such an ensemble; without `peers`, as many as `dir` holds. */
+/** The `picket up` command for these options. Without `peers`, it uses the size found in `dir`. */
 export function upCommand({ peers, dir, basePort }: Partial<UpOptions>): string {
   const words = [ownCommand(), 'up'];
   if (peers !== undefined) words.push('--peers', String(peers));
@@ -85,7 +85,7 @@ export function killCommand(pids: readonly number[], ...flags: string[]): string
 
 function watchHint({ mqtt, mqttPort }: UpPlan): string {
   const { protocol, hostname, port } = new URL(mqtt.url);
-  // A broker that was there before has the messages of others, too.
+  // An external broker also carries other messages, so filter by the base topic.
   const filter = quoted(mqttPort === undefined ? `${mqtt.topic}/#` : '#');
   if (protocol !== 'mqtt:') return `subscribe to ${filter} at ${mqtt.url}`;
   const host = quoted(hostname.replace(/[[\]]/g, ''));
@@ -94,11 +94,11 @@ function watchHint({ mqtt, mqttPort }: UpPlan): string {
 }
 
 function goOn(plan: UpPlan, rest: readonly number[]): string {
-  if (rest.length === 0) return 'no peer is left';
-  const named = rest.length === 1 ? `peer ${rest[0]}` : `peers ${rest.join(', ')}`;
+  if (rest.length === 0) return 'no server is left';
+  const named = rest.length === 1 ? `server ${rest[0]}` : `servers ${rest.join(', ')}`;
   if (rest.length >= majorityOf(plan.peers.length))
-    return `${named} ${rest.length === 1 ? 'goes' : 'go'} on`;
-  return `${named} cannot go on without a majority of ${plan.peers.length}`;
+    return `${named} ${rest.length === 1 ? 'keeps' : 'keep'} running`;
+  return `${named} cannot serve without a majority of ${plan.peers.length}`;
 }
 
 function failHint(

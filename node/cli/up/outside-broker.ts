@@ -1,4 +1,7 @@
-/** The broker of `--mqtt`: what would otherwise stand only in the peers' logs is said at once. */
+/**
+ * Checks the external broker of `--mqtt` up front. Otherwise, problems would appear only in the
+ * server logs.
+ */
 import { ZooKeeperError } from '../../client/client-error.ts';
 import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
 import { SecretFileError } from '../../config/secret-file.ts';
@@ -8,27 +11,27 @@ import { askEnsembleId, openCursor, takeOverCommand } from '../mqtt/topic-questi
 import type { UpOptions, UpPlan } from './plan.ts';
 import { UpError } from './up-error.ts';
 
-/** Throws UpError. No message repeats the URL, which may hold a password. */
+/** Throws UpError. Messages never include the URL, which may contain a password. */
 export function checkMqttOptions(options: UpOptions): void {
   const { mqtt, mqttTopic, mqttUsername, mqttPasswordFile } = options;
   if (mqtt !== undefined && !isBrokerUrl(mqtt)) {
     throw UpError.usage(
-      '--mqtt must be a broker like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:); give a login ' +
-        'with --mqtt-username and --mqtt-password-file',
+      '--mqtt must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:); pass ' +
+        'credentials with --mqtt-username and --mqtt-password-file',
     );
   }
   if (mqttTopic !== undefined && !isUsableBase(mqttTopic)) {
     throw UpError.usage(`--mqtt-topic ${BASE_RULE}`);
   }
   if (mqttPasswordFile !== undefined && mqttUsername === undefined) {
-    throw UpError.usage('--mqtt-password-file needs --mqtt-username beside it');
+    throw UpError.usage('--mqtt-password-file requires --mqtt-username');
   }
   if (mqttUsername !== undefined && mqtt === undefined) {
-    throw UpError.usage('--mqtt-username needs --mqtt beside it');
+    throw UpError.usage('--mqtt-username requires --mqtt');
   }
 }
 
-/** The ensemble that has the topic at the broker, if any. Throws UpError. */
+/** The ensemble that owns the topic at the broker, if any. Throws UpError. */
 export async function askTopicOwner(
   plan: UpPlan,
   print: (text: string) => void,
@@ -40,12 +43,12 @@ export async function askTopicOwner(
   } catch (error) {
     if (error instanceof SecretFileError) throw UpError.usage(error.message);
     if (!(error instanceof BrokerError)) throw error;
-    print(`Note: ${error.message}. The peers keep trying.`);
+    print(`Note: ${error.message}. The servers keep trying.`);
     return undefined;
   }
 }
 
-/** Call it when the peers serve. */
+/** Call once the servers are serving. */
 export async function warnOfForeignTopic(
   { peers: [peer], mqtt }: UpPlan,
   owner: string | undefined,
@@ -55,11 +58,13 @@ export async function warnOfForeignTopic(
   try {
     if (owner === (await askEnsembleId({ host: '127.0.0.1', port: peer.clientPort }))) return;
   } catch (error) {
-    // The id is closed by an ACL: the peers' logs have the answer.
+    // An ACL protects the ensemble id. The server logs still report any conflict.
     if (error instanceof ZooKeeperError) return;
     throw error;
   }
   print(`Note: the topic ${mqtt.topic} belongs to another ensemble, so nothing is published.`);
   print('      To keep both, start again with another --mqtt-topic.');
-  print(`      To replace the retained znodes of the other: ${takeOverCommand(peer.configFile)}`);
+  print(
+    `      To replace the other ensemble's retained znodes: ${takeOverCommand(peer.configFile)}`,
+  );
 }

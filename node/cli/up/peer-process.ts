@@ -1,13 +1,13 @@
 /**
- * One peer of `picket up`: a `picket server` process, in a process group of its own so that Ctrl-C
- * reaches only `picket up`, which then stops the peers in order. Windows has neither groups nor
- * signals to send: there the peers share the console, and hear its Ctrl-C themselves.
+ * One `picket server` child process of `picket up`. It runs in a separate process group, so Ctrl-C
+ * reaches only `picket up`, which then stops the servers gracefully. Windows has neither process
+ * groups nor signals, so there the servers share the console and receive its Ctrl-C directly.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import type { PeerPlan } from './plan.ts';
 
-/** How long a peer on Windows may take to act on the console's Ctrl-C before it is ended. */
+/** On Windows, how long a server may take to react to Ctrl-C before it is killed. */
 const CONSOLE_STOP_MS = 3000;
 
 export interface ProcessEnd {
@@ -17,12 +17,12 @@ export interface ProcessEnd {
 
 export class PeerProcess {
   readonly peer: PeerPlan;
-  /** Resolves when the process has ended, or could not be started. */
+  /** Resolves when the process has exited or failed to start. */
   readonly ended: Promise<ProcessEnd>;
   private readonly child: ChildProcess;
   private hasEnded = false;
 
-  /** Starts `command` with its output appended to the peer's log. */
+  /** Starts `command` and appends its output to the server's log. */
   constructor(peer: PeerPlan, command: readonly string[]) {
     this.peer = peer;
     const [program = '', ...args] = command;

@@ -1,7 +1,7 @@
 /**
- * Chooses the ports before anything is started. A port that is taken is replaced by a free one, and
- * DIR/ports.json keeps the choice for the next start. With --base-port the ports of ensemble and
- * broker are never moved, and that file is not used.
+ * Chooses the ports before anything starts. A port that is in use is replaced by a free one, and
+ * DIR/ports.json stores the choice for the next start. With --base-port, the ensemble and broker
+ * ports are fixed and that file is not used.
  */
 import fs from 'node:fs';
 import net from 'node:net';
@@ -20,17 +20,17 @@ import {
 import { askProduct } from './srvr.ts';
 import { UpError } from './up-error.ts';
 
-/** Other base ports to suggest when those that were asked for are taken. */
+/** Alternative base ports to suggest when the requested ports are in use. */
 const BASE_PORTS = [12_181, 22_181, 32_181, 42_181, 52_181];
-/** A port moves in steps that keep its last digit, and pass over the ports of the other peers. */
+/** This step preserves a port's last digit and skips the other servers' ports. */
 const STEP = 10;
 const STEPS_MAX = 200;
-/** The services in the examples of the registry listen here. */
+/** The services in the service registry examples listen on these ports. */
 const EXAMPLE_PORTS = Array.from({ length: 12 }, (_, i) => 2059 + i);
 const IN_USE = 'is in use';
 const TIMEOUT_MS = 1000;
 
-/** The plan with free ports; `print` is told of each that is not the usual one. Throws UpError. */
+/** Returns the plan with free ports, and prints each non-default port. Throws UpError. */
 export async function choosePorts(usual: UpPlan, print: (text: string) => void): Promise<UpPlan> {
   await checkPorts(usual);
   const kept = usual.options.basePort === undefined ? readKept(usual) : {};
@@ -62,20 +62,19 @@ export function keepPorts(plan: UpPlan): void {
   fs.writeFileSync(keptFile(plan), `${text}\n`);
 }
 
-/** Throws UpError that names every port that was asked for and cannot be opened, and the remedy. */
+/** Throws an UpError that lists every requested port that cannot be opened, with a remedy. */
 export async function checkPorts(plan: UpPlan): Promise<void> {
   const taken = await takenPorts(plan);
   const [first] = taken;
   if (first === undefined) return;
   const lines = taken.map(({ port, purpose, why }) => `port ${port} (${purpose}) ${why}`);
   throw UpError.usage(
-    `${lines.join('\n')}\n` +
-      `See who listens there: ${listenerCommand(first.port)}\n` +
-      `Stop it, or use other ports: ${await besideCommand(plan, plan.dir)}`,
+    `${lines.join('\n')}\nFind the process: ${listenerCommand(first.port)}\nStop it, or use ` +
+      `other ports: ${await besideCommand(plan, plan.dir)}`,
   );
 }
 
-/** The command that starts as many peers with their data in `dir`, on ports that are free. */
+/** The command that starts an ensemble of the same size in `dir`, on free ports. */
 export async function besideCommand({ peers }: UpPlan, dir: string): Promise<string> {
   const options = { peers: peers.length, dir };
   for (const basePort of BASE_PORTS) {
@@ -85,14 +84,14 @@ export async function besideCommand({ peers }: UpPlan, dir: string): Promise<str
   return upCommand(options);
 }
 
-/** Clients that are given no address go to 2181, so the user has to know what they find there. */
+/** Clients connect to 2181 by default, so the user needs to know what is listening there. */
 async function usualClientPortNote(): Promise<string> {
   const port = BASE_PORT_DEFAULT;
   const what =
     (await whyTaken(port)) === undefined
       ? 'nothing'
       : ((await askProduct(port, TIMEOUT_MS)) ?? `another program (${listenerCommand(port)})`);
-  return `      A client that is given no port goes to ${port}, and finds ${what} there.`;
+  return `      Clients connect to ${port} by default, and will find ${what} there.`;
 }
 
 function listenerCommand(port: number): string {
@@ -104,7 +103,7 @@ function keptFile({ dir }: UpPlan): string {
   return path.join(dir, 'ports.json');
 }
 
-/** What cannot be read is chosen anew. */
+/** Ignores unreadable or invalid entries, so those ports are chosen again. */
 function readKept(plan: UpPlan): ChosenPorts {
   try {
     const entries = Object.entries<number>(JSON.parse(fs.readFileSync(keptFile(plan), 'utf8')));
@@ -122,7 +121,7 @@ async function freePortAfter(taken: number, reserved: ReadonlySet<number>): Prom
     if (!reserved.has(port) && (await whyTaken(port)) === undefined) return port;
   }
   throw UpError.usage(
-    `neither port ${taken} nor ${STEPS_MAX} others can be opened on 127.0.0.1; see that the ` +
+    `neither port ${taken} nor ${STEPS_MAX} others can be opened on 127.0.0.1; check that the ` +
       'loopback interface is up, or choose a --base-port',
   );
 }
@@ -136,12 +135,12 @@ async function takenPorts(plan: UpPlan): Promise<readonly (PlannedPort & { why: 
   return taken;
 }
 
-/** A port also counts as taken where it can be opened, but `localhost` leads to another program. */
+/** A port also counts as in use if `localhost` would reach another program on it. */
 async function whyTaken(port: number): Promise<string | undefined> {
   const why = await whyNotOpened(port, '127.0.0.1');
   if (why !== undefined) return why;
   if ((await whyNotOpened(port, '::1')) === IN_USE) return IN_USE;
-  // Windows and macOS open 127.0.0.1 even where a program listens on all addresses.
+  // Windows and macOS allow binding 127.0.0.1 even if a program listens on all addresses.
   return process.platform !== 'linux' && (await isAnswered(port)) ? IN_USE : undefined;
 }
 

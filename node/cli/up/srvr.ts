@@ -1,10 +1,10 @@
-/** Asks a server on loopback what it is, with the four-letter word `srvr`. */
+/** Queries a local server with the four-letter word `srvr`. */
 import { askWord } from '../../client/four-letter-word.ts';
 
 export interface ServerState {
   /** Also true for a server without a quorum. */
   readonly isAnswering: boolean;
-  /** leader, follower, observer or standalone; undefined while it does not serve or answer. */
+  /** leader, follower, observer or standalone; undefined if not serving or unreachable. */
   readonly mode: string | undefined;
 }
 
@@ -13,11 +13,13 @@ export async function askState(port: number, timeoutMs: number): Promise<ServerS
   return { isAnswering: answer !== '', mode: /^Mode: (\w+)$/m.exec(answer)?.[1] };
 }
 
-/** Picket or ZooKeeper, in words; undefined for another program. */
+/** Describes the Picket or ZooKeeper server on the port; undefined for any other program. */
 export async function askProduct(port: number, timeoutMs: number): Promise<string | undefined> {
   const answer = await askWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  if (/^Zookeeper version: \S+-picket-/.test(answer)) return 'another Picket peer';
+  if (/^Zookeeper version: \S+-picket-/.test(answer)) return 'another Picket server';
   const version = /^Zookeeper version: ([\d.]{1,16})/.exec(answer)?.[1];
   if (version !== undefined) return `ZooKeeper ${version}`;
-  return answer.startsWith('This ZooKeeper') ? 'a ZooKeeper or Picket without a quorum' : undefined;
+  return answer.startsWith('This ZooKeeper')
+    ? 'a ZooKeeper or Picket server without a quorum'
+    : undefined;
 }

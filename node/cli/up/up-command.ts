@@ -1,8 +1,7 @@
 /**
- * `picket up`: a local ensemble of real peer processes and an MQTT broker, for trying Picket out
- * and for watching what happens when a peer dies. It starts everything, prints the addresses and
- * every change, and on Ctrl-C stops what it started. It never restarts a peer and never touches a
- * process that it did not start.
+ * `picket up`: runs a local ensemble of real server processes and an MQTT broker, for trying out
+ * Picket and observing failover. It prints the addresses and every state change, and stops its
+ * processes on Ctrl-C. It never restarts a server or touches a process that it did not start.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { lockOwner } from '../../log/lock/lock-file.ts';
@@ -18,7 +17,7 @@ import {
   writeFiles,
   writeRecord,
 } from './directory.ts';
-import { banner, howItEnded, killCommand } from './messages.ts';
+import { banner, count, howItEnded, killCommand } from './messages.ts';
 import { askTopicOwner, checkMqttOptions, warnOfForeignTopic } from './outside-broker.ts';
 import { PeerProcess } from './peer-process.ts';
 import { makePlan, PEERS_DEFAULT, type PeerPlan, type UpOptions, type UpPlan } from './plan.ts';
@@ -28,29 +27,26 @@ import { askAll, Watch } from './watch.ts';
 
 const START_TIMEOUT_MS = 30_000;
 const START_POLL_MS = 50;
-/** How long a peer may take to stop before it is killed; it stops by itself within 10 s. */
+/** Grace period before a server is killed. A server normally exits within 10 s. */
 const STOP_TIMEOUT_MS = 12_000;
 const LOG_LINES = 15;
 
 export interface UpArguments extends Omit<UpOptions, 'peers'> {
-  /** The number of peers; by default as many as the directory holds. */
+  /** Number of servers. Defaults to the number found in the directory. */
   readonly peers?: number;
 }
 
-/** Replacements that a test passes in. */
+/** Overrides for tests. */
 export interface UpSeams {
-  /** The command of one peer; by default this program's `server`. */
+  /** The command that starts one server. Defaults to `picket server`. */
   readonly command?: (peer: PeerPlan) => readonly string[];
   readonly print?: (text: string) => void;
-  /**
-   * A way to stop beside the signals: an orderly stop when `stop` is aborted, an immediate one for
-   * `kill`.
-   */
+  /** Alternatives to signals: aborting `stop` stops gracefully, and aborting `kill` immediately. */
   readonly stop?: AbortSignal;
   readonly kill?: AbortSignal;
 }
 
-/** Runs until it is told to stop; resolves to the exit code. */
+/** Runs until stopped. Resolves to the exit code. */
 export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<number> {
   const print = seams.print ?? ((text) => process.stdout.write(`${text}\n`));
   const stopping = new Stopping(seams);
@@ -64,7 +60,7 @@ export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<
     const { mqttPort } = plan;
     const owner = mqttPort === undefined ? await askTopicOwner(plan, print) : undefined;
     warnOfEvenNumber(plan, print);
-    if (found > 0 && found < peers) print(`The ensemble grows from ${found} to ${peers} peers.`);
+    if (found > 0 && found < peers) print(`The ensemble grows from ${found} to ${peers} servers.`);
     const login = writeFiles(plan);
     const greet: Greet = async (processes, leader) => {
       await warnOfForeignTopic(plan, owner, print);
@@ -86,7 +82,7 @@ export async function runUp(options: UpArguments, seams: UpSeams = {}): Promise<
   }
 }
 
-/** Tells the user that all peers serve. */
+/** Prints the banner once all servers are serving. */
 type Greet = (processes: readonly PeerProcess[], leader: number) => Promise<void>;
 
 async function runPeers(
@@ -96,9 +92,9 @@ async function runPeers(
   stopping: Stopping,
   print: (text: string) => void,
 ): Promise<void> {
-  print(`Starting ${plan.peers.length === 1 ? 'one peer' : `${plan.peers.length} peers`} ...`);
+  print(`Starting ${count(plan.peers.length, 'server')} ...`);
   const processes = plan.peers.map((peer) => new PeerProcess(peer, command(peer)));
-  // If this process ends by an error, its peers must end, too.
+  // If this process crashes, its servers must exit too.
   const endAll = (): void => {
     for (const child of processes) child.signal('SIGTERM');
   };
@@ -115,7 +111,7 @@ async function runPeers(
         const { dataDir = '' } = plan.peers.find((peer) => peer.sid === sid) ?? {};
         const pid = lockOwner(dataDir);
         const howToStop = typeof pid === 'number' ? `: ${killCommand([pid])}` : '';
-        print(`peer ${sid} was started by hand and is left running${howToStop}`);
+        print(`server ${sid} was started manually and is left running${howToStop}`);
       }
     }
   } finally {
@@ -125,9 +121,7 @@ async function runPeers(
   }
 }
 
-/**
- * The leader once every peer serves; undefined when a stop was asked for before. Throws UpError.
- */
+/** Resolves to the leader once all servers are serving, or undefined if stopped. Throws UpError. */
 async function untilServing(
   plan: UpPlan,
   processes: readonly PeerProcess[],
@@ -149,15 +143,15 @@ async function untilServing(
 
 async function whyItEnded({ peer, ended }: PeerProcess): Promise<string> {
   const how = howItEnded(await ended);
-  return `peer ${peer.sid} ${how}; the end of ${peer.logFile}:\n${logTail(peer, LOG_LINES)}`;
+  return `server ${peer.sid} ${how}; last lines of ${peer.logFile}:\n${logTail(peer, LOG_LINES)}`;
 }
 
 function whyItIsSilent(silent: readonly PeerPlan[]): string {
-  const named = silent.map(({ sid }) => sid).join(', ') || 'none, but no peer leads';
+  const named = silent.map(({ sid }) => sid).join(', ') || 'none, but there is no leader';
   const [first] = silent;
   const tail =
-    first === undefined ? '' : `; the end of ${first.logFile}:\n${logTail(first, LOG_LINES)}`;
-  return `after ${START_TIMEOUT_MS / 1000} s these peers do not serve: ${named}${tail}`;
+    first === undefined ? '' : `; last lines of ${first.logFile}:\n${logTail(first, LOG_LINES)}`;
+  return `servers not serving after ${START_TIMEOUT_MS / 1000} s: ${named}${tail}`;
 }
 
 async function stopAll(
@@ -167,7 +161,7 @@ async function stopAll(
 ): Promise<void> {
   const running = processes.filter((child) => child.isRunning);
   if (running.length === 0) return;
-  print(`Stopping ${running.map(({ peer }) => `peer ${peer.sid}`).join(', ')} ...`);
+  print(`Stopping ${running.map(({ peer }) => `server ${peer.sid}`).join(', ')} ...`);
   for (const child of running) child.askToStop();
   const allEnded = Promise.all(running.map((child) => child.ended));
   const patience = new AbortController();
@@ -175,7 +169,7 @@ async function stopAll(
   await Promise.race([allEnded, timeUp, stopping.killed]);
   patience.abort();
   for (const child of running) {
-    if (child.isRunning) print(`peer ${child.peer.sid} does not stop: SIGKILL`);
+    if (child.isRunning) print(`server ${child.peer.sid} did not stop: sending SIGKILL`);
     child.signal('SIGKILL');
   }
   await allEnded;
@@ -184,14 +178,14 @@ async function stopAll(
 function warnOfEvenNumber(plan: UpPlan, print: (text: string) => void): void {
   const n = plan.peers.length;
   if (n % 2 === 1) return;
-  print(`Note: ${n} peers survive no more failures than ${n - 1}; use an odd number.`);
+  print(`Note: ${n} servers tolerate no more failures than ${n - 1}; use an odd number.`);
 }
 
 function serverCommand(peer: PeerPlan): readonly string[] {
   return [process.execPath, MAIN_FILE, 'server', peer.configFile];
 }
 
-/** The first signal asks to stop, the second to kill. */
+/** The first signal requests a graceful stop; the second kills the servers. */
 class Stopping {
   readonly killed: Promise<void>;
   private readonly stopController = new AbortController();
@@ -214,10 +208,7 @@ class Stopping {
     return this.stopController.signal;
   }
 
-  /**
-   * In `picket up | head` the reader ends early. Then no person sees that peers run, so they are
-   * stopped.
-   */
+  /** In `picket up | head`, the reader exits early. Stop the servers rather than run unnoticed. */
   private readonly onClosedOutput = (): void => this.stopController.abort();
 
   release(): void {

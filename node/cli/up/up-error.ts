@@ -1,4 +1,4 @@
-/** The errors of `picket up`. Each names the remedy. */
+/** The errors of `picket up`. Each message includes the remedy. */
 import { ExitCode } from '../../runtime/exit-codes.ts';
 
 export class UpError extends Error {
@@ -10,7 +10,7 @@ export class UpError extends Error {
     this.exitCode = exitCode;
   }
 
-  /** For errors that other arguments, or a change in what they name, would avoid. */
+  /** For errors that the user can fix by changing the arguments or what they refer to. */
   static usage(message: string): UpError {
     return new UpError(message, ExitCode.invalidInvocation);
   }

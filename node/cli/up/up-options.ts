@@ -11,18 +11,18 @@ export function addUpCommand(program: Command, end: (exitCode: number) => void):
     .description('run a local ensemble with an MQTT broker')
     .option(
       '--peers <n>',
-      `number of peers (default: as many as the directory holds, else ${PEERS_DEFAULT})`,
+      `number of servers (default: the number found in the directory, or ${PEERS_DEFAULT})`,
       wholeNumber(1, PEERS_MAX),
     )
-    .option('--dir <directory>', 'where the peers keep their data', DIR_DEFAULT)
+    .option('--dir <directory>', "directory for the servers' data", DIR_DEFAULT)
     .option(
       '--base-port <port>',
-      `the first peer's client port (default: ${BASE_PORT_DEFAULT}, or a free one)`,
+      `the first server's client port (default: ${BASE_PORT_DEFAULT}, or a free one)`,
       wholeNumber(1, PORT_MAX),
     )
-    .option('--mqtt <url>', 'publish to this broker, and start none')
+    .option('--mqtt <url>', 'publish to this broker instead of starting one')
     .option('--mqtt-topic <topic>', `base of all topics (default: ${DEFAULT_BASE})`)
-    .option('--mqtt-username <name>', 'user name at that broker')
+    .option('--mqtt-username <name>', 'user name for that broker')
     .option('--mqtt-password-file <file>', 'file whose first line is the password')
     .action(async (options: UpArguments) => {
       const { runUp } = await import('./up-command.ts');

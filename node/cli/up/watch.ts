@@ -1,7 +1,6 @@
 /**
- * Watches the running ensemble: prints who leads, which peer died, and when one came back. A peer
- * that died is not restarted, because people use `picket up` to kill a peer, watch, and start it
- * again by hand.
+ * Monitors the running ensemble and prints leader changes, server exits and restarts. It does not
+ * restart servers, because users kill and restart them manually to observe failover.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { diedMessage } from './messages.ts';
@@ -11,18 +10,18 @@ import { askState } from './srvr.ts';
 
 const ASK_EVERY_MS = 500;
 const ASK_TIMEOUT_MS = 2000;
-/** Rounds without a leader before that is printed; an election takes fewer. */
+/** Polls without a leader before that is reported. An election takes fewer. */
 const LEADERLESS_ROUNDS = 4;
 
 export interface Answers {
-  /** The mode of each peer by sid; undefined for a peer that does not serve. */
+  /** Each server's mode by sid; undefined if it is not serving. */
   readonly modes: ReadonlyMap<number, string | undefined>;
-  /** Sids of the peers that answer, with or without a quorum. */
+  /** The sids of the servers that respond, with or without a quorum. */
   readonly answering: readonly number[];
   readonly leader: number | undefined;
 }
 
-/** Asks every peer, at the same time. */
+/** Queries all servers in parallel. */
 export async function askAll(plan: UpPlan): Promise<Answers> {
   const entries = await Promise.all(
     plan.peers.map(async ({ sid, clientPort }) => {
@@ -76,7 +75,7 @@ export class Watch {
     }
   }
 
-  /** Sids of peers that died and were started by hand since. */
+  /** The sids of the servers that exited and were restarted manually. */
   restartedByHand(): number[] {
     const died = this.processes.filter((child) => !child.isRunning);
     return died.map(({ peer }) => peer.sid).filter((sid) => !this.gone.has(sid));
@@ -86,14 +85,13 @@ export class Watch {
     for (const sid of [...this.gone]) {
       if (modes.get(sid) === undefined) continue;
       this.gone.delete(sid);
-      this.say(`peer ${sid} is back`);
+      this.say(`server ${sid} is back`);
     }
-    // A peer that was started by hand is no child of this process: only its silence shows that it
-    // died.
+    // A manually started server is not a child process, so only polling detects its exit.
     for (const sid of this.restartedByHand()) {
       if (answering.includes(sid)) continue;
       this.gone.add(sid);
-      this.say(`peer ${sid}, started by hand, does not answer any more`);
+      this.say(`server ${sid} (started manually) no longer responds`);
     }
     this.compareLeader(leader, answering.length);
   }
@@ -103,11 +101,12 @@ export class Watch {
       this.leaderlessRounds += 1;
       if (this.leaderlessRounds < LEADERLESS_ROUNDS || this.isLeaderlessSaid) return;
       this.isLeaderlessSaid = true;
-      this.say(`no peer leads, ${answering} of ${this.plan.peers.length} answer`);
+      this.say(`no leader; ${answering} of ${this.plan.peers.length} servers respond`);
       return;
     }
     this.leaderlessRounds = 0;
-    if (leader !== this.leader || this.isLeaderlessSaid) this.say(`peer ${leader} leads now`);
+    if (leader !== this.leader || this.isLeaderlessSaid)
+      this.say(`server ${leader} is now the leader`);
     this.isLeaderlessSaid = false;
     this.leader = leader;
   }

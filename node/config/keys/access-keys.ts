@@ -1,7 +1,7 @@
 /**
- * The keys that decide who may do what. Each key works as in ZooKeeper, down to the words that it
- * takes for yes, or its lack gives nobody more rights, or the start is refused. A peer never lets
- * in a client that a ZooKeeper with the same file would keep out.
+ * The access control keys. Each key either works exactly as in ZooKeeper, including which values
+ * count as true, or is ignored without granting extra rights, or prevents startup. A server never
+ * admits a client that ZooKeeper would reject with the same file.
  */
 import { getHashes } from 'node:crypto';
 import type { PeerConfig } from '../peer-config.ts';
@@ -23,11 +23,11 @@ export function readAccess(settings: Settings, isReplicated: boolean): Access {
 function readSkipAcl(settings: Settings): boolean {
   const key = 'skipACL';
   const skipAcl = settings.isExactly(key, 'yes', ['no'], 'ACLs are checked');
-  // ZooKeeper puts its prefix before every key of the file, so it does not find a prefixed key.
+  // ZooKeeper adds its prefix to every key in the file, so it ignores an already prefixed key.
   if (skipAcl && settings.get(key)?.key !== key) {
     settings.warn(
       key,
-      `has no effect by this name, as in ZooKeeper: ACLs are checked; write ${key}`,
+      `has no effect under this name, as in ZooKeeper: ACLs are checked; write ${key}`,
     );
     return false;
   }
@@ -36,9 +36,9 @@ function readSkipAcl(settings: Settings): boolean {
 }
 
 interface Algorithm {
-  /** As Java calls it, without case. */
+  /** The Java names, which are case-insensitive. */
   readonly names: readonly string[];
-  /** As Node calls it. */
+  /** The Node.js name. */
   readonly hash: string;
   readonly bytes: number;
 }
@@ -66,20 +66,23 @@ function readAlgorithm(settings: Settings): Algorithm {
   const known = ALGORITHMS.find(({ names }) => names.includes(text.toUpperCase()));
   if (known !== undefined && getHashes().includes(known.hash)) return known;
   const names = ALGORITHMS.map((it) => it.names[0]).join(', ');
-  settings.problem(key, `must be the hash of the digest ids in your ACLs, one of ${names}`);
+  settings.problem(
+    key,
+    `must be the hash algorithm of the digest ids in your ACLs, one of ${names}`,
+  );
   return SHA1;
 }
 
 /**
- * As in ZooKeeper, any value but true switches digest ids off, unless their provider is named in
- * the file as well.
+ * As in ZooKeeper, any value other than true disables digest authentication, unless the file also
+ * lists its provider.
  */
 function isDigestEnabled(settings: Settings): boolean {
   const key = 'DigestAuthenticationProvider.enabled';
   if ((settings.text(key) ?? 'true').toLowerCase() === 'true') return true;
   const named = providersIn(settings).map(([, name]) => name);
   if (named.includes('DigestAuthenticationProvider')) return true;
-  settings.warn(key, 'is not true, so nobody can prove a digest id: ACLs for one let nobody in');
+  settings.warn(key, 'is not true, so digest authentication is off: digest ACLs match no client');
   return false;
 }
 
@@ -94,7 +97,10 @@ function readSuperDigest(settings: Settings, algorithm: Algorithm): string | und
     const form = `user:base64(${name}(user:password))`;
     settings.problem(key, `must be ${form}, ${length} characters after the colon`);
   } else if (hash.length !== length) {
-    settings.warn(key, `is no hash by ${name}, so nobody is the super user; make it with ${name}`);
+    settings.warn(
+      key,
+      `is not a ${name} hash, so there is no super user; generate it with ${name}`,
+    );
   }
   return superDigest;
 }
@@ -103,13 +109,13 @@ function base64Length(bytes: number): number {
   return 4 * Math.ceil(bytes / 3);
 }
 
-const NO_SASL = 'Picket has no SASL yet';
-const NO_TLS = 'Picket has no TLS yet';
+const NO_SASL = 'Picket does not support SASL yet';
+const NO_TLS = 'Picket does not support TLS yet';
 
-/** Refuses the start where ZooKeeper would ask for a proof of identity that Picket cannot check. */
+/** Prevents startup if ZooKeeper would require authentication that Picket does not support. */
 function expectNoMissingProtection(settings: Settings, isReplicated: boolean): void {
   const refuse = (key: string, why: string): void => {
-    const remedy = 'set it to false to go without';
+    const remedy = 'set it to false to run without it';
     settings.problem(key, `${why}, so this protection would be missing; ${remedy}`);
   };
   const sessions = 'sessionRequireClientSASLAuth';
@@ -121,12 +127,12 @@ function expectNoMissingProtection(settings: Settings, isReplicated: boolean): v
     }
   } else {
     const schemes = (settings.text('enforce.auth.schemes') ?? '').split(',').map((it) => it.trim());
-    // Every connection has an id of scheme ip: its address.
+    // Every connection is authenticated under the ip scheme by its address.
     if (schemes.includes('ip'))
-      settings.warn(enforced, 'keeps nobody out: ip is among the schemes');
-    else refuse(enforced, 'Picket cannot demand that clients authenticate yet');
+      settings.warn(enforced, 'rejects no client, because the schemes include ip');
+    else refuse(enforced, 'Picket cannot require client authentication yet');
   }
-  // A standalone server talks to no other server, so nothing between servers needs protection.
+  // A standalone server has no server-to-server traffic to protect.
   const between: ReadonlyArray<readonly [key: string, why: string]> = [
     ['sslQuorum', NO_TLS],
     ['quorum.auth.learnerRequireSasl', NO_SASL],
@@ -139,27 +145,28 @@ function expectNoMissingProtection(settings: Settings, isReplicated: boolean): v
   }
 }
 
-/** ZooKeeper's own providers, with their effect here; null: Picket always has this provider. */
+/** ZooKeeper's built-in providers and their effect in Picket. Null if Picket always has it. */
 const PROVIDERS: Readonly<Record<string, string | null>> = {
   DigestAuthenticationProvider: null,
   IPAuthenticationProvider: null,
-  SASLAuthenticationProvider: `${NO_SASL}: clients go on without it, ACLs for sasl let nobody in`,
-  X509AuthenticationProvider: `${NO_TLS}: ACLs for x509 let nobody in`,
-  EnsembleAuthenticationProvider: 'clients that name their ensemble are refused',
+  SASLAuthenticationProvider: `${NO_SASL}: clients continue without it, and sasl ACLs match no client`,
+  X509AuthenticationProvider: `${NO_TLS}: x509 ACLs match no client`,
+  EnsembleAuthenticationProvider: 'clients that specify an ensemble name are rejected',
 };
 
 function nameProviders(settings: Settings): void {
   for (const [key, name] of providersIn(settings)) {
     const effect = PROVIDERS[name];
     if (effect === null) continue;
-    const unknown = 'Picket has no providers of your own: ACLs for their schemes let nobody in';
+    const unknown =
+      'Picket does not support custom providers: ACLs with their schemes match no client';
     settings.warn(key, `has no effect: ${effect ?? unknown}`);
   }
 }
 
 const OWN_PACKAGE = 'org.apache.zookeeper.server.auth.';
 
-/** Each key with its class; classes of ZooKeeper come without their package. */
+/** Each provider key with its class name. The package is stripped from ZooKeeper's own classes. */
 function providersIn(settings: Settings): Array<[key: string, name: string]> {
   return [...settings.entries()]
     .filter(([key]) => key.startsWith('authProvider.'))

@@ -1,6 +1,7 @@
 /**
- * The keys `picket.domain.N`, which say where server N stands: `site=lisbon,rack=a,power=ups1`. The
- * names are the user's own; servers share a domain that has the same name and value.
+ * The `picket.domain.N` keys, which list the failure domains of server N:
+ * `site=lisbon,rack=a,power=ups1`. The names are user-defined. Servers with the same name and value
+ * share a domain.
  */
 import type { Domains } from '../../core/boards/domains.ts';
 import { type ReadMembership, serverOfKey } from '../membership.ts';
@@ -9,7 +10,7 @@ import type { Settings } from '../settings.ts';
 
 const PREFIX = 'picket.domain.';
 const FORM = 'must be like site=lisbon,rack=a,power=ups1';
-/** They travel with every answer about the ensemble. */
+/** Limited because names and values are included in every status response. */
 const TEXT_MAX = 64;
 
 export function readDomains(settings: Settings, membership: ReadMembership): Domains {
@@ -26,7 +27,7 @@ export function readDomains(settings: Settings, membership: ReadMembership): Dom
   return domains;
 }
 
-/** Value by name, or a string that says what is wrong. */
+/** Returns the values by name, or an error message. */
 function parseDomains(text: string): ReadonlyMap<string, string> | string {
   const domains = new Map<string, string>();
   for (const part of text.split(',')) {
@@ -35,23 +36,26 @@ function parseDomains(text: string): ReadonlyMap<string, string> | string {
     if (value === '' || rest.length > 0) return `${part.trim()} is not name=value; ${FORM}`;
     if (name === '') return `${part.trim()} has no name; ${FORM}`;
     if (name.length > TEXT_MAX || value.length > TEXT_MAX) {
-      return `names and values have at most ${TEXT_MAX} characters`;
+      return `names and values are limited to ${TEXT_MAX} characters`;
     }
-    if (/\p{C}/u.test(part)) return 'has characters that cannot be seen; remove them';
-    if (domains.has(name)) return `says twice what ${name} is; keep the one that is right`;
+    if (/\p{C}/u.test(part)) return 'contains invisible characters; remove them';
+    if (domains.has(name)) return `sets ${name} twice; keep only one`;
     domains.set(name, value);
   }
   return domains;
 }
 
-/** What is not said of a voter could hide that it shares a domain with others. */
+/** Warns about names that a voter's line omits, which could hide a shared domain. */
 function nameGaps(settings: Settings, servers: readonly ServerSpec[], domains: Domains): void {
   const voters = servers.filter(({ role }) => role === 'participant');
   const names = new Set(voters.flatMap(({ sid }) => [...(domains.get(sid)?.keys() ?? [])]));
   for (const { sid } of voters) {
     const missing = [...names].filter((name) => domains.get(sid)?.has(name) !== true);
     if (missing.length === 0) continue;
-    const what = `says nothing of ${missing.join(', ')}, as lines of other servers do`;
-    settings.warn(`${PREFIX}${sid}`, `${what}; server ${sid} is taken to share none with them`);
+    const what = `does not set ${missing.join(', ')}, unlike other servers`;
+    settings.warn(
+      `${PREFIX}${sid}`,
+      `${what}; server ${sid} is assumed not to share those domains`,
+    );
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The keys about the signals of a board: `picket.fault.SIGNAL` says what may follow from a signal,
- * `picket.fault.SIGNAL.limit` from where on. They can only make a peer milder: what a signal may do
- * at most stands in `fault-table.ts`.
+ * The fault keys. `picket.fault.SIGNAL` caps the action that a board signal can trigger, and
+ * `picket.fault.SIGNAL.limit` sets its threshold. A key can only select a milder action than the
+ * maximum in `fault-table.ts`.
  */
 import { ACTIONS, type FaultRules } from '../../../firmware-host/signals/fault-rules.ts';
 import { gravestOf, LIMITS } from '../../../firmware-host/signals/fault-table.ts';
@@ -21,7 +21,7 @@ export function readFaults(settings: Settings): FaultRules {
     const limit = readLimit(settings, signal);
     if (limit !== undefined) limits.set(signal, limit);
   }
-  // What is neither yes nor no is reported where the key is read for the directories.
+  // An invalid value is reported by `readDirectories`.
   const isTrial = /^(?:true|yes)$/i.test(settings.text('picket.trial') ?? '');
   return { isTrial, most, limits };
 }
@@ -36,7 +36,10 @@ function readMost(settings: Settings, signal: SignalName): FaultAction | 'off' |
   const isTooMuch = ACTIONS.some((it) => it === text);
   const words = ['off', ...allowed];
   const choice = `must be ${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
-  settings.problem(key, isTooMuch ? `${choice}: this signal is no reason for more` : choice);
+  settings.problem(
+    key,
+    isTooMuch ? `${choice}: this signal cannot trigger a stronger action` : choice,
+  );
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The keys about the medium that the journal wears out. */
+/** The `picket.flash.*` keys, for the wear of the journal's disk. */
 import type { FlashConfig } from '../../../firmware-host/signals/flash-wear.ts';
 import type { Settings } from '../settings.ts';
 

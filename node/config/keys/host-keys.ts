@@ -1,7 +1,4 @@
-/**
- * The keys `picket.host.*`, for the host of a board: where other hosts reach it, and how it shuts
- * the board down.
- */
+/** The `picket.host.*` keys: the host agent's port, and the command that shuts down the board. */
 import type { HostConfig, PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
@@ -16,7 +13,7 @@ export function readHost(settings: Settings, isTrial: boolean): HostConfig {
     settings.warn('picket.host.port', 'has no effect without picket.cluster.keyFile');
   }
   const key = 'picket.host.poweroff';
-  // A trial runs on somebody's computer, which must not be shut down with one of its peers.
+  // A trial runs on a personal computer, which must not be shut down along with a server.
   const text = settings.text(key) ?? (isTrial ? '' : POWEROFF_DEFAULT);
   const poweroff = text.split(/\s+/).filter((word) => word !== '');
   if (poweroff.length === 0 && settings.text(key) !== undefined) {
@@ -25,7 +22,7 @@ export function readHost(settings: Settings, isTrial: boolean): HostConfig {
   return { port, poweroff };
 }
 
-/** Without a key the port stays closed, and may be that of anything. */
+/** Without a cluster key the port is never opened, so it cannot conflict. */
 export function checkHostPort(
   settings: Settings,
   { clientPort, clusterKeyFile, host, servers, sid }: PeerConfig,
@@ -34,8 +31,10 @@ export function checkHostPort(
   const ports = [clientPort, self?.quorumPort, self?.electionPort];
   if (clusterKeyFile === undefined || !ports.includes(host.port)) return;
   const key = 'picket.host.port';
-  const what = 'the client, quorum or election port of this server too; give the host its own';
-  // Nobody who has never heard of this key may lose a peer by it.
-  if (settings.get(key) === undefined) settings.warn(key, `${host.port} unless set, is ${what}`);
+  const what =
+    'also the client, quorum or election port of this server; give the host agent a different port';
+  // A conflict with the default is only a warning: the user may not know that this key exists.
+  if (settings.get(key) === undefined)
+    settings.warn(key, `defaults to ${host.port}, which is ${what}`);
   else settings.problem(key, `is ${what}`);
 }

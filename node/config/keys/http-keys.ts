@@ -1,36 +1,36 @@
 /**
- * The keys of the HTTP ports: ZooKeeper's `admin.*`, the page and the registry. A mistake in
- * `admin.*` is only a warning and never opens more than the default does, because earlier versions
- * started with any value there.
+ * The HTTP keys: ZooKeeper's `admin.*`, the web UI and the service registry. An invalid `admin.*`
+ * value is only a warning, because earlier versions accepted any value. It never exposes more than
+ * the default does.
  */
 import { isIP } from 'node:net';
 import type { Settings } from '../settings.ts';
 
 export interface HttpConfig {
-  /** Undefined: neither commands nor page. */
+  /** Undefined if the AdminServer and the web UI are disabled. */
   readonly admin: AdminConfig | undefined;
-  /** Further host names by which browsers reach this peer. */
+  /** Additional host names under which browsers reach this server. */
   readonly names: readonly string[];
-  /** Undefined: no registry. */
+  /** Undefined if the service registry is disabled. */
   readonly isosPort: number | undefined;
 }
 
 export interface AdminConfig {
-  /** Where the commands answer besides loopback; undefined: on loopback only. */
+  /** The address that serves the commands in addition to loopback, if any. */
   readonly address: string | undefined;
-  /** 0: the system chooses. */
+  /** 0 lets the operating system choose. */
   readonly port: number;
   /** The path of the commands, with a leading slash and without a trailing one. */
   readonly commandUrl: string;
-  /** 0: idle connections stay. */
+  /** 0 disables the idle timeout. */
   readonly idleTimeoutMs: number;
   readonly isSnapshotEnabled: boolean;
-  /** From the start of one snapshot to that of the next, at least. */
+  /** Minimum time between the starts of two snapshots. */
   readonly snapshotIntervalMs: number;
   readonly page: PageMode;
 }
 
-/** local: on loopback only; read and write: on the network too, and with `read` nobody changes. */
+/** `local`: loopback only. `read`: also on the network, read-only. `write`: also on the network. */
 export type PageMode = (typeof PAGE_MODES)[number];
 
 const PAGE_MODES = ['off', 'local', 'read', 'write'] as const;
@@ -61,9 +61,15 @@ function readAdmin(settings: Settings): AdminConfig | undefined {
   }
   const tlsKeys = TLS_KEYS.filter((key) => !/^(false|no)$/i.test(settings.text(key) ?? 'false'));
   for (const key of tlsKeys) {
-    settings.warn(key, 'Picket has no TLS yet, so the AdminServer answers on loopback only');
+    settings.warn(
+      key,
+      'Picket does not support TLS yet, so the AdminServer listens on loopback only',
+    );
     if (!isPageOpen) continue;
-    settings.problem('picket.page', `would open plain HTTP, but ${key} asks for TLS; remove one`);
+    settings.problem(
+      'picket.page',
+      `would expose plain HTTP, but ${key} requires TLS; remove one of them`,
+    );
   }
   const duration = (key: string, fallback: number): number =>
     settings.lenientInteger(key, { ...MILLISECONDS, fallback });
@@ -73,7 +79,7 @@ function readAdmin(settings: Settings): AdminConfig | undefined {
     commandUrl: readCommandUrl(settings),
     idleTimeoutMs: duration('admin.idleTimeout', 30_000),
     isSnapshotEnabled: settings.flag('admin.snapshot.enabled', true),
-    // ZooKeeper documents five minutes but waits 0.3 s, and backup scripts have come to rely on it.
+    // ZooKeeper documents five minutes but uses 0.3 s, and backup scripts rely on that.
     snapshotIntervalMs: duration('admin.rateLimiterIntervalInMS', 300),
     page,
   };
@@ -90,9 +96,9 @@ function readAddress(settings: Settings): string | undefined {
   const key = 'admin.serverAddress';
   const address = settings.text(key)?.replace(/^\[(.*)\]$/, '$1');
   if (address === undefined || isIP(address) !== 0) return address;
-  // The resolver would take a number such as 0 for an address.
+  // The resolver would interpret a number such as 0 as an address.
   if (HOST_NAME.test(address) && !/^(0x|[\d.]+$)/i.test(address)) return address;
-  settings.warn(key, 'is no address or host name, so the commands answer on loopback only');
+  settings.warn(key, 'is not an address or host name, so the commands are served on loopback only');
   return undefined;
 }
 
@@ -100,7 +106,7 @@ function readCommandUrl(settings: Settings): string {
   const key = 'admin.commandURL';
   const url = settings.text(key)?.replace(/\/$/, '') ?? '/commands';
   if (/^(\/[\w~-][\w.~-]*)+$/.test(url)) return url;
-  settings.warn(key, 'is no path such as /commands, so the commands stay at /commands');
+  settings.warn(key, 'is not a path such as /commands, so the commands stay at /commands');
   return '/commands';
 }
 
@@ -108,7 +114,7 @@ function readNames(settings: Settings): string[] {
   const key = 'picket.http.names';
   const names = (settings.text(key) ?? '').split(/[\s,]+/).filter((name) => name !== '');
   if (!names.every((name) => HOST_NAME.test(name))) {
-    settings.problem(key, 'must be host names with commas between them, without scheme or port');
+    settings.problem(key, 'must be a comma-separated list of host names, without scheme or port');
   }
   return names;
 }

@@ -1,14 +1,14 @@
 /**
- * Every key ZooKeeper 3.9 reads from zoo.cfg or from a system property, and what Picket does with
- * it. Nothing in a file is dropped in silence: a key that is known but has no effect here is named
- * with the reason. Keys that decide who may do what are judged in `access-keys.ts`.
+ * Every key that ZooKeeper 3.9 reads from zoo.cfg or a system property, and how Picket treats it.
+ * No key is ignored silently: a known key without effect is reported with the reason. Access
+ * control keys are validated in `access-keys.ts`.
  */
 
 import { LIMITS } from '../../../firmware-host/signals/fault-table.ts';
 import { SIGNALS } from '../../../firmware-host/signals/signal.ts';
 import { likelyMeant } from '../spelling.ts';
 
-/** notYet: Picket may support it later. notApplicable: Picket has nothing that it could act on. */
+/** `notYet`: Picket may support it later. `notApplicable`: Picket has no such mechanism. */
 export type KeyStatus = 'supported' | 'notYet' | 'notApplicable';
 
 export interface KnownKey {
@@ -17,7 +17,7 @@ export interface KnownKey {
   readonly status: KeyStatus;
   /** Why it has no effect; empty for a supported key. */
   readonly note: string;
-  /** Values that ask for what Picket does anyway; they cause no warning. */
+  /** Values that match Picket's behavior anyway. They cause no warning. */
   readonly sameAs: readonly string[];
 }
 
@@ -53,38 +53,38 @@ const SUPPORTED = `
   picket.ups picket.mainsLost picket.supervisor.port picket.power.
   picket.host.port picket.host.poweroff`;
 
-/** What may follow from a signal of the board and, where that is a matter of degree, its limit. */
+/** The action key of each board signal, and its limit key if it has a threshold. */
 const FAULTS = SIGNALS.flatMap((signal) => {
   const key = `picket.fault.${signal}`;
   return LIMITS[signal].range === null ? key : [key, `${key}.limit`];
 }).join(' ');
 
-/** Some of these keys work; others refuse the start or cause a warning of their own. */
+/** Some of these keys work; the others prevent startup or have a specific warning. */
 const ACCESS = `
   skipACL DigestAuthenticationProvider.superDigest DigestAuthenticationProvider.digestAlg
   DigestAuthenticationProvider.enabled authProvider. sslQuorum quorum.auth.learnerRequireSasl
   quorum.auth.serverRequireSasl sessionRequireClientSASLAuth enforce.auth.enabled
   enforce.auth.schemes admin.forceHttps admin.needClientAuth admin.portUnification`;
 
-const SNAPSHOTS = "Picket's snapshots follow the bytes of the journal";
-const JOURNAL = "Picket's journal has segments of its own, recycled and flushed in groups";
-const PURGE = 'Picket recycles segments and removes old snapshots by itself';
-const JVM = 'there is no Java virtual machine and no thread pool here';
-const TLS = 'Picket has no TLS yet';
-const SASL = 'Picket has no SASL yet';
-const RECONFIG = 'Picket cannot change its membership while running yet';
+const SNAPSHOTS = 'Picket takes snapshots based on the size of the journal';
+const JOURNAL = "Picket's journal uses recycled segments and group commit";
+const PURGE = 'Picket recycles segments and removes old snapshots automatically';
+const JVM = 'Picket has no Java virtual machine or thread pools';
+const TLS = 'Picket does not support TLS yet';
+const SASL = 'Picket does not support SASL yet';
+const RECONFIG = 'Picket does not support dynamic reconfiguration yet';
 const ADMIN = "Picket's AdminServer has no such setting";
 const METRICS = 'Picket serves metrics over plain HTTP and needs no threads for them';
-const LATER = 'not in this version';
-const ENSEMBLE = 'clients that name their ensemble are refused';
+const LATER = 'not supported in this version';
+const ENSEMBLE = 'clients that specify an ensemble name are rejected';
 const NOBODY =
-  'ZooKeeper does not read it either; sessionRequireClientSASLAuth is what demands SASL';
-const LEARNERS = 'Picket does not limit how learners synchronise yet';
-const KEEPALIVE = 'Picket always lets the kernel find out about connections that are dead';
-const FIXED = 'Picket always behaves as by default here';
+  'ZooKeeper does not read it either; the key that requires SASL is sessionRequireClientSASLAuth';
+const LEARNERS = 'Picket does not limit learner synchronization yet';
+const KEEPALIVE = 'Picket always enables TCP keepalive';
+const FIXED = 'Picket always uses the default behavior';
 const DEBUG = 'a debugging aid of the Java server';
 
-/** Keys by reason; `name=value` means that this value asks for what happens anyway. */
+/** Keys grouped by reason. In `name=value`, the value matches Picket's behavior anyway. */
 const NOT_YET: ReadonlyArray<readonly [note: string, keys: string]> = [
   [RECONFIG, 'reconfigEnabled=false'],
   [ADMIN, 'admin.restore.enabled=false admin.httpVersion=11 admin.'],
@@ -146,7 +146,7 @@ const NOT_APPLICABLE: ReadonlyArray<readonly [note: string, keys: string]> = [
   ],
   [KEEPALIVE, 'clientTcpKeepAlive=true tcpKeepAlive=true'],
   [DEBUG, 'messageTracker. test. server.realm'],
-  ['a key of ZooKeeper clients', 'request.timeout disableAutoWatchReset clientCnxnSocket'],
+  ['a ZooKeeper client setting', 'request.timeout disableAutoWatchReset clientCnxnSocket'],
 ];
 
 export const KNOWN_KEYS: readonly KnownKey[] = [
@@ -166,19 +166,19 @@ const EXACT = new Map(
 );
 const FAMILIES = KNOWN_KEYS.filter(({ name }) => isFamily(name));
 
-/** What is known of `key`, by its own name or its family; undefined for an unknown key. */
+/** Looks up a key by its name or its family. Undefined for an unknown key. */
 export function findKnownKey(key: string): KnownKey | undefined {
   return EXACT.get(key) ?? FAMILIES.find(({ name }) => key.startsWith(name));
 }
 
-/** Turns `zookeeper.X`, the name of the system property, into X where X is a known key. */
+/** Converts the system property name `zookeeper.X` to X, if X is a known key. */
 export function canonicalKey(key: string): string {
   const short = key.startsWith('zookeeper.') ? key.slice('zookeeper.'.length) : key;
   if (short === 'superDigest') return 'DigestAuthenticationProvider.superDigest';
   return findKnownKey(short) === undefined ? key : short;
 }
 
-/** The known key that `key` was probably meant to be, or undefined when none is close. */
+/** The known key that `key` is probably a misspelling of, or undefined if none is close. */
 export function nearestKnownKey(key: string): string | undefined {
   if (key.length > KEY_LENGTH_MAX) return undefined;
   const [, stem = '', number] = /^(\D+?)[._-]?(\d+)$/.exec(key.toLowerCase()) ?? [];

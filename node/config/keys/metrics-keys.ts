@@ -1,11 +1,11 @@
-/** ZooKeeper's metricsProvider keys: whether Prometheus is served, and where. */
+/** ZooKeeper's metricsProvider keys, which configure the Prometheus endpoint. */
 
 import type { MetricsConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 import { readListenHost } from './zookeeper-keys.ts';
 
 const PROMETHEUS = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
-/** Providers that open no port: the metrics can still be read by `mntr`. */
+/** Providers that open no port. The metrics are still available through `mntr`. */
 const SILENT = [
   'org.apache.zookeeper.metrics.impl.DefaultMetricsProvider',
   'org.apache.zookeeper.metrics.impl.NullMetricsProvider',

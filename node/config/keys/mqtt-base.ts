@@ -1,10 +1,10 @@
-/** What the base of the MQTT topics may be. The reader of zoo.cfg and the bridge both ask here. */
+/** Validates the MQTT base topic. Shared by the zoo.cfg reader and the bridge. */
 
 export const DEFAULT_BASE = 'picket';
 export const BASE_BYTES_MAX = 256;
-/** Half of the levels that every broker takes; the other half is for the path of a znode. */
+/** Half of the levels that every broker accepts. The other half is for the znode path. */
 const BASE_LEVELS_MAX = 50;
-/** Wildcards, and the characters that brokers refuse, for a class of a regular expression. */
+/** Wildcards and characters that brokers reject, as the body of a regex character class. */
 export const UNUSABLE = '+#\\u0000-\\u001f\\u007f-\\u009f\\ufdd0-\\ufdef\\ufffe\\uffff';
 const UNUSABLE_IN_BASE = new RegExp(`^\\$|[${UNUSABLE}\\p{Surrogate}]`, 'u');
 

@@ -1,6 +1,4 @@
-/**
- * The keys that are Picket's own: the MQTT bridge, the shape of the journal, heartbeats, patience.
- */
+/** Picket's own keys: MQTT bridge, journal, memory limits, heartbeats and timeouts. */
 
 import { LIMITS } from '../../core/limits.ts';
 import { bufferBytes, defaultTreeBytes, usableBytes } from '../../core/memory-budget.ts';
@@ -9,11 +7,11 @@ import type { Settings } from '../settings.ts';
 import { BASE_RULE, DEFAULT_BASE, isUsableBase } from './mqtt-base.ts';
 
 export const SEGMENT_BYTES_MIN = 65_536;
-/** A start holds whole segments in memory, and has to fit a board of 1 GB. */
+/** Recovery holds entire segments in memory, and must fit on a 1 GB board. */
 export const SEGMENT_BYTES_MAX = 64 * 1024 * 1024;
 export const SEGMENT_BYTES_DEFAULT = 4_194_304;
 const TREE_BYTES_MIN = 1_048_576;
-/** Segments are written in whole blocks of the medium. */
+/** Segments are written in whole disk blocks. */
 const BLOCK_BYTES = 4096;
 
 const PROTOCOLS = new Set(['mqtt:', 'mqtts:', 'ws:', 'wss:']);
@@ -35,11 +33,11 @@ function readSegmentBytes(settings: Settings): number {
   const range = { fallback: SEGMENT_BYTES_DEFAULT, min: SEGMENT_BYTES_MIN, max: SEGMENT_BYTES_MAX };
   const bytes = settings.integer(key, range, `a multiple of ${BLOCK_BYTES}`);
   if (bytes % BLOCK_BYTES === 0) return bytes;
-  settings.problem(key, `must be a multiple of ${BLOCK_BYTES}, the block of the medium`);
+  settings.problem(key, `must be a multiple of ${BLOCK_BYTES}, the disk block size`);
   return SEGMENT_BYTES_DEFAULT;
 }
 
-/** The limits of the tree and of all watches. Their defaults follow from the memory. */
+/** The memory limits for the tree and for watches. The defaults depend on available memory. */
 export function readMemoryLimits(
   settings: Settings,
   memoryBytes: number,
@@ -48,7 +46,7 @@ export function readMemoryLimits(
   const read = (key: string, fallback: number, min: number): number => {
     const bytes = settings.integer(key, { fallback, min, max: Number.MAX_SAFE_INTEGER }, 'bytes');
     if (bytes > usable) {
-      const problem = `exceeds the ${usable} bytes that this machine has for data`;
+      const problem = `exceeds the ${usable} bytes available for data on this machine`;
       settings.warn(key, `${problem}, so the server may run out of memory; lower or remove it`);
     }
     return bytes;
@@ -80,11 +78,11 @@ export function readHeartbeats(settings: Settings): HeartbeatConfig {
   return { intervalMs, limitMs, stallLimitMs };
 }
 
-/** How long clients are kept without a leader. */
+/** How long client connections stay open without a leader. */
 export function readElectionPatience(settings: Settings): number {
   const key = 'picket.clients.electionPatienceMs';
   const range = { fallback: 3000, min: 0, max: 60_000 };
-  return settings.integer(key, range, 'milliseconds, or 0 to close connections at once,');
+  return settings.integer(key, range, 'milliseconds, or 0 to close connections immediately,');
 }
 
 /** Undefined when no broker is configured. */
@@ -102,7 +100,7 @@ export function readMqtt(settings: Settings): MqttConfig | undefined {
   const passwordFile = settings.text('picket.mqtt.passwordFile');
   const username = settings.text('picket.mqtt.username');
   if (passwordFile !== undefined && username === undefined) {
-    settings.problemBehind('picket.mqtt.passwordFile', 'needs picket.mqtt.username beside it');
+    settings.problemBehind('picket.mqtt.passwordFile', 'requires picket.mqtt.username');
   }
   return { url, topic: readTopic(settings), username, passwordFile, ...readPublish(settings) };
 }
@@ -121,11 +119,11 @@ function checkUrl(settings: Settings, text: string): void {
   const key = 'picket.mqtt.url';
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !PROTOCOLS.has(url.protocol) || url.hostname === '') {
-    settings.problem(key, 'must be a broker like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
+    settings.problem(key, 'must be a broker URL like mqtt://127.0.0.1:1883 (or mqtts:, ws:, wss:)');
   } else if (url.username !== '' || url.password !== '') {
     settings.problemWithoutValue(
       key,
-      'must not hold credentials; use picket.mqtt.username and picket.mqtt.passwordFile',
+      'must not contain credentials; use picket.mqtt.username and picket.mqtt.passwordFile',
     );
   }
 }

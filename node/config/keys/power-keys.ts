@@ -1,7 +1,7 @@
 /**
- * The keys about the power of boards: `picket.supervisor.port` is the line to the supervisor, and
- * `picket.power.N=DRIVER,name=value,…` the device that switches server N. A mistake here cuts the
- * power of the wrong board, so nothing is guessed that the wiring decides.
+ * The power control keys. `picket.supervisor.port` is the supervisor's serial port, and
+ * `picket.power.N=DRIVER,name=value,…` is the device that switches server N. An error here cuts the
+ * power of the wrong board, so options that depend on the wiring are never guessed.
  */
 import { type ReadMembership, serverOfKey } from '../membership.ts';
 import type { MqttConfig } from '../peer-config.ts';
@@ -26,11 +26,11 @@ const OPTIONS: Readonly<Record<PowerLine['driver'], readonly string[]>> = {
 
 export interface PowerSurroundings {
   readonly membership: ReadMembership;
-  /** The broker for devices that name none. */
+  /** The default broker for devices that specify none. */
   readonly mqtt: MqttConfig | undefined;
 }
 
-/** The serial port of the supervisor; undefined where there is none. */
+/** The supervisor's serial port, if configured. */
 export function readSupervisorPort(settings: Settings): string | undefined {
   const port = settings.text(PORT_KEY);
   if (port === undefined || port.startsWith('/')) return port;
@@ -38,7 +38,7 @@ export function readSupervisorPort(settings: Settings): string | undefined {
   return undefined;
 }
 
-/** What switches the power of each server, by its number. */
+/** Each server's power switch, by sid. */
 export function readPower(
   settings: Settings,
   surroundings: PowerSurroundings,
@@ -47,8 +47,9 @@ export function readPower(
   for (const [key, { value }] of settings.entries()) {
     if (!key.startsWith(PREFIX)) continue;
     if (/password\s*=|:\/\/[^/,]*@/i.test(value)) {
-      const remedy = 'write it into the first line of a file, and name that with passwordFile=…';
-      settings.problemWithoutValue(key, `must not hold a password; ${remedy}`);
+      const remedy =
+        'put it on the first line of a file, and specify that file with passwordFile=…';
+      settings.problemWithoutValue(key, `must not contain a password; ${remedy}`);
       continue;
     }
     const sid = serverOfKey(settings, key, PREFIX, surroundings.membership);
@@ -66,7 +67,7 @@ export function readPower(
   return power;
 }
 
-/** The line, or a string that says what is wrong with it. */
+/** Returns the parsed line, or an error message. */
 function readLine(
   settings: Settings,
   text: string,
@@ -75,12 +76,14 @@ function readLine(
   const [name = '', ...parts] = text.split(',');
   const driver = DRIVERS.find((it) => it === name.trim().toLowerCase());
   if (driver === undefined) {
-    return `must begin with a device that Picket knows: ${DRIVERS.join(', ')}`;
+    return `must start with a supported device: ${DRIVERS.join(', ')}`;
   }
   const options = new PowerOptions(parts);
   const [unknown] = options.unknown(OPTIONS[driver]);
   if (unknown !== undefined) {
-    options.wrong(`${driver} has no option ${unknown}; it has ${OPTIONS[driver].join(', ')}`);
+    options.wrong(
+      `${driver} has no option ${unknown}; its options are ${OPTIONS[driver].join(', ')}`,
+    );
   }
   const line = readOptions(driver, options, surroundings);
   if (driver === 'supervisor' && settings.get(PORT_KEY) === undefined) {
@@ -105,7 +108,9 @@ function readOptions(
     case 'numato': {
       const relay = options.needed('relay', '0');
       if (!/^(?:[0-9A-V]|[0-5]\d|6[0-3])$/.test(relay)) {
-        options.wrong('relay must be as the device calls it, like 0, A or (of 64) 07 to 63');
+        options.wrong(
+          "relay must be the device's own relay name, like 0, A or (with 64 relays) 07 to 63",
+        );
       }
       return { driver, port: readPort(options), relay, contact: readContact(options) };
     }
@@ -137,23 +142,23 @@ function readContact(options: PowerOptions, fallback?: Contact): Contact {
   const text = options.text('contact') ?? fallback;
   if (text === 'nc' || text === 'no') return text;
   options.wrong(
-    'must say contact=nc if the board hangs on the contact that is closed while the relay rests, ' +
-      'or contact=no for the other one; wrong, on and off are exchanged',
+    'must set contact=nc if the board is wired to the normally closed contact, or contact=no ' +
+      'for the normally open one; the wrong value swaps on and off',
   );
   return 'nc';
 }
 
-/** A device has either a topic at a broker or an address of its own. */
+/** A device is reached either through an MQTT topic or directly through its URL. */
 function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): NetworkAccess {
   const topic = options.text('topic');
   const address = options.text('url');
   if ((topic === undefined) === (address === undefined)) {
-    options.wrong('must say either topic=… (over MQTT) or url=http://…');
+    options.wrong('must set either topic=… (over MQTT) or url=http://…');
   }
   const username = options.text('username');
   const passwordFile = options.text('passwordFile');
   if (topic === undefined) {
-    if (options.has('broker')) options.wrong('broker belongs to topic=…, not to url=…');
+    if (options.has('broker')) options.wrong('broker applies only to topic=…, not to url=…');
     const url = readUrl(options, 'url', address ?? 'http://device', ['http:', 'https:']);
     return { url, topic, username, passwordFile };
   }
@@ -165,7 +170,9 @@ function readAccess(options: PowerOptions, { mqtt }: PowerSurroundings): Network
   }
   if (mqtt === undefined) options.wrong('needs picket.mqtt.url, or broker=mqtt://…');
   if (username !== undefined || passwordFile !== undefined) {
-    options.wrong('has the credentials of picket.mqtt; with others, say broker=…, too');
+    options.wrong(
+      'uses the credentials of picket.mqtt; to use other credentials, also set broker=…',
+    );
   }
   const { url = '', username: user, passwordFile: file } = mqtt ?? {};
   return { url, topic, username: user, passwordFile: file };
@@ -185,14 +192,14 @@ function readUrl(
 
 function checkTopic(options: PowerOptions, topic: string): void {
   if (/[+#\p{C}]|^[/$]|\/$/u.test(topic)) {
-    options.wrong('topic must be without + and #, not beginning with / or $ or ending in /');
+    options.wrong('topic must not contain + or #, start with / or $, or end in /');
   }
   if (topic === 'tasmotas') {
-    options.wrong('topic tasmotas switches every device at once; say the one of this device');
+    options.wrong('topic tasmotas switches all devices; use the topic of this device');
   }
 }
 
-/** The server that has this very switch already. */
+/** The server that already uses the same switch, if any. */
 function sharing(power: ReadonlyMap<number, PowerLine>, line: PowerLine): number | undefined {
   return [...power].find(([, other]) => switchOf(other) === switchOf(line))?.[0];
 }
@@ -205,6 +212,6 @@ function switchOf(line: PowerLine): string {
 
 function nameUnsteadyPort(settings: Settings, key: string, line: PowerLine): void {
   if (!('port' in line) || !/^\/dev\/tty(?:USB|ACM)\d+$/.test(line.port)) return;
-  const remedy = `take its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
-  settings.warn(key, `${line.port} may be another device after a restart; ${remedy}`);
+  const remedy = `use its name in /dev/serial/${line.driver === 'lcus' ? 'by-path' : 'by-id'}`;
+  settings.warn(key, `${line.port} may refer to a different device after a reboot; ${remedy}`);
 }

@@ -1,21 +1,18 @@
-/** What a line `picket.power.N` says: which device switches the power of server N, and where. */
+/** A parsed `picket.power.N` line: the device that switches the power of server N. */
 
-/**
- * nc: the board has power through the contact that is closed while the relay rests (normally
- * closed), no: through the one that is open then.
- */
+/** The relay contact that powers the board: normally closed (`nc`) or normally open (`no`). */
 export type Contact = 'nc' | 'no';
 
 export interface SupervisorLine {
   readonly driver: 'supervisor';
-  /** As on the supervisor's terminals, from 1. */
+  /** The terminal number on the supervisor, starting at 1. */
   readonly board: number;
 }
 
 export interface UsbRelayLine {
   readonly driver: 'lcus' | 'devantech';
   readonly port: string;
-  /** From 1. */
+  /** Starts at 1. */
   readonly relay: number;
   readonly contact: Contact;
 }
@@ -23,14 +20,14 @@ export interface UsbRelayLine {
 export interface NumatoLine {
   readonly driver: 'numato';
   readonly port: string;
-  /** As the device calls it: `0`, `A` or, with 64 relays, `07`. */
+  /** The device's own relay name: `0`, `A` or, with 64 relays, `07`. */
   readonly relay: string;
   readonly contact: Contact;
 }
 
-/** The way to a device in the network: over a broker where there is a topic, else to itself. */
+/** How to reach a network device: through a broker if there is a topic, otherwise directly. */
 export interface NetworkAccess {
-  /** Of the broker or of the device, without credentials. */
+  /** The URL of the broker or the device, without credentials. */
   readonly url: string;
   readonly topic: string | undefined;
   readonly username: string | undefined;
@@ -41,7 +38,7 @@ export interface NetworkAccess {
 export interface TasmotaLine {
   readonly driver: 'tasmota';
   readonly access: NetworkAccess;
-  /** From 1. */
+  /** Starts at 1. */
   readonly relay: number;
   readonly contact: Contact;
 }
@@ -49,10 +46,10 @@ export interface TasmotaLine {
 export interface ShellyLine {
   readonly driver: 'shelly';
   readonly access: NetworkAccess;
-  /** From 0. */
+  /** Starts at 0. */
   readonly relay: number;
   readonly contact: Contact;
-  /** 1, or 2 for that and all later ones. */
+  /** Generations 2 and later share one protocol. */
   readonly generation: number;
 }
 

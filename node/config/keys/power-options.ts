@@ -1,6 +1,6 @@
 /**
- * The `name=value` parts of a line `picket.power.N`, each asked for once. The first thing that is
- * wrong is kept; what was asked for then has a value that can be used, so that reading goes on.
+ * Parses the `name=value` parts of a `picket.power.N` line. It records the first error and returns
+ * a usable placeholder, so that parsing can continue.
  */
 
 export class PowerOptions {
@@ -12,12 +12,12 @@ export class PowerOptions {
       const at = part.indexOf('=');
       const [name, value] = [part.slice(0, at).trim(), part.slice(at + 1).trim()];
       if (at < 1 || value === '') this.wrong(`"${part.trim()}" is not name=value`);
-      else if (this.values.has(name)) this.wrong(`says twice what ${name} is; keep the right one`);
+      else if (this.values.has(name)) this.wrong(`sets ${name} twice; keep only one`);
       else this.values.set(name, value);
     }
   }
 
-  /** Undefined where nothing is wrong. */
+  /** The first error, if any. */
   get problem(): string | undefined {
     return this.first;
   }
@@ -41,16 +41,16 @@ export class PowerOptions {
 
   needed(name: string, example: string): string {
     const value = this.values.get(name);
-    if (value === undefined) this.wrong(`must say ${name}=…, like ${name}=${example}`);
+    if (value === undefined) this.wrong(`must set ${name}=…, like ${name}=${example}`);
     return value ?? example;
   }
 
-  /** A whole number; without `fallback` it has to be there. */
+  /** An integer option. It is required unless `fallback` is given. */
   whole(name: string, [min, max]: readonly [number, number], fallback?: number): number {
     const text = this.values.get(name) ?? fallback?.toString();
     const value = text !== undefined && /^\d{1,4}$/.test(text) ? Number(text) : -1;
     if (value >= min && value <= max) return value;
-    this.wrong(`must say ${name}=… with a number from ${min} to ${max}`);
+    this.wrong(`must set ${name}=… to a number from ${min} to ${max}`);
     return min;
   }
 }

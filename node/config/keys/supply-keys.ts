@@ -1,17 +1,17 @@
 /**
- * The keys by which the host of a board finds power supplies that the kernel does not know:
- * `picket.ups` names one at a service of Network UPS Tools, `picket.mainsLost` the GPIO line on
- * which a HAT says that the mains are lost.
+ * The keys for power supplies that the kernel does not report, which the host agent monitors.
+ * `picket.ups` names a UPS on a Network UPS Tools server. `picket.mainsLost` is the GPIO line on
+ * which a HAT signals the loss of mains power.
  */
 import type { LineConfig, SupplyConfig, UpsConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
 
 const UPS_PORT = 3493;
 const PORT_MAX = 65_535;
-/** On the header of a Raspberry Pi. */
+/** The highest GPIO line on a Raspberry Pi header. */
 const LINE_MAX = 27;
 
-/** Nothing in a name may end a line: it goes into the question to the service. */
+/** The name is inserted into a line-based request, so it must not contain a line break. */
 const UPS = /^([\w.-]{1,64})(?:@([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?)?$/i;
 const LINE = /^gpio(\d{1,2})(?:,(high|low))?$/i;
 
@@ -28,7 +28,7 @@ function readUps(settings: Settings): UpsConfig | undefined {
   if (whole !== undefined && port > 0 && port <= PORT_MAX) {
     return { name, host: host.replace(/^\[|\]$/g, ''), port };
   }
-  settings.problem(key, 'must be like ups, ups@host or ups@host:3493, as upsc takes it');
+  settings.problem(key, 'must be like ups, ups@host or ups@host:3493, as for upsc');
   return undefined;
 }
 
@@ -40,7 +40,7 @@ function readLine(settings: Settings): LineConfig | undefined {
   if (whole !== undefined && Number(offset) <= LINE_MAX) {
     return { offset: Number(offset), isLostWhenHigh: level.toLowerCase() === 'high' };
   }
-  const example = 'gpio6, or gpio6,low if that level means that they are lost';
-  settings.problem(key, `must be a line from gpio0 to gpio${LINE_MAX}, like ${example}`);
+  const example = 'gpio6, or gpio6,low if a low level means that mains power is lost';
+  settings.problem(key, `must be a GPIO line from gpio0 to gpio${LINE_MAX}, like ${example}`);
   return undefined;
 }

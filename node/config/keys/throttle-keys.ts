@@ -1,6 +1,6 @@
 /**
- * The keys by which ZooKeeper limits what clients may ask of one server: the connection throttle,
- * the request throttler, large requests, connections without a session. Defaults are ZooKeeper's.
+ * ZooKeeper's keys for limiting client load: the connection throttle, the request throttler, large
+ * requests and sessionless connections. The defaults are ZooKeeper's.
  */
 import type { PeerConfig } from '../peer-config.ts';
 import type { Settings } from '../settings.ts';
@@ -47,7 +47,7 @@ function readConnectionThrottle(settings: Settings): PeerConfig['connectionThrot
     tokens,
     fillTimeMs: integer('fill_time', 1, 1, 'milliseconds'),
     fillCount: integer('fill_count', 1, 1),
-    freezeTimeMs: integer('freeze_time', -1, -1, 'milliseconds (-1 to refuse nobody at random)'),
+    freezeTimeMs: integer('freeze_time', -1, -1, 'milliseconds (-1 to disable random drops)'),
     dropIncrease: share('drop_increase', 0.02),
     dropDecrease: share('drop_decrease', 0.002),
     decreaseRatio: share('decrease_ratio', 0),
@@ -64,7 +64,7 @@ function readRequestThrottle(settings: Settings): PeerConfig['throttle'] {
     dropsStale: settings.flag('request_throttle_drop_stale', true),
     checksLatency: settings.flag('request_stale_latency_check', false),
     checksConnection: settings.flag('request_stale_connection_check', true),
-    throttledOpWaitMs: integer('throttled_op_wait_time', 0, 0, 'milliseconds (0 to refuse none)'),
+    throttledOpWaitMs: integer('throttled_op_wait_time', 0, 0, 'milliseconds (0 for no limit)'),
   };
 }
 

@@ -1,17 +1,19 @@
-/** The values of ZooKeeper's keys that hold clients back, in the form in which they are used. */
+/** The parsed values of ZooKeeper's throttling keys. */
 
 export interface ThrottleRules {
   /** request_throttle_max_requests: requests in process; 0 for no limit. */
   readonly maxRequests: number;
-  /** request_throttle_stall_time: how often a request that waits is looked at again. */
+  /** request_throttle_stall_time: how often a stalled request is rechecked. */
   readonly stallTimeMs: number;
   /** request_throttle_drop_stale. */
   readonly dropsStale: boolean;
   /** request_stale_latency_check: a request older than its session's timeout is stale. */
   readonly checksLatency: boolean;
-  /** request_stale_connection_check: a request whose connection has gone is stale. */
+  /** request_stale_connection_check: a request whose connection is closed is stale. */
   readonly checksConnection: boolean;
-  /** throttled_op_wait_time: a request that waited longer gets ThrottledOp; 0: none does. */
+  /**
+   * throttled_op_wait_time: a request that waited longer fails with ThrottledOp; 0 for no limit.
+   */
   readonly throttledOpWaitMs: number;
 }
 
@@ -24,16 +26,16 @@ export interface LargeRequestRules {
 export interface ConnectionThrottleRules {
   /** Size of the bucket; 0 for no throttle. */
   readonly tokens: number;
-  /** Every `fillTimeMs` so many tokens come back. */
+  /** `fillCount` tokens are added every `fillTimeMs`. */
   readonly fillTimeMs: number;
   readonly fillCount: number;
-  /** How long the share of refused handshakes stays before it may change; -1: no BLUE. */
+  /** Minimum time between changes of the drop probability; -1 disables the BLUE algorithm. */
   readonly freezeTimeMs: number;
   readonly dropIncrease: number;
   readonly dropDecrease: number;
-  /** The share shrinks while no more than this part of the bucket is gone. */
+  /** The drop probability decreases while at most this fraction of the bucket is used. */
   readonly decreaseRatio: number;
-  /** What each kind of handshake costs; null: one token. */
+  /** The cost of each kind of handshake; null for one token each. */
   readonly weights: HandshakeWeights | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The keys of ZooKeeper that are plain values: times, the client listener and its limits, election.
- * Defaults are ZooKeeper's.
+ * ZooKeeper's scalar keys: timeouts, the client listener and its limits, and election. The defaults
+ * are ZooKeeper's.
  */
 import { isIP } from 'node:net';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
@@ -9,7 +9,7 @@ import type { Settings } from '../settings.ts';
 import { plainPunctuation } from '../written-text.ts';
 
 const INT_MAX = 2 ** 31 - 1;
-/** ZooKeeper takes every negative number for "none". */
+/** ZooKeeper treats any negative number as "no limit". */
 const ANY_INT = { min: -INT_MAX - 1, max: INT_MAX };
 const PORT = { fallback: 0, min: 0, max: 65_535 };
 const TICKS = { min: 1, max: 1_000_000 };
@@ -43,7 +43,7 @@ export function readTimes(settings: Settings, isReplicated: boolean): Times {
     settings.problem(key, `minSessionTimeout must not be larger than maxSessionTimeout (${both})`);
   }
   const limit = (key: string, fallback: number): number => {
-    // A standalone ZooKeeper does not look at these limits.
+    // A standalone ZooKeeper server ignores these limits.
     if (!isReplicated) return settings.lenientInteger(key, { ...TICKS, fallback }, 'ticks');
     if (settings.get(key) === undefined) {
       settings.warn(key, `is not set; ${fallback} ticks are assumed`);
@@ -68,7 +68,9 @@ export function readTimes(settings: Settings, isReplicated: boolean): Times {
   };
 }
 
-/** As in ZooKeeper, a standalone server has no local sessions: there is no ensemble to relieve. */
+/**
+ * As in ZooKeeper, a standalone server has no local sessions, since it has no quorum to offload.
+ */
 export function readLocalSessions(
   settings: Settings,
   isReplicated: boolean,
@@ -84,7 +86,7 @@ export function readLocalSessions(
   return 'off';
 }
 
-/** A standalone server is never without its leader. */
+/** A standalone server is its own leader, so it never needs read-only mode. */
 export function readReadOnlyMode(settings: Settings, isReplicated: boolean): boolean {
   const isEnabled = settings.flag('readonlymode.enabled', false);
   if (isEnabled && !isReplicated) {
@@ -98,7 +100,9 @@ type ClientListener = Pick<
   'clientPort' | 'clientPortAddress' | 'clientPortListenBacklog'
 >;
 
-/** A client address in this server's line counts; clientPort may stand beside it if it agrees. */
+/**
+ * The client address in this server's `server.N` line takes precedence. clientPort must match it.
+ */
 export function readClientListener(
   settings: Settings,
   self: ServerSpec | undefined,
@@ -111,14 +115,14 @@ export function readClientListener(
   const isPortInDoubt = isOwnLineInDoubt || settings.isRefused('clientPort');
   const inLine = self?.clientPort;
   if (inLine !== undefined) {
-    const line = `server.${self?.sid} says ${self?.clientHost}:${inLine}`;
-    if (port !== 0 && port !== inLine) settings.problem('clientPort', `${line}; they must agree`);
+    const line = `server.${self?.sid} specifies ${self?.clientHost}:${inLine}`;
+    if (port !== 0 && port !== inLine) settings.problem('clientPort', `${line}; they must match`);
     if (address !== undefined && !isAnyAddress(address) && address !== self?.clientHost) {
-      // ZooKeeper compares addresses, and a name may lead to the same one.
+      // ZooKeeper compares resolved addresses, and a name may resolve to the same one.
       const inHost = self?.clientHost ?? '';
       const mayAgree = !isAnyAddress(inHost) && (isIP(address) === 0 || isIP(inHost) === 0);
-      if (mayAgree) settings.warn('clientPortAddress', `${line}, which counts`);
-      else settings.problem('clientPortAddress', `${line}; they must agree`);
+      if (mayAgree) settings.warn('clientPortAddress', `${line}, which takes precedence`);
+      else settings.problem('clientPortAddress', `${line}; they must match`);
     }
   } else if (port === 0 && address !== undefined && !isPortInDoubt) {
     settings.problem('clientPortAddress', 'is set but clientPort is not');
@@ -126,24 +130,27 @@ export function readClientListener(
   const clientPort = inLine ?? port;
   if (clientPort === 0 && settings.get('clientPort')?.value !== '0' && !isPortInDoubt) {
     const isSecureOnly = settings.get('secureClientPort') !== undefined;
-    const why = isSecureOnly ? ': secureClientPort needs TLS, which Picket lacks' : '';
+    const why = isSecureOnly ? ': secureClientPort needs TLS, which Picket does not support' : '';
     settings.warn('clientPort', `is not set; no client can connect to this server${why}`);
   }
   if (self !== undefined && (clientPort === self.quorumPort || clientPort === self.electionPort)) {
-    settings.problem('clientPort', `is a quorum or election port of server.${self.sid} too`);
+    settings.problem('clientPort', `is also the quorum or election port of server.${self.sid}`);
   }
   const host = inLine === undefined ? address : self?.clientHost;
   const isAny = host === undefined || isAnyAddress(host);
   return { clientPort, clientPortAddress: isAny ? undefined : host, clientPortListenBacklog };
 }
 
-/** The host on which a port is to listen. As in Java, an IPv6 address may stand in brackets. */
+/** The host to listen on. As in Java, an IPv6 address may be in brackets. */
 export function readListenHost(settings: Settings, key: string): string | undefined {
   const text = settings.text(key);
   if (text === undefined) return undefined;
   const host = plainPunctuation(text).replace(/^\[(.*)\]$/, '$1');
   if (host === '') {
-    settings.warn(key, 'is empty, which means 127.0.0.1 as in ZooKeeper; 0.0.0.0 is every address');
+    settings.warn(
+      key,
+      'is empty, which means 127.0.0.1 as in ZooKeeper; use 0.0.0.0 for all addresses',
+    );
     return '127.0.0.1';
   }
   if (!isHost(host) || (host.includes(':') && isIP(host) === 0)) {
@@ -233,7 +240,7 @@ export function readDataRules(settings: Settings): DataRules {
   if (!['yes', 'true', undefined].includes(settings.text('forceSync'))) {
     settings.warn(
       'forceSync',
-      'has no effect: Picket acknowledges nothing that is not on the medium',
+      'has no effect: Picket always flushes to disk before it acknowledges a write',
     );
   }
   const extendedTypesEnabled = settings.flag('extendedTypesEnabled', true);
@@ -243,7 +250,7 @@ export function readDataRules(settings: Settings): DataRules {
   return { extendedTypesEnabled, enforceQuota, fsyncWarningMs };
 }
 
-/** How the leader deletes containers and TTL znodes; it checks far more often than ZooKeeper. */
+/** How the leader deletes containers and TTL znodes. It checks far more often than ZooKeeper. */
 export function readContainers(settings: Settings): PeerConfig['containers'] {
   const integer = (key: string, fallback: number, min: number): number =>
     settings.lenientInteger(`znode.container.${key}`, { fallback, min, max: INT_MAX });

@@ -1,6 +1,6 @@
 /**
- * The collection in `ansible/` as Ansible and Python find it, below a folder with the names that
- * they look for. What they keep goes there, too, so that no test touches the user's own.
+ * Makes the collection in `ansible/` available to Ansible and Python under the directory layout
+ * that they expect. Their state goes into the same temporary folder, never into the user's home.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,7 +11,7 @@ export const COLLECTION_DIR = path.join(REPO_DIR, 'ansible');
 
 const PLAYBOOK_TIMEOUT_MS = 180_000;
 
-/** `dir` is a temporary one of the caller's. The result is added to a program's environment. */
+/** `dir` is the caller's temporary directory. Returns the environment variables to set. */
 export function collectionIn(dir: string): Readonly<Record<string, string>> {
   const namespace = path.join(dir, 'ansible_collections/picket');
   const link = path.join(namespace, 'cluster');
@@ -30,7 +30,7 @@ export function collectionIn(dir: string): Readonly<Record<string, string>> {
   };
 }
 
-/** Runs a playbook on this machine; what Ansible keeps goes into `dir`. Resolves to its output. */
+/** Runs a playbook locally, with Ansible's state in `dir`. Resolves to its output. */
 export function runPlaybook(
   playbook: string,
   variables: Readonly<Record<string, unknown>>,
@@ -41,7 +41,7 @@ export function runPlaybook(
   return run('ansible-playbook', args, { timeoutMs: PLAYBOOK_TIMEOUT_MS, env: collectionIn(dir) });
 }
 
-/** Calls one module on this machine; `failed` is in its result, whatever that is. */
+/** Runs one module locally. The result always includes `failed`. */
 export async function runModule<Result>(
   name: string,
   args: Readonly<Record<string, unknown>>,

@@ -1,6 +1,6 @@
 /**
- * Picket as a new user has it, outside the checkout: a shell without what npm adds for its scripts,
- * and `picket up` used by the commands that it prints, pasted where it prints them.
+ * Simulates a new user outside the checkout: a shell without npm's PATH entries, in which the
+ * commands that `picket up` prints are pasted verbatim.
  */
 import assert from 'node:assert/strict';
 import { Program } from '../system/processes.ts';
@@ -8,14 +8,14 @@ import { freeBasePort } from './up.ts';
 
 const WAIT_MS = 60_000;
 
-/** `folders` stand in front of the PATH. */
+/** `folders` are prepended to the PATH. */
 export function shell(cwd: string, line: string, folders: readonly string[] = []): Program {
   const { PATH = '' } = process.env;
   const usual = PATH.split(':').filter((it) => !it.endsWith('node_modules/.bin'));
   return new Program('sh', ['-c', line], { cwd, env: { PATH: [...folders, ...usual].join(':') } });
 }
 
-/** What stands behind a label, as in the banner. */
+/** The text after a label in the output, as in the banner. */
 function said(program: Program, label: string): string {
   const [, text] = new RegExp(`^ *${label} +(.+)$`, 'm').exec(program.output) ?? [];
   assert.ok(text !== undefined, `"${label}" in what was printed:\n${program.output}`);
@@ -23,7 +23,7 @@ function said(program: Program, label: string): string {
 }
 
 /**
- * Starts three peers, kills the leader, brings it back, stops all, and starts five on their data.
+ * Starts three servers, kills and restarts the leader, stops all, then grows the ensemble to five.
  */
 export async function useAsPrinted(
   cwd: string,

@@ -1,4 +1,4 @@
-/** A Debian package for a test: lightly compressed, and made from `dist` as it is. */
+/** Builds a lightly compressed Debian package from the current `dist`, for tests. */
 import process from 'node:process';
 import { ARCHITECTURES, type ArchName } from '../../../deploy/debian/architectures.ts';
 import { makePackage } from '../../../deploy/debian/make-package.ts';
@@ -8,11 +8,11 @@ import { packageVersion } from '../../../node/cli/package-files.ts';
 const OWN_ARCH = process.arch === 'arm64' ? 'arm64' : 'amd64';
 
 export interface TestPackage {
-  /** The directory for the package. */
+  /** Output directory. */
   readonly out: string;
-  /** By default that of the checkout. */
+  /** Defaults to the checkout's version. */
   readonly version?: string;
-  /** By default that of the machine that runs the test. */
+  /** Defaults to this machine's architecture. */
   readonly arch?: ArchName;
 }
 
@@ -26,7 +26,7 @@ export async function buildPackage({
   return file;
 }
 
-/** Afterwards `buildPackage` needs no network for this machine's architecture. */
+/** Fills the cache, so that `buildPackage` works offline for this machine's architecture. */
 export async function fetchNodeForPackage(): Promise<void> {
   await nodeRuntime(ARCHITECTURES[OWN_ARCH]);
 }

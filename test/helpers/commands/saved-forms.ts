@@ -1,6 +1,6 @@
-/** One text in the forms in which editors and shells save it. */
+/** Encodes a text in each of the forms in which editors and shells save files. */
 
-/** Bytes by the name of the form. `text` has lines that end in \n. */
+/** Maps the name of each form to its bytes. The lines of `text` must end in \n. */
 export function savedForms(text: string): Map<string, Buffer> {
   const windows = text.replaceAll('\n', '\r\n');
   return new Map([

@@ -1,4 +1,4 @@
-/** Runs `picket status` as users do, and reads what it says. */
+/** Runs `picket status` as a subprocess and parses its output. */
 import type { EnsembleStatus } from '../../../node/cli/status/ensemble-status.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
@@ -8,7 +8,7 @@ export interface Said {
   readonly text: string;
 }
 
-/** `server` is a port of loopback, or what `--server` takes. */
+/** `server` is a loopback port, or a value for `--server`. */
 export async function picketStatus(server: string | number, ...more: string[]): Promise<Said> {
   const name = typeof server === 'number' ? `127.0.0.1:${server}` : server;
   const args = [`${REPO_DIR}/dist/node/cli/main.js`, 'status', '--server', name, ...more];

@@ -3,7 +3,7 @@ import { makePlan } from '../../../node/cli/up/plan.ts';
 import { checkPorts } from '../../../node/cli/up/ports.ts';
 import { claimPorts } from '../system/processes.ts';
 
-/** A base port with which all ports of so many peers are free at this moment. */
+/** A base port at which all ports for an ensemble of this size are currently free. */
 export async function freeBasePort(peers: number): Promise<number> {
   for (;;) {
     const [basePort = 0] = await claimPorts(1);

@@ -1,6 +1,6 @@
 /**
- * One virtual board: systemd in a container, with a network namespace and an ext4 image as its
- * card. Commands reach it by ssh, so they can do no more to this machine than the board can.
+ * One virtual board: systemd in a container, with a network namespace and an ext4 image as its SD
+ * card. Commands run over ssh, so they have no more access to the host than the board has.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -32,7 +32,7 @@ export class Board {
   private readonly card: string;
   private readonly mountPoint: string;
   private readonly cgroup: string;
-  /** Undefined while the board is off, by a power cut or by its own shutdown. */
+  /** Undefined while the board is off, after a power cut or a shutdown. */
   private system: Program | undefined;
 
   constructor(number: number, options: BoardOptions) {
@@ -45,22 +45,22 @@ export class Board {
     this.cgroup = path.join(cgroupOfLab(options.labPid), this.name);
   }
 
-  /** Runs a script with `bash -e` as root. Resolves to all it printed; rejects when it fails. */
+  /** Runs a script as root with `bash -e`. Resolves to its output, or rejects if it fails. */
   sh(script: string): Promise<string> {
     return this.shWithInput(script, '/dev/null');
   }
 
-  /** Copies one file with its mode, and makes the folders above it. Nothing is flushed. */
+  /** Copies a file with its mode and creates its parent directories. Does not flush. */
   async put(localPath: string, boardPath: string): Promise<void> {
     const mode = (fs.statSync(localPath).mode & 0o777).toString(8);
     const [dir, file] = [path.dirname(boardPath), boardPath].map(quoted);
     await this.shWithInput(`mkdir -p ${dir}; cat >${file}; chmod ${mode} ${file}`, localPath);
   }
 
-  /** The others hear nothing more from the board, and what it has not flushed is lost. */
+  /** The board stops sending packets, and its unflushed data is lost. */
   async cutPower(): Promise<void> {
     const { system } = this;
-    // With the link still up, the kernel would close the connections of the killed processes.
+    // Take the link down first, or the kernel would close the killed processes' connections.
     command(...setCable(this.number, false));
     if (system !== undefined) {
       await this.stopCard(system);
@@ -75,7 +75,7 @@ export class Board {
     });
   }
 
-  /** Resolves when ssh answers. A board that runs already is only waited for. */
+  /** Boots the board unless it is already running. Resolves when ssh responds. */
   async powerOn(): Promise<void> {
     const system = this.system ?? this.boot();
     await until(`ssh on ${this.name}`, TIMEOUT_MS, () => {

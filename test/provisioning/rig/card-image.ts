@@ -1,7 +1,7 @@
 /**
- * The image that is flashed onto each board's card, and the apt repository that the boards install
- * from. Building takes a minute or two, so the results stay in the temporary directory under a hash
- * of their recipe. PICKET_BOARDS_DEBIAN=13 chooses Debian 13 in place of 12.
+ * The SD card image for the boards, and the apt repository that they install from. Building takes a
+ * minute or two, so the results are cached in the temporary directory under a hash of the build
+ * script. PICKET_BOARDS_DEBIAN=13 selects Debian 13 instead of 12.
  */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -34,7 +34,7 @@ function chosenSuite(): string {
   throw new Error(`PICKET_BOARDS_DEBIAN is "${PICKET_BOARDS_DEBIAN}": set it to 12 or 13`);
 }
 
-/** Tells mmdebstrap to reach Debian the way this machine's apt does. */
+/** Arguments that make mmdebstrap use the same mirror and settings as apt. */
 async function aptArguments(suite: string): Promise<string[]> {
   const targets = await run('apt-get', [
     'indextargets',
@@ -43,7 +43,7 @@ async function aptArguments(suite: string): Promise<string[]> {
     'Label: Debian',
   ]);
   const [mirror] = targets.split('\n');
-  if (!mirror) throw new Error('apt knows no mirror of Debian: add one, and run apt-get update');
+  if (!mirror) throw new Error('apt has no Debian mirror: add one, and run apt-get update');
   const settings = (await run('apt-config', ['dump'])).match(/^Acquire::(?:Check-|https?::).*/gm);
   return [`deb ${mirror} ${suite} main`, ...(settings ?? []).map((it) => `--aptopt=${it}`)];
 }
@@ -52,8 +52,9 @@ async function built(layer: string, ...args: readonly string[]): Promise<string>
   const hash = createHash('sha256').update(fs.readFileSync(RECIPE)).update(args.join('\n'));
   const dir = path.join(CACHE_DIR, `${layer}-${hash.digest('hex').slice(0, 16)}`);
   fs.mkdirSync(CACHE_DIR, { recursive: true, mode: 0o755 });
-  // Root boots what it finds there, and anybody can make a folder in the temporary directory.
-  if (fs.lstatSync(CACHE_DIR).uid !== 0) throw new Error(`${CACHE_DIR} is not root's: remove it`);
+  // Root boots these images, and any user can create a folder in the temporary directory.
+  if (fs.lstatSync(CACHE_DIR).uid !== 0)
+    throw new Error(`${CACHE_DIR} is not owned by root: remove it`);
   if (fs.existsSync(dir)) return dir;
   process.stderr.write(`building the boards' image ${dir}, which takes a minute or two\n`);
   const build = ['unshare', '--mount', 'sh', RECIPE, dir, layer, ...args];

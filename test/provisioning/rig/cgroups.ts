@@ -1,17 +1,17 @@
 /**
- * The control groups of a lab, below that of the process that runs it. A board that boots systemd
- * needs its own: two systemds in one group take each other's services for their own.
+ * The cgroups of a lab, nested under the lab process's cgroup. Each board needs a separate one,
+ * because two systemd instances in one cgroup would claim each other's services.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { attempt } from '../../helpers/system/system-commands.ts';
 
-/** A group can be removed only once its killed processes are gone. */
+/** A cgroup can be removed only after its killed processes have exited. */
 const REMOVE = `echo 1 >"$0/cgroup.kill"
 while grep -q 'populated 1' "$0/cgroup.events"; do sleep 0.05; done
 find "$0" -type d -delete`;
 
-/** Where version 2 of the control groups is mounted. */
+/** The cgroup v2 mount point. */
 export const CGROUP_ROOT = fs.existsSync('/sys/fs/cgroup/unified')
   ? '/sys/fs/cgroup/unified'
   : '/sys/fs/cgroup';
@@ -21,7 +21,7 @@ export function cgroupOfLab(pid: number): string {
   return path.join(CGROUP_ROOT, own, `picket-${pid}`);
 }
 
-/** The command that kills all processes of a group and removes it, with the groups below it. */
+/** The command that kills all processes in a cgroup and removes it recursively. */
 export function removeCgroupCommand(dir: string): [program: string, ...args: string[]] {
   return ['sh', '-c', REMOVE, dir];
 }
@@ -31,7 +31,7 @@ export function removeCgroups(pid: number): void {
   if (fs.existsSync(dir)) attempt(...removeCgroupCommand(dir));
 }
 
-/** Removes those of labs that were killed. */
+/** Removes the cgroups that killed labs left behind. */
 export function sweepCgroups(): void {
   for (const name of fs.readdirSync(path.dirname(cgroupOfLab(process.pid)))) {
     const pid = /^picket-(\d+)$/.exec(name)?.[1];

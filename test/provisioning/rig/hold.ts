@@ -1,6 +1,6 @@
 /**
- * Boots boards and keeps them for trying things by hand: `hold.js PID DIR BOARDS [zookeeper]`, in
- * the clients' namespace. Their power is switched through a Unix socket in the rig's folder.
+ * Boots boards and keeps them running for manual experiments. Run as `hold.js PID DIR BOARDS
+ * [zookeeper]` in the clients' namespace. A Unix socket in the rig's folder controls their power.
  */
 import fs from 'node:fs';
 import http from 'node:http';

@@ -29,7 +29,7 @@ export interface Play {
   kill(): void;
 }
 
-/** Each call has its own ssh connections, so that none is left over from before a power cut. */
+/** Each call gets new ssh connections, so that no stale connection survives a power cut. */
 export function ansibleEnvironment(dir: string, ssh: SshAccess): Readonly<Record<string, string>> {
   return {
     ...collectionIn(path.join(dir, 'ansible-home')),
@@ -63,7 +63,7 @@ export function startPlay(
 
 async function tellLines(program: Program, onLine: (line: string) => void): Promise<void> {
   for (;;) {
-    // waitFor rejects once the program has ended and no line is left.
+    // waitFor rejects once the program has exited and no line is left.
     const match = await program.waitFor(/^([^\n]*)\n/, SILENCE_MAX_MS).catch(() => undefined);
     if (match === undefined) return;
     onLine(match[1] ?? '');

@@ -1,7 +1,7 @@
 /**
- * Virtual boards for a trial of the Ansible collection or the Debian package. A trial runs in the
- * clients' namespace of a lab (`../main.ts` puts it there), and has one rig at a time. Trials in
- * different processes have different labs and do not meet.
+ * Virtual boards for a trial of the Ansible collection or the Debian package. `../main.ts` runs
+ * each trial in the clients' namespace of a lab. A trial has one rig at a time, and trials in
+ * different processes are isolated in different labs.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -14,16 +14,16 @@ export const BOARDS_MAX = 7;
 
 export interface RigOptions {
   readonly boards: number;
-  /** Debian's ZooKeeper is installed, and its service is not enabled. */
+  /** Installs Debian's ZooKeeper, with its service disabled. */
   readonly zookeeper?: boolean;
-  /** Files or folders that every board sees read-only: `PATH` or `LOCAL_PATH:BOARD_PATH`. */
+  /** Read-only bind mounts for every board: `PATH` or `LOCAL_PATH:BOARD_PATH`. */
   readonly binds?: readonly string[];
 }
 
 let running: Rig | undefined;
 
 export class Rig {
-  /** For the trial's own files, too. It is removed with the rig. */
+  /** The rig's directory, which trials may also use. It is removed with the rig. */
   readonly dir: string;
   readonly boards: readonly Board[];
   readonly ssh: SshAccess;
@@ -35,16 +35,16 @@ export class Rig {
     this.ssh = ssh;
   }
 
-  /** Resolves when ssh answers on every board. */
+  /** Resolves when ssh responds on every board. */
   static async start({ boards, zookeeper = false, binds = [] }: RigOptions): Promise<Rig> {
     if (!Number.isInteger(boards) || boards < 1 || boards > BOARDS_MAX) {
       throw new Error(`boards is ${boards}: choose a number from 1 to ${BOARDS_MAX}`);
     }
     const [, , pid, labDir] = process.argv;
     if (labDir === undefined) {
-      throw new Error('a rig needs a lab around it: use npm run test:provisioning -- NAME');
+      throw new Error('a rig must run inside a lab: use npm run test:provisioning -- NAME');
     }
-    if (running !== undefined) throw new Error('this trial has a rig already: stop that one first');
+    if (running !== undefined) throw new Error('this trial already has a rig: stop that one first');
     const dir = fs.mkdtempSync(path.join(labDir, 'rig-'));
     const numbers = Array.from({ length: boards }, (_, index) => index + 1);
     const ssh = await makeSshAccess(dir, numbers);
@@ -62,7 +62,7 @@ export class Rig {
     throw failed.reason;
   }
 
-  /** Boards count from 1. */
+  /** Boards are numbered from 1. */
   board(number: number): Board {
     const board = this.boards[number - 1];
     if (board !== undefined) return board;

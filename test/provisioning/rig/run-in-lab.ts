@@ -1,4 +1,4 @@
-/** Runs a program in a network of virtual boards, and takes everything away again afterwards. */
+/** Runs a program in a network of virtual boards, and cleans up afterward. */
 import { once } from 'node:events';
 import { GuardedRun } from '../../../node/lab/boards/cleanup/guarded-run.ts';
 import { inNewNetwork } from '../../../node/lab/boards/virtual/network.ts';
@@ -6,8 +6,8 @@ import { SOURCE_MAPS } from '../../helpers/system/processes.ts';
 import { removeCgroups, sweepCgroups } from './cgroups.ts';
 
 /**
- * Runs `node PROGRAM… PID DIR ARGS…`, where PID names the lab's control group and DIR is its
- * folder. Resolves to whether it has succeeded.
+ * Runs `node PROGRAM… PID DIR ARGS…`, where PID identifies the lab's cgroup and DIR is its folder.
+ * Resolves to whether the program succeeded.
  */
 export async function runInLab(
   boards: number,

@@ -1,4 +1,4 @@
-/** Runs a trial from another test, and says whether this machine can run one. */
+/** Runs a trial from another test, and checks whether this machine can run trials. */
 import path from 'node:path';
 import { virtualMissing } from '../../../node/lab/boards/virtual/requirements.ts';
 import { Program, SOURCE_MAPS } from '../../helpers/system/processes.ts';
@@ -7,14 +7,14 @@ import { softwareMissing } from '../../interop/software.ts';
 const MAIN = path.join(import.meta.dirname, '../main.js');
 const TRIAL_TIMEOUT_MS = 60 * 60_000;
 
-/** Why there can be no rig on this machine; undefined when there can. */
+/** The reason why this machine cannot run a rig, if any. */
 export function rigMissing(): string | undefined {
   return softwareMissing(['boards']) ?? virtualMissing();
 }
 
 /**
- * Runs `trials/NAME.ts`. Resolves to its output, and rejects with that when a test fails. A lab is
- * named for its process, so each trial gets a process and several can run at once.
+ * Runs `trials/NAME.ts`. Resolves to its output, or rejects with it if a test fails. A lab is named
+ * after its process, so each trial gets a new process and several can run in parallel.
  */
 export async function runTrial(name: string): Promise<string> {
   const main = new Program(process.execPath, [...SOURCE_MAPS, MAIN, name]);

@@ -1,11 +1,11 @@
-/** How tests and Ansible log in to the boards: as `pi`, with a key made for this rig. */
+/** ssh access to the boards for tests and Ansible: as `pi`, with a key generated for this rig. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { addressOf } from '../../../node/lab/boards/virtual/network.ts';
 import { run } from '../../helpers/system/processes.ts';
 
 export interface SshAccess {
-  /** For `ssh -F`. It knows the boards by name, too. */
+  /** For `ssh -F`. It also maps board names to addresses. */
   readonly configFile: string;
   readonly publicKeyFile: string;
 }
@@ -23,7 +23,7 @@ export async function makeSshAccess(dir: string, numbers: readonly number[]): Pr
     'LogLevel ERROR',
     // The default key exchange takes several times as long.
     'KexAlgorithms curve25519-sha256',
-    // A board without power says nothing, so only these limits end a connection to it.
+    // A board without power sends nothing, so only these timeouts close a connection to it.
     'ConnectTimeout 5',
     'ServerAliveInterval 1',
     'ServerAliveCountMax 5',
@@ -34,7 +34,7 @@ export async function makeSshAccess(dir: string, numbers: readonly number[]): Pr
   return { configFile, publicKeyFile: `${key}.pub` };
 }
 
-/** `text` as one word for a shell. */
+/** Quotes `text` as one shell word. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,15 +1,15 @@
-/** A blank block device for the boards, in place of a partition on a USB stick. */
+/** A blank block device that simulates a partition on a USB stick. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { run } from '../../helpers/system/processes.ts';
 
-/** Its name on the boards. */
+/** The device path on the boards. */
 export const STICK = '/dev/sda1';
 
 /**
- * For `board.sh`. udev does not run on a virtual board, so nothing links a device under its UUID,
- * and systemd's check of a file system never sees its device. This unit does both jobs.
+ * For `board.sh`. Virtual boards do not run udev, so the device gets no by-uuid link and systemd's
+ * fsck unit never sees it. This unit creates the link and runs the check.
  */
 export const STICK_LINKS_SCRIPT = `cat >/etc/systemd/system/systemd-fsck@.service <<'END'
 [Unit]
@@ -30,7 +30,7 @@ export async function makeStick(): Promise<string> {
   fs.truncateSync(image, 512 * 1024 * 1024);
   const device = (await run('losetup', ['--find', '--show', image])).trim();
   fs.rmSync(image);
-  // Detaching a device that is open takes effect when this process ends, however that happens.
+  // An open device is detached only when this process exits, for whatever reason.
   fs.openSync(device, 'r');
   await run('losetup', ['--detach', device]);
   return `${device}:${STICK}`;

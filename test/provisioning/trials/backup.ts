@@ -1,4 +1,4 @@
-/** The first run on boards without names, and backups while a board is off or cannot write. */
+/** The first run on boards without host entries, and backups while a board is off or read-only. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,7 +11,7 @@ after(() => site.rig.stop());
 const BACKUPS = path.join(site.rig.dir, 'backups');
 const SERVER_PID = 'systemctl show -p MainPID picket';
 
-/** Runs the playbook, and checks that it has made one backup and restarted none of `boards`. */
+/** Runs the playbook, and checks that it made one backup and restarted none of `boards`. */
 async function backUp(boards = site.rig.boards): Promise<string> {
   fs.rmSync(BACKUPS, { recursive: true, force: true });
   const pids = await site.onAll(SERVER_PID, boards);
@@ -21,13 +21,13 @@ async function backUp(boards = site.rig.boards): Promise<string> {
   return output;
 }
 
-test('the first run gives no warning about names that it is about to write', async () => {
+test('the first run does not warn about host names that it is about to add', async () => {
   await site.onAll('sed -i /^127.0.1.1/d /etc/hosts');
   const { output } = await site.play('site');
   assert.doesNotMatch(output, /WARNING\]: (?!running playbook inside collection)/);
 });
 
-test('a backup under load comes from the next board if one cannot write its copy', async () => {
+test('a backup under load falls back to the next board if one cannot write its copy', async () => {
   const leader = await site.leader();
   const followers = site.rig.boards.filter((board) => board !== leader);
   const readOnly = 'mkdir -p /var/cache/picket; mount -t tmpfs -o ro tmpfs /var/cache/picket';
@@ -38,7 +38,7 @@ test('a backup under load comes from the next board if one cannot write its copy
   await site.onAll('umount /var/cache/picket', followers);
 });
 
-test('a backup succeeds with a warning while a card is read-only', async () => {
+test('a backup succeeds with a warning while a disk is read-only', async () => {
   const [broken, ...others] = site.rig.boards;
   await broken?.sh(`systemctl stop picket
     for place in /tmp /var /usr /home; do mount --bind -o ro $place $place; done`);

@@ -1,4 +1,4 @@
-/** A broker in the inventory: the peers publish to it, and a listener of its own hears them. */
+/** A broker in the inventory: the servers publish to it, and a separate subscriber receives. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { run } from '../../helpers/system/processes.ts';
@@ -8,7 +8,7 @@ import { Site } from '../site.ts';
 const site = await Site.start({ boards: 2 });
 after(() => site.rig.stop());
 
-test('a znode is heard, and no password is printed', async () => {
+test('a znode is published, and no password is printed', async () => {
   const { name, address } = site.rig.board(2);
   const users = 'picket_mqtt_password=open-sesame\npicket_mqtt_users={"lamp": "sesame-too"}';
   site.list([1], {}, `${users}\n[picket_broker]\n${name} ansible_host=${address}`);
@@ -18,7 +18,7 @@ test('a znode is heard, and no password is printed', async () => {
   assert.match(await run(MOSQUITTO_SUB, [...listen, '-C', '1']), /"data":"on"/);
 });
 
-test('after a reset, site prints the command that gives the topic to the new ensemble', async () => {
+test('after a reset, site prints the command that transfers the topic to the new ensemble', async () => {
   await site.play('reset', '-e', 'picket_confirm=kitchen');
   assert.match((await site.play('site')).output, /picket mqtt take-over \/etc\/picket\/zoo\.cfg/);
 });

@@ -1,4 +1,4 @@
-/** site.yml is cut off in each of its tasks in turn, on fresh boards, and run again. */
+/** Interrupts site.yml at each of its tasks, on fresh boards, and runs it again. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Site } from '../site.ts';
@@ -9,7 +9,7 @@ after(() => site.rig.stop());
 const STATE = `cat /etc/picket/zoo.cfg /etc/hosts; dpkg --audit
   systemctl is-enabled picket picket-host; systemctl is-active picket picket-host`;
 
-test('the next run completes it', async (t) => {
+test('the next run completes the installation', async (t) => {
   const tasks = (await site.play('site')).output.match(/^TASK \[.*\]/gm) ?? [];
   const complete = await site.onAll(STATE);
   assert.ok(tasks.length > 10);
@@ -18,7 +18,7 @@ test('the next run completes it', async (t) => {
       await Promise.all(site.rig.boards.map((board) => board.newCard()));
       let begun = 0;
       await site.cutOffSite(() => begun++ === place);
-      // One board also loses what it had not flushed. On the others the task goes on by itself.
+      // One board also loses its unflushed data. On the others, the task keeps running.
       await site.rig.board(3).cutPower();
       await site.rig.board(3).powerOn();
       assert.match((await site.play('site')).output, /all 3 servers are in sync/);

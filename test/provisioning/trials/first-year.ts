@@ -1,4 +1,6 @@
-/** The life of three boards in short: set up in spite of interruptions, upgraded, saved, reset. */
+/**
+ * The life cycle of three boards: installation despite interruptions, upgrade, backup and reset.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,7 +12,7 @@ import { LOWER_VERSION, Site } from '../site.ts';
 const site = await Site.start({ boards: 3 }, LOWER_VERSION);
 after(() => site.rig.stop());
 
-/** A supervisor switches a board that has no line to it. */
+/** The supervisor on board 1 switches board 3, which has no serial connection to it. */
 const WIRING = { 1: 'picket_supervisor_port=/dev/ttyAMA0', 3: 'picket_power="supervisor,board=3"' };
 
 test('an inventory without boards is refused', async (t) => {
@@ -20,7 +22,7 @@ test('an inventory without boards is refused', async (t) => {
   await site.refuses(/no board in the group picket/, 'backup', '--limit', '!board3');
 });
 
-test('site.yml completes runs that were cut off in three places', async () => {
+test('site.yml completes runs that were interrupted at three points', async () => {
   for (const place of ['cluster.base :', 'Copy the package', 'Install and start']) {
     const { code, output } = await site.cutOffSite((task) => task.includes(place));
     assert.equal(code, null, output);
@@ -29,7 +31,7 @@ test('site.yml completes runs that were cut off in three places', async () => {
   assert.match((await site.play('site')).output, /all 3 servers are in sync/);
 });
 
-test('all is on the cards after a green run, and a second run changes nothing', async () => {
+test('a successful run is durable, and a second run changes nothing', async () => {
   await site.blackout();
   await site.leader();
   const { changed, output } = await site.play('site', '-vvv', '--diff');
@@ -40,7 +42,7 @@ test('all is on the cards after a green run, and a second run changes nothing', 
   for (const form of [key.trim(), btoa(key.slice(0, 42))]) assert.ok(!output.includes(form));
 });
 
-test('the names of the inventory lead to the boards', async () => {
+test('the inventory names resolve to the boards', async () => {
   const [first, second] = [site.rig.board(1), site.rig.board(2)];
   const found = await second.sh(`for name in board1 board1.home.arpa board2 isos.home.arpa
     do getent hosts $name | head -n 1 | cut -d ' ' -f 1; done`);
@@ -50,7 +52,7 @@ test('the names of the inventory lead to the boards', async () => {
   );
 });
 
-test('upgrade.yml takes the leader last, and costs only connections to the restarting board', async (t) => {
+test("upgrade.yml restarts the leader last and drops only the restarting board's connections", async (t) => {
   await site.addPackage();
   const leader = await site.leader();
   const seen = await Load.during(site, async (load) => {
@@ -62,7 +64,7 @@ test('upgrade.yml takes the leader last, and costs only connections to the resta
   for (const { version } of await site.reports()) assert.ok(version.includes(packageVersion()));
 });
 
-test('a backup is restored after a reset, and not over data', async () => {
+test('a backup is restored after a reset, but never over existing data', async () => {
   const saved = await site.tree();
   await site.play('backup');
   const [name = ''] = fs.readdirSync(path.join(site.rig.dir, 'backups'));

@@ -1,4 +1,4 @@
-/** Five voters, of which two lose their power during each playbook. */
+/** Five voters, two of which lose power during each playbook. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Load } from '../load.ts';
@@ -12,7 +12,7 @@ const SETTING = ['-e', '{"picket_settings": {"maxClientCnxns": 99}}'];
 const STATE = `find /etc /var/cache /var/lib/dpkg -type f -exec cksum {} + | sort | cksum
   systemctl show --property InvocationID picket`;
 
-test('--check on fresh boards announces changes and makes none', async () => {
+test('--check on fresh boards lists the changes and makes none', async () => {
   const before = await site.onAll(STATE);
   assert.match((await site.play('site', '--check', '--diff')).output, /^\+server\.5=board5:2888/m);
   assert.deepEqual(await site.onAll(STATE), before);
@@ -28,7 +28,7 @@ test('the second run changes nothing', async () => {
   assert.equal(changed, 0, output);
 });
 
-test('--check names the restarts that a run would make, and a wrong setting stops a run', async () => {
+test('--check lists the pending restarts, and an invalid setting stops a run', async () => {
   const before = await site.onAll(STATE);
   assert.equal((await site.play('site', '--check')).changed, 0);
   assert.equal((await site.play('site', '--check', ...SETTING)).changed, 5);
@@ -42,7 +42,7 @@ for (const [playbook, turn] of [
   ['upgrade', 2],
   ['reboot', 2],
 ] as const) {
-  test(`${playbook}.yml while its board and the leader lose their power`, async (t) => {
+  test(`${playbook}.yml survives a power cut of its current board and the leader`, async (t) => {
     if (playbook === 'upgrade') await site.addPackage();
     const cut = { playbook, turn, args: SETTING, withLeader: true };
     t.diagnostic(await Load.during(site, (load) => playThroughPowerCut(site, load, cut)));
@@ -53,7 +53,7 @@ for (const [playbook, turn] of [
   });
 }
 
-test('no playbook fills a card', async () => {
+test('no playbook fills a disk', async () => {
   const board = site.rig.board(2);
   const leave = (mebibytes: number): Promise<string> =>
     board.sh(`rm -f /filler; sync -f /; free=$(df -m --output=avail / | tail -n 1)
@@ -67,7 +67,7 @@ test('no playbook fills a card', async () => {
   await board.sh('rm /filler');
 });
 
-test('no board is taken away while the ensemble needs it', async () => {
+test('no board is taken down while the ensemble needs it', async () => {
   await Promise.all([4, 5].map((number) => site.rig.board(number).cutPower()));
   await site.refuses(/board4 and board5 cannot be reached/, 'reboot');
   const args = ['--limit', '!board4,!board5', '-e', 'picket_timeout=5'];

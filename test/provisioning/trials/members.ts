@@ -1,4 +1,4 @@
-/** Servers come, are replaced and go while clients write. */
+/** Adds, replaces and removes servers while clients write. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { fourLetter } from '../../helpers/admin/four-letter.ts';
@@ -18,7 +18,7 @@ async function assertVoters(list: string, ...numbers: number[]): Promise<void> {
   }
 }
 
-test('one board becomes three', async () => {
+test('one server grows to three', async () => {
   site.list([1]);
   await site.play('site');
   site.list([1, 2, 3]);
@@ -29,7 +29,7 @@ test('one board becomes three', async () => {
   await assertVoters('1:2:3', 1, 2, 3);
 });
 
-test('three become five, though a board loses its power while a vote is given', async (t) => {
+test('three servers grow to five, despite a power cut during a promotion to voter', async (t) => {
   site.list([1, 2, 3, 4, 5]);
   await site.refuses(/change the members with picket.cluster.reconfigure/, 'site');
   const cut = { playbook: 'reconfigure', turn: 5 };
@@ -39,7 +39,7 @@ test('three become five, though a board loses its power while a vote is given', 
   assert.equal((await site.play('site')).changed, 0);
 });
 
-test('an observer comes, though two of five voters lose their power', async (t) => {
+test('an observer is added, although two of five voters lose power', async (t) => {
   site.list([1, 2, 3, 4, 5, 6], { 6: 'picket_role=observer' });
   const cut = { playbook: 'reconfigure', turn: 2, withLeader: true };
   const add = (load: Load) => playThroughPowerCut(site, load, cut);
@@ -47,7 +47,7 @@ test('an observer comes, though two of five voters lose their power', async (t) 
   assert.equal((await site.report(site.rig.board(6)))?.mode, 'observer');
 });
 
-test('a lost voter, a living one and the observer go', async (t) => {
+test('a lost voter, a running voter and the observer are removed', async (t) => {
   site.list([1, 2, 3, 4, 6], { 4: 'picket_role=gone', 6: 'picket_role=gone' });
   await site.refuses(/A member still runs at/, 'reconfigure');
   await site.rig.board(5).cutPower();
@@ -58,7 +58,7 @@ test('a lost voter, a living one and the observer go', async (t) => {
   await site.onAll('test -d /var/lib/picket/set-aside.1; ! systemctl is-enabled picket', boards(4));
 });
 
-test('a new card, then another board, takes the place of a server, and nobody else restarts', async () => {
+test('a server is replaced by a new SD card, then by another board, without other restarts', async () => {
   const replace = async (): Promise<void> => {
     site.list([1, 2, 3]);
     await site.rig.board(3).newCard();

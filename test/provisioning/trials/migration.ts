@@ -1,4 +1,4 @@
-/** Three of Debian's ZooKeeper servers become peers and ZooKeepers again, under load. */
+/** Migrates three Debian ZooKeeper servers to Picket and back, under load. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { until } from '../../helpers/system/processes.ts';
@@ -16,7 +16,7 @@ async function pickets(): Promise<number> {
   return (await site.reports()).filter(({ version }) => version.includes('picket')).length;
 }
 
-test('what cannot be taken over is refused beforehand', async () => {
+test('an unsupported configuration is rejected before any change', async () => {
   const board = site.rig.board(2);
   await board.sh('echo secureClientPort=2281 >>/etc/zookeeper/conf/zoo.cfg');
   await site.refuses(/board2: Picket has no TLS/, 'migrate');
@@ -24,7 +24,7 @@ test('what cannot be taken over is refused beforehand', async () => {
   await site.onAll('test ! -e /etc/picket');
 });
 
-test('there and back', async (t) => {
+test('migrates to Picket and back', async (t) => {
   const seen = await Load.during(site, async () => {
     await site.play('migrate');
     assert.equal(await pickets(), 3);
@@ -37,10 +37,10 @@ test('there and back', async (t) => {
 });
 
 for (const [way, args, count] of [
-  ['in', [], 3],
+  ['to Picket', [], 3],
   ['back', BACK, 0],
 ] as const) {
-  test(`the way ${way} while a board loses its power`, async (t) => {
+  test(`migrates ${way} while a board loses power`, async (t) => {
     const cut = { playbook: 'migrate', args, turn: 2 };
     t.diagnostic(await Load.during(site, (load) => playThroughPowerCut(site, load, cut)));
     await site.blackout();
@@ -49,7 +49,7 @@ for (const [way, args, count] of [
   });
 }
 
-test('a server that was started by hand can be stopped by hand after the way back', async () => {
+test('a manually started server can be stopped manually after migrating back', async () => {
   const board = site.rig.board(1);
   const script = 'sudo -u zookeeper /usr/share/zookeeper/bin/zkServer.sh';
   await board.sh(`systemctl stop zookeeper; cd /; ${script} start`);
@@ -57,5 +57,5 @@ test('a server that was started by hand can be stopped by hand after the way bac
   await site.play('migrate');
   await site.play('migrate', ...BACK);
   await board.sh(`cd /; ${script} stop`);
-  await until('its server to end', WAIT_MS, async () => !(await site.report(board)));
+  await until('its server to exit', WAIT_MS, async () => !(await site.report(board)));
 });

@@ -1,6 +1,4 @@
-/**
- * The Debian package and the power of its board: cuts while dpkg works, and the rule for polkit.
- */
+/** The Debian package and board power: power cuts during dpkg runs, and the polkit rule. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { buildPackage } from '../../helpers/commands/debian-package.ts';
@@ -10,12 +8,12 @@ const INSTALL = 'dpkg -i /srv/current.deb';
 const UNPACKS = 'test -e /usr/lib/picket/bin/node.dpkg-new';
 const SERVE = 'dpkg -i /srv/older.deb; systemctl enable --now picket; picket cli create /kept';
 
-/** When the power is cut, as a condition for the shell. */
+/** When to cut the power, as shell conditions. */
 const MOMENTS_OF_INSTALLATION = {
   'while it unpacks': UNPACKS,
   'before it configures': 'test -e /usr/bin/picket',
-  'while it makes the user': '[[ $(</etc/group) == *picket* ]]',
-  'when it has made the data directory': 'test -e /var/lib/picket',
+  'while it creates the user': '[[ $(</etc/group) == *picket* ]]',
+  'after it creates the data directory': 'test -e /var/lib/picket',
 };
 
 const rig = await Rig.start({ boards: 1 });
@@ -49,7 +47,7 @@ test('a purge that loses power can be repeated', async () => {
   await board.sh('dpkg -P picket; test ! -e /var/lib/picket; test ! -e /usr/lib/picket');
 });
 
-test('polkit lets the host power its board off, and not reboot it', async () => {
+test('polkit lets the host agent power off its board, but not reboot it', async () => {
   await freshBoard(`apt-get install -qy polkitd; ${INSTALL}; systemctl start picket-host`);
   const host = '$(systemctl show --value -p MainPID picket-host)';
   const ask = `pkcheck --process ${host} --action-id org.freedesktop.login1`;
@@ -65,7 +63,7 @@ async function freshBoard(script: string): Promise<void> {
 }
 
 async function cutPowerDuring(command: string, condition: string): Promise<void> {
-  // Flushing one file commits the names of all others without their contents: the worst case.
+  // Worst case: flushing one file commits the names of all other files without their contents.
   await board.sh(`systemd-run -u work --no-block ${command}
     until ${condition}; do :; done
     echo 1 >/sys/fs/cgroup/system.slice/work.service/cgroup.freeze || true

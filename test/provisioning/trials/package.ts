@@ -1,7 +1,7 @@
 /**
- * The Debian package and its units, without Ansible. Boards 1 to 3 become an ensemble by the
- * manual, while board 4 goes from installation to purge alone. Within each of the two stories, a
- * test begins where the one before it has ended.
+ * The Debian package and its units, without Ansible. Boards 1 to 3 form an ensemble by following
+ * the manual, while board 4 goes from installation to purge on its own. Within each of the two
+ * suites, every test continues from the state that the previous one left.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -19,7 +19,7 @@ import { comesToPrint, logComesToSay, propertyOf, statusBecomes } from '../servi
 const CONFIG = '/etc/picket/zoo.cfg';
 const DATA = '/var/lib/picket';
 const SRVR = 'exec 3<>/dev/tcp/127.0.0.1/2181; printf srvr >&3; cat <&3';
-/** A terminal with the owner and mode that udev gives a serial line. */
+/** Creates a pseudo-terminal with the owner and mode that udev gives a serial port. */
 const SERIAL_LINE = `import os, shutil, signal
 name = os.ttyname(os.openpty()[1])
 shutil.chown(name, "root", "dialout")
@@ -40,7 +40,7 @@ describe('the package', { concurrency: 2 }, () => {
 function inAnEnsemble(boards: readonly Board[]): void {
   const first = rig.board(1);
 
-  it('is set up by the commands of its page', async () => {
+  it('is set up by the commands in the manual', async () => {
     const hosts = boards.map(({ address, name }) => `${address} ${name}.local`).join('\n');
     for (const board of boards) {
       await board.put(current, `/home/pi/${path.basename(current)}`);
@@ -49,13 +49,13 @@ function inAnEnsemble(boards: readonly Board[]): void {
     await followPage('docs/package.md');
   });
 
-  it('writes to another directory with the drop-in of that page', async () => {
+  it("writes to another directory with the manual's drop-in", async () => {
     await first.sh(`systemctl stop picket picket-host; mv ${DATA}/* /srv/picket
       sed -i 's|^dataDir=.*|dataDir=/srv/picket|' ${CONFIG}; systemctl start picket picket-host`);
     assert.match(await first.sh('picket cli get /hello'), /^world$/m);
   });
 
-  it('hands over on SIGUSR2, and says whom it follows', async () => {
+  it('transfers leadership on SIGUSR2, and reports its new leader', async () => {
     const leader = await settledLeader();
     const pid = await propertyOf(leader, 'MainPID');
     await leader.sh('systemctl kill --kill-whom=main -s USR2 picket');
@@ -63,7 +63,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
     assert.equal(await propertyOf(leader, 'MainPID'), pid);
   });
 
-  it('waits for its board after SIGPWR, and is no failed service', async () => {
+  it('waits for its board to recover after SIGPWR, without failing the service', async () => {
     await settledLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
     await statusBecomes(first, /^Has no vote; it waits until its board is well again: SIGPWR/);
@@ -71,9 +71,9 @@ function inAnEnsemble(boards: readonly Board[]): void {
     await first.sh('picket board --clear');
   });
 
-  it('hands over at shutdown before the network goes, and returns with the board', async () => {
+  it('transfers leadership before the network stops at shutdown, and rejoins after boot', async () => {
     const leader = await settledLeader();
-    // The boards have no network manager, so this unit takes its place in the order.
+    // The boards have no network manager, so this unit takes its place in the shutdown order.
     await leader.sh(
       'systemd-run -u cable -r -p Before=network.target -p Wants=network.target true',
     );
@@ -86,7 +86,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
     assert.match(log, /this peer stops[\s\S]*Stopped picket\.service[\s\S]*Stopped cable/);
   });
 
-  it('starts without its address or a quorum, and says what it waits for', async () => {
+  it('starts without its address or a quorum, and reports what it is waiting for', async () => {
     await Promise.all(boards.map((board) => board.sh('systemctl stop picket')));
     await first.sh('sed -i /board1.local/d /etc/hosts; systemctl start picket');
     await statusBecomes(first, /^Waits for its address: the name board1.local is not known/);
@@ -107,7 +107,7 @@ function onOneBoard(board: Board): void {
     await statusBecomes(board, new RegExp(`^Ended with exit code ${exitCode}: .*${reason}`));
   }
 
-  it('installs beside ZooKeeper and despite stale locks, and starts nothing', async () => {
+  it('installs alongside ZooKeeper despite stale locks, and starts nothing', async () => {
     await board.put(older, '/srv/older.deb');
     await board.put(current, '/srv/current.deb');
     const output = await board.sh(`groupadd gpio; touch /etc/{passwd,group,shadow,gshadow}.lock
@@ -123,7 +123,7 @@ function onOneBoard(board: Board): void {
     assert.match(await board.sh('picket --help'), /^Usage: picket /);
   });
 
-  it('serves, also for zkCli.sh, and sees the rest of the card read-only', async () => {
+  it('serves clients, including zkCli.sh, and sees the rest of the disk read-only', async () => {
     await board.sh('systemctl enable --now picket; /usr/lib/picket/bin/zkCli.sh create /kept yes');
     await statusBecomes(board, /^Serves alone$/);
     assert.match(await board.sh('/usr/lib/picket/bin/zkServer.sh status'), /Mode: standalone/);
@@ -131,7 +131,7 @@ function onOneBoard(board: Board): void {
     await assert.rejects(board.sh(`touch /proc/${pid}/root/srv/file`), /Read-only file system/);
   });
 
-  it('keeps the running peer and its configuration through an upgrade', async () => {
+  it('keeps the running server and its configuration during an upgrade', async () => {
     const output = await board.sh(`echo maxCnxns=7 >>${CONFIG}; dpkg -i /srv/current.deb`);
     assert.match(output, /Picket was not restarted/);
     assert.match(await board.sh(SRVR), /picket-0\.0\.1/);
@@ -139,7 +139,7 @@ function onOneBoard(board: Board): void {
     await comesToPrint(board, SRVR, new RegExp(`picket-${packageVersion()}`));
   });
 
-  it('has a hung peer restarted by the watchdog', async () => {
+  it('lets the watchdog restart a hung server', async () => {
     assert.equal(await propertyOf(board, 'WatchdogUSec'), '30s');
     const dropIns = '/run/systemd/system/picket.service.d';
     await board.sh(`mkdir ${dropIns}; printf '[Service]\\nWatchdogSec=2\\n' >${dropIns}/short.conf
@@ -149,7 +149,7 @@ function onOneBoard(board: Board): void {
     await board.sh(`rm -r ${dropIns}; systemctl daemon-reload; systemctl restart picket`);
   });
 
-  it('lets the host open a serial line and kill a hung peer', async () => {
+  it('lets the host agent open a serial port and kill a hung server', async () => {
     await board.sh(`systemd-run python3 -c ${quoted(SERIAL_LINE)}
       echo picket.supervisor.port=/dev/serial0 >>${CONFIG}; systemctl enable --now picket-host`);
     await logComesToSay(board, 'picket-host', /serial port open/);
@@ -157,26 +157,26 @@ function onOneBoard(board: Board): void {
     await logComesToSay(board, 'picket', /result 'signal'[\s\S]*picket is up/);
   });
 
-  it('stops at removal and keeps the data for the next installation', async () => {
+  it('stops on removal and keeps the data for the next installation', async () => {
     await board.sh('dpkg -r picket; test ! -e /usr/lib/picket; ! pgrep -u picket');
     await board.sh('dpkg -i /srv/current.deb; systemctl start picket');
     assert.match(await board.sh('picket cli get /kept'), /^yes$/m);
   });
 
-  it('names a data directory that no drop-in allows', async () => {
+  it('reports a data directory that no drop-in allows', async () => {
     await board.sh(`install -d -o picket /srv/other; echo dataDir=/srv/other >>${CONFIG}
       systemctl restart picket || true`);
     await statusBecomes(board, /^Ended with exit code 3: .*\/srv\/other/);
     await board.sh(`sed -i '$d' ${CONFIG}`);
   });
 
-  it('is not restarted with a wrong configuration', async () => {
+  it('is not restarted with an invalid configuration', async () => {
     await board.sh(`echo tickTime=soon >>${CONFIG}`);
     await assertStaysDown(2, 'tickTime=soon');
     await board.sh(`sed -i '$d' ${CONFIG}`);
   });
 
-  it('is not restarted with a failed card', async () => {
+  it('is not restarted with a failed disk', async () => {
     const fault = { cause: 'card', reason: 'EIO', atSeconds: 0, times: 1, returnedAtSeconds: null };
     const record = `/run/picket/fault-$(printf ${DATA} | sha256sum | cut -c-16).json`;
     await board.sh(`echo '${JSON.stringify(fault)}' >${record}`);
@@ -189,18 +189,18 @@ function onOneBoard(board: Board): void {
     await assertStaysDown(20, 'journal');
   });
 
-  it('is not restarted with a full card', async () => {
+  it('is not restarted with a full disk', async () => {
     await board.sh(`rm -r ${DATA}/*; cat /dev/zero >${DATA}/ballast || true`);
     await assertStaysDown(21, 'no room');
   });
 
-  it('empties a mounted data directory at purge, and leaves no unit enabled', async () => {
+  it('empties a mounted data directory on purge, and leaves no unit enabled', async () => {
     await board.sh('dpkg -P picket');
     assert.equal(await board.sh(`ls -A ${DATA}; find /etc /usr/lib -name 'picket*'`), '');
   });
 }
 
-/** Types the commands of a page as the user pi, and compares their output with the page's. */
+/** Runs the commands of a manual page as user pi, and compares their output with the page. */
 async function followPage(name: string): Promise<void> {
   let output = '';
   for (const block of blocksOf(readFile(name))) {
@@ -214,11 +214,11 @@ async function followPage(name: string): Promise<void> {
   }
 }
 
-/** Resolves to the leader as soon as all three boards serve. */
+/** Resolves to the leader once all three boards are serving. */
 async function settledLeader(): Promise<Board> {
-  return await until('a leader that misses nobody', 60_000, async () => {
+  return await until('a leader with two followers', 60_000, async () => {
     const boards = rig.boards.slice(0, 3);
-    // A board that reboots does not answer.
+    // A rebooting board does not respond.
     const asked = boards.map((board) => propertyOf(board, 'StatusText').catch(() => ''));
     const statuses = await Promise.all(asked);
     const followers = statuses.filter((status) => status.startsWith('Follows'));

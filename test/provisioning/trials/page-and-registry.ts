@@ -1,4 +1,6 @@
-/** Page and registry as the inventory opens them, called from another machine than the boards. */
+/**
+ * The web UI and the service registry as the inventory exposes them, called from another machine.
+ */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -45,7 +47,7 @@ async function registriesAreListed(): Promise<void> {
   });
 }
 
-test('site opens the page and the registry only on the boards that ask for them', async () => {
+test('site exposes the web UI and the registry only on the boards that enable them', async () => {
   const { output } = await site.play('site');
   assert.ok(output.includes(`"The page is at http://${first.address}:8080/"`), output);
   assert.doesNotMatch(output, /WARNING\]: zoo\.cfg/);
@@ -59,12 +61,12 @@ test('site opens the page and the registry only on the boards that ask for them'
   await assert.rejects(registry(third, 'ISystem0'), /Failed to connect/);
 });
 
-test('isos.home.arpa leads only to boards with a registry', async () => {
+test('isos.home.arpa resolves only to boards with a registry', async () => {
   const found = await third.sh("getent hosts isos.home.arpa | cut -d ' ' -f 1 | sort");
   assert.deepEqual(found.trim().split('\n'), [first.address, second.address]);
 });
 
-test('a lease outlives the power of the board that took it', async (t) => {
+test('a lease survives a power cut of the board that granted it', async (t) => {
   assert.match(await register(first), /"created"/);
   await first.cutPower();
   t.after(() => first.powerOn());
@@ -72,9 +74,9 @@ test('a lease outlives the power of the board that took it', async (t) => {
   assert.equal(await registry(second, `${SERVICE}?any`), ENDPOINT);
 });
 
-test("a backup is restored over the registry's own entries, and not over a system", async () => {
+test("a backup is restored over the registry's own entries, but not over a registered system", async () => {
   await site.play('backup');
-  // The boards have no curl, and the super user logs in only there.
+  // The boards have no curl, and the super user can log in only locally.
   const snapshot = await second.sh(`python3 -c 'import urllib.request as u
 login = {"Authorization": "digest ${SUPER}"}
 print(u.urlopen(u.Request("http://localhost:8080/commands/snapshot", None, login)).read().hex())'`);

@@ -1,4 +1,4 @@
-/** What the other trials take for granted about the virtual boards. */
+/** Verifies what the other trials assume about the virtual boards. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,12 +17,12 @@ function playbookOf(task: object): string {
   return file;
 }
 
-test("a board has no means to change this machine's clock, sysctls or watchdog", async () => {
+test("a board cannot change this machine's clock, sysctls or watchdog", async () => {
   assert.doesNotMatch(await board.sh('setpriv --dump'), /sys_time|mknod/);
   await board.sh('test ! -w /proc/sys/vm/swappiness; test ! -e /dev/watchdog');
 });
 
-test('ZooKeeper is installed and does not run', async () => {
+test('ZooKeeper is installed but not running', async () => {
   await board.sh('java -version; test -x /usr/share/zookeeper/bin/zkServer.sh');
   await assert.rejects(board.sh('systemctl is-active zookeeper'), /inactive/);
 });
@@ -45,7 +45,7 @@ test('Ansible reboots the boards', async () => {
   await board.sh('test ! -e /run/before');
 });
 
-test('a run is killed at a line of its output', async () => {
+test('a run can be killed at a given line of its output', async () => {
   const play = rig.play(playbookOf({ command: 'tail -f /dev/null' }), {
     inventory,
     onLine: (line) => line.startsWith('TASK') && play.kill(),
@@ -53,7 +53,7 @@ test('a run is killed at a line of its output', async () => {
   assert.equal((await play.done).code, null);
 });
 
-test('a new card has nothing of the old one, and installs packages', async () => {
+test('a new SD card retains no old data, and can install packages', async () => {
   await board.sh('touch /srv/old; sync -f /srv');
   await board.newCard();
   await board.sh('test ! -e /srv/old; apt-get install -y chrony; chronyc tracking');

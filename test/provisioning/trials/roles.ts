@@ -1,6 +1,7 @@
 /**
- * The roles base, host and mosquitto on two boards. Board 1 has the files of a Pi 4 and a stick;
- * board 2 is plain Debian and the broker. Each test goes on from where the one before it ended.
+ * The base, host and mosquitto roles on two boards. Board 1 has the files of a Pi 4 and a USB
+ * stick; board 2 is plain Debian and runs the broker. Every test continues from the state that the
+ * previous one left.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -99,7 +100,7 @@ test('--check on fresh boards lists the changes and makes none', async () => {
   await pi.sh(`test ! -e /run/reboot-required; test -z "$(wipefs ${STICK})"`);
 });
 
-test('base neither formats nor hides data', async () => {
+test('base neither formats nor hides existing data', async () => {
   await pi.sh(`mkfs.ext2 -q ${STICK}`);
   await refuses('-l board1', /picket_base_partition .* holds ext2/);
   await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${STICK}`);
@@ -109,8 +110,8 @@ test('base neither formats nor hides data', async () => {
   await pi.sh('rm -r /var/lib/picket');
 });
 
-test('the next run completes an installation that lost its power', async () => {
-  // Until the next boot adduser hangs, which holds the package's script in the middle.
+test('the next run completes an installation that lost power', async () => {
+  // Make adduser hang until the next boot, which pauses the package's script halfway.
   await plain.sh(`mkfifo /run/reached
     printf '#!/bin/sh\\necho >/run/reached; tail -f /dev/null' >/srv/adduser
     chmod +x /srv/adduser; mount --bind /srv/adduser /usr/sbin/adduser`);
@@ -124,7 +125,7 @@ test('the next run completes an installation that lost its power', async () => {
   assert.equal(await plain.sh('dpkg --audit'), '');
 });
 
-test('base sets up both boards, and only the Pi asks for a reboot', async () => {
+test('base sets up both boards, and only the Pi requires a reboot', async () => {
   assert.match(await pi.sh('cat /boot/firmware/cmdline.txt'), /p2 cgroup_enable=memory .*psi=1\n$/);
   assert.match(await pi.sh('cat /etc/fstab'), /defaults,noatime/);
   assert.match(await pi.sh('findmnt /var/lib/picket'), /ext4 .*noatime/);
@@ -137,7 +138,7 @@ test('base sets up both boards, and only the Pi asks for a reboot', async () => 
   await pi.sh('test -e /var/lib/chrony/chrony.drift');
 });
 
-test('the broker lets the peers publish, other users connect, and nobody else in', async () => {
+test('the broker lets servers publish, lets other users connect, and rejects everyone else', async () => {
   await publish({ username: 'picket', password: PASSWORD });
   await assert.rejects(publish({ username: 'panel', password: 'secret-of-the-panel' }), /Publish/);
   await assert.rejects(publish({ username: 'picket', password: 'wrong' }), /Connection refused/);
@@ -148,7 +149,7 @@ test('the broker lets the peers publish, other users connect, and nobody else in
   assert.doesNotMatch(await plain.sh('cat /var/log/mosquitto/*'), /New client connected/);
 });
 
-test('host starts the service with polkit, GPIO and a free serial line', async () => {
+test('host starts the service with polkit, GPIO and a free serial port', async () => {
   await pi.put(await buildPackage({ out: rig.dir }), '/srv/picket.deb');
   await pi.sh('apt-get install -y /srv/picket.deb; systemctl enable --now picket');
   await succeeds('-t host');
@@ -159,13 +160,13 @@ test('host starts the service with polkit, GPIO and a free serial line', async (
   assert.match(await pi.sh('cat /boot/firmware/config.txt'), /\[all\]\n.*\ndtoverlay=disable-bt/);
 });
 
-test('without a time server, one board follows the clock of the other', async () => {
+test('without a time server, one board synchronizes its clock with the other', async () => {
   await until('board2 to follow board1', TIMEOUT_MS, async () => {
     return (await plain.sh('chronyc -n tracking')).includes(pi.address);
   });
 });
 
-test('a second run changes nothing, also after a power cut', async () => {
+test('a second run changes nothing, even after a power cut', async () => {
   assert.equal((await succeeds('--check')).changed, 0);
   for (const board of rig.boards) {
     await board.cutPower();
@@ -176,7 +177,7 @@ test('a second run changes nothing, also after a power cut', async () => {
   assert.equal(changed, 0, output);
 });
 
-test('changed variables take effect, and the peer runs on', async () => {
+test('changed variables take effect without restarting the server', async () => {
   const peer = 'systemctl is-active picket; systemctl show -p MainPID picket';
   const before = await pi.sh(peer);
   await succeeds(
@@ -191,13 +192,13 @@ test('changed variables take effect, and the peer runs on', async () => {
   await assert.rejects(publish({}, 1884), /Publish/);
 });
 
-test('mosquitto refuses to work without a password, or on a broker of somebody else', async () => {
+test('mosquitto refuses to run without a password, or on a broker that it does not manage', async () => {
   await refuses('-t mosquitto -e picket_mqtt_password=', /picket_mqtt_password is not set/);
   await plain.sh('echo allow_anonymous true >/etc/mosquitto/conf.d/own.conf');
   await refuses('-t mosquitto', /own\.conf sets allow_anonymous/);
 });
 
-test('without its partition the board boots and the peer does not start', async () => {
+test('without its partition, the board boots but the server does not start', async () => {
   await pi.cutPower();
   await plain.sh(`wipefs --all ${STICK}`);
   await pi.powerOn();

@@ -1,4 +1,4 @@
-/** upgrade.yml goes from the package of each release to this version, and back. */
+/** upgrade.yml upgrades each released package to this version, and rolls back. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -26,7 +26,7 @@ async function install(playbook: string, version: string): Promise<void> {
   for (const report of await site.reports()) assert.ok(report.version.includes(version));
 }
 
-// 0.1.0 had no Debian package: the trial `takeover` starts from it.
+// 0.1.0 had no Debian package. The `takeover` trial covers it.
 for (const release of RELEASES.filter(({ version }) => version !== '0.1.0')) {
   test(`from ${release.version} and back, under load`, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.newCard()));

@@ -1,4 +1,4 @@
-/** upgrade.yml takes over checkouts of the released versions that zkServer.sh has started. */
+/** upgrade.yml takes over checkouts of released versions that were started with zkServer.sh. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { packageVersion } from '../../../node/cli/package-files.ts';
@@ -21,7 +21,7 @@ async function assertTakenOver(release: Release): Promise<void> {
   const [moved = '', stayed = ''] = await site.onAll('cat /etc/picket/zoo.cfg');
   assert.match(moved, /^# Written by hand.*^maxClientCnxns=77$.*^dataDir=\/var\/lib\/picket$/ms);
   assert.match(stayed, /^dataDir=\/srv\/znodes$/m);
-  // A peer that had begun without its data would say so.
+  // A server that started without its data would log that it has no vote.
   for (const log of await site.onAll('journalctl --unit picket')) {
     assert.match(log, /picket is up/);
     assert.doesNotMatch(log, /has no vote|has its vote again/);
@@ -42,7 +42,7 @@ for (const release of RELEASES) {
     assert.equal((await site.play('upgrade')).changed, 0);
   });
 
-  test(`${release.version} while a board loses its power`, async (t) => {
+  test(`${release.version} while a board loses power`, async (t) => {
     await Promise.all(site.rig.boards.map((board) => board.newCard()));
     await startCheckouts(site, release);
     const cut = { playbook: 'upgrade', turn: 1 };

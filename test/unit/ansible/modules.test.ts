@@ -1,4 +1,4 @@
-/** What the collection's modules rest on, tested in Python, beside the files `test_*.py`. */
+/** Runs the collection's Python unit tests, the `test_*.py` files in this folder. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -14,12 +14,12 @@ const PYTHON = '/usr/bin/python3';
 const hasPython = spawnSync(PYTHON, ['--version']).status === 0;
 
 describe('the Ansible collection', () => {
-  it('has the version of the package', () => {
+  it('has the same version as the package', () => {
     const { version } = JSON.parse(readFile('package.json').text);
     assert.match(readFile('ansible/galaxy.yml').text, new RegExp(`^version: ${version}$`, 'm'));
   });
 
-  it('passes its tests in Python', { skip: !hasPython && `there is no ${PYTHON}` }, async () => {
+  it('passes its Python tests', { skip: !hasPython && `there is no ${PYTHON}` }, async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-ansible-'));
     const tests = path.join(REPO_DIR, 'test/unit/ansible');
     try {

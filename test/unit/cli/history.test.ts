@@ -16,14 +16,14 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test('the file is in the state directory of the user', () => {
+test("the history file is in the user's state directory", () => {
   assert.equal(historyFile({ XDG_STATE_HOME: dir }), path.join(dir, 'picket', 'cli-history'));
   const standard = path.join(os.homedir(), '.local', 'state', 'picket', 'cli-history');
   assert.equal(historyFile({}), standard);
   assert.equal(historyFile({ XDG_STATE_HOME: 'relative' }), standard);
 });
 
-test('lines come back in order, for the owner only', () => {
+test('lines are restored in order, from a file that only its owner can read', () => {
   const file = historyFile({ XDG_STATE_HOME: dir });
   assert.deepEqual(loadHistory(file), []);
   assert.ok(saveHistory(file, ['ls /', 'get /a']));
@@ -32,7 +32,7 @@ test('lines come back in order, for the owner only', () => {
   assert.deepEqual(fs.readdirSync(path.dirname(file)), ['cli-history']);
 });
 
-test('passwords and lines behind a space are not kept', () => {
+test('passwords and lines with a leading space are not saved', () => {
   const file = path.join(dir, 'history');
   saveHistory(file, ['addauth digest u:secret', ' ls /hidden', 'ls /', '']);
   assert.equal(fs.readFileSync(file, 'utf8'), 'ls /\n');
@@ -47,7 +47,7 @@ test('the file is bounded', () => {
   assert.deepEqual(loadHistory(file), []);
 });
 
-test('where it cannot be written, the shell goes without it', () => {
+test('saving to an unwritable path fails without throwing', () => {
   fs.writeFileSync(path.join(dir, 'file'), '');
   assert.equal(saveHistory(path.join(dir, 'file', 'history'), ['ls /']), false);
 });

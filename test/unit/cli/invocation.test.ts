@@ -8,7 +8,7 @@ import { asTyped, ownCommand } from '../../../node/cli/invocation.ts';
 const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-command-')));
 after(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** A file, or a link to one, with the folders above it. */
+/** Creates a file or a symlink, with its parent directories. */
 function make(name: string, target?: string): string {
   const file = path.join(root, name);
   fs.mkdirSync(path.dirname(file), { recursive: true });
@@ -28,35 +28,35 @@ make('stranger/bin/picket');
 const clone = make('a clone/deploy/bin/picket.js');
 make('a clone/package.json');
 
-/** The folders of `searchPath` and the others are below `root`. */
+/** `folder` and the entries of `searchPath` are relative to `root`. */
 function typed(program: string, folder: string, ...searchPath: string[]): string {
   const absolute = searchPath.map((it) => path.join(root, it)).join(path.delimiter);
   return ownCommand({ program, directory: path.join(root, folder), searchPath: absolute });
 }
 
-test('picket, where a shell finds this program by that name', () => {
+test('uses `picket` if the PATH resolves it to this program', () => {
   assert.equal(typed(installed, 'project', 'empty', 'global/bin', 'stranger/bin'), 'picket');
   assert.notEqual(typed(installed, 'project', 'stranger/bin', 'global/bin'), 'picket');
   assert.notEqual(typed(installed, 'project'), 'picket');
 });
 
-test('npx picket, where npm finds this program and fetches no other', () => {
+test('uses `npx picket` only where npm finds this program', () => {
   assert.equal(typed(local, 'project'), 'npx picket');
   assert.equal(typed(local, 'project/docs'), 'npx picket');
-  // What npm puts into the PATH of its scripts is not there in the next shell.
+  // The PATH entries that npm adds for scripts are missing in the user's next shell.
   assert.equal(typed(local, 'project', 'project/node_modules/.bin'), 'npx picket');
   for (const elsewhere of ['project/part', 'stranger', 'a clone']) {
     assert.equal(typed(local, elsewhere), `node ${local}`);
   }
 });
 
-test('the path of the program in a clone, as one word', () => {
+test('uses the quoted path of the program in a clone', () => {
   assert.equal(typed(clone, 'a clone'), 'node deploy/bin/picket.js');
   assert.equal(typed(clone, 'a clone/deploy'), 'node bin/picket.js');
   assert.equal(typed(clone, 'project'), `node '${clone}'`);
 });
 
-test('commands in a text are typed so, other words stay', () => {
+test('rewrites the commands in a text and leaves other words unchanged', () => {
   const own = ownCommand();
   assert.equal(
     asTyped('`picket check FILE` says; picket import A'),

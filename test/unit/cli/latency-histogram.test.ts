@@ -3,8 +3,8 @@ import { describe, it } from 'node:test';
 import { LatencyHistogram } from '../../../node/cli/bench/latency-histogram.ts';
 import { Prng } from '../../../node/core/prng.ts';
 
-describe('a histogram of latencies', () => {
-  it('has the percentiles of the sorted latencies, within a hundredth', () => {
+describe('LatencyHistogram', () => {
+  it('matches the exact percentiles within 1%', () => {
     const prng = new Prng(7);
     const histogram = new LatencyHistogram();
     const all = Array.from({ length: 20_000 }, () => 10 ** (prng.below(7000) / 1000 - 2));
@@ -19,7 +19,7 @@ describe('a histogram of latencies', () => {
     assert.equal(histogram.maxMs, Math.round((all.at(-1) ?? 0) * 1000) / 1000);
   });
 
-  it('is 0 without latencies, and takes what is out of range as its bounds', () => {
+  it('returns 0 when empty, and clamps out-of-range values', () => {
     const histogram = new LatencyHistogram();
     assert.equal(histogram.percentileMs(99), 0);
     histogram.add(-1);

@@ -1,4 +1,4 @@
-/** The load generator on virtual time, before a server whose answers the test decides. */
+/** The load generator on virtual time, against a fake server. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { LoadClient, LoadEvents } from '../../../node/cli/bench/load-client.ts';
@@ -17,7 +17,7 @@ const SHAPE: LoadShape = {
   rate: null,
 };
 
-/** Answers each request `delayMs(now)` after it was sent; null: never. */
+/** Responds to each request after `delayMs(now)`, or never if that is null. */
 class FakeClient implements LoadClient {
   sent = 0;
   outstanding = 0;
@@ -88,7 +88,7 @@ async function run(
 }
 
 describe('load without a rate', () => {
-  it('keeps as many requests outstanding as it may, and counts after the warm-up', async () => {
+  it('keeps the maximum number of requests in flight, and measures after the warm-up', async () => {
     const { result, clients } = await run(SHAPE, () => 10);
     assert.deepEqual(
       clients.map((client) => client.outstandingMax),
@@ -100,14 +100,14 @@ describe('load without a rate', () => {
     assert.equal(result.errors.size, 0);
   });
 
-  it('counts errors by name, and none of them as an operation', async () => {
+  it('counts errors by name, and not as operations', async () => {
     const { result } = await run(SHAPE, () => 100, { error: 'NoNode' });
     assert.equal(result.latency.count, 0);
-    // 8 in each tenth of a second, the warm-up included.
+    // 8 every 100 ms, including the warm-up.
     assert.deepEqual([...result.errors], [['NoNode', 96]]);
   });
 
-  it('goes on over a new connection when one is lost', async () => {
+  it('reconnects when a connection is lost', async () => {
     const { result, clients } = await run(SHAPE, () => 10, {
       during: (clock, opened) => {
         clock.time.runFor(505);
@@ -122,13 +122,13 @@ describe('load without a rate', () => {
     assert.ok((clients[2]?.sent ?? 0) > 100);
   });
 
-  it('does not wait for ever for what is never answered', async () => {
+  it('times out on requests that get no response', async () => {
     const { result, clients } = await run(SHAPE, (nowMs) => (nowMs > 700 ? null : 10));
     assert.deepEqual([...result.errors], [['no answer', 8]]);
     assert.ok(clients.every((client) => client.isClosed));
   });
 
-  it('fails when the connections do not come up', async () => {
+  it('fails if the connections cannot be established', async () => {
     const clock = new VirtualClock();
     const open = (_index: number, _attempt: number, events: LoadEvents): LoadClient => {
       clock.after(5, () => events.lost(new Error('connection refused')));
@@ -140,7 +140,7 @@ describe('load without a rate', () => {
   });
 });
 
-describe('load that is stopped', () => {
+describe('load that is stopped early', () => {
   const stopped = async (afterMs: number): Promise<LoadResult> => {
     const clock = new VirtualClock();
     const open = (_index: number, _attempt: number, events: LoadEvents): LoadClient =>
@@ -153,45 +153,45 @@ describe('load that is stopped', () => {
     return await result;
   };
 
-  it('has what was measured until then', async () => {
+  it('reports the results so far', async () => {
     const { perSecond, latency, errors } = await stopped(700);
     assert.equal(latency.count, 400);
-    // The connections were ready after a millisecond, and the warm-up took 200.
+    // The connections were ready after 1 ms, and the warm-up took 200 ms.
     assert.equal(perSecond, (400 * 1000) / 499);
     assert.equal(errors.size, 0);
   });
 
-  it('has nothing when it had not begun', async () => {
+  it('reports no operations if it had not started', async () => {
     const { perSecond, answered } = await stopped(0);
     assert.deepEqual([perSecond, answered], [0, 0]);
   });
 });
 
-describe('load at a rate', () => {
-  it('sends what is due, whatever comes back', async () => {
+describe('load at a fixed rate', () => {
+  it('sends requests when they are due, regardless of responses', async () => {
     const { result } = await run({ ...SHAPE, rate: 500 }, () => 2);
     assert.equal(result.latency.count, 500);
     assert.equal(result.perSecond, 500);
     assert.equal(result.latency.maxMs, 2);
   });
 
-  it('counts the wait of every request that was due while the servers stood still', async () => {
-    // Nothing sent in the half second from 400 on is answered before it is over.
+  it('includes the waiting time of every request that was due during a stall', async () => {
+    // The server stalls from 400 ms to 900 ms.
     const stall = (nowMs: number): number => (nowMs >= 400 && nowMs < 900 ? 900 - nowMs : 1);
     const { result } = await run({ ...SHAPE, rate: 1000 }, stall);
     assert.equal(result.latency.count, 1000);
-    // Half of all requests were due then, evenly over it: a quarter of all waited 250 ms or more,
-    // and what had piled up took some 70 ms. Only 8 were outstanding and saw it themselves.
+    // Half of all requests were due during the stall, so a quarter waited 250 ms or more, plus
+    // about 70 ms for the backlog. Only 8 were actually in flight.
     const waited = result.latency.percentileMs(75);
     assert.ok(waited > 250 && waited < 320, `p75 is ${waited} ms`);
     assert.ok(result.latency.maxMs > 495);
   });
 
-  it('names what was due and could not be sent any more', async () => {
+  it('reports requests that were due but could not be sent', async () => {
     const { result } = await run({ ...SHAPE, rate: 1000 }, (nowMs) => (nowMs > 1100 ? null : 1));
     const [[name, count] = ['', 0]] = result.errors;
     assert.equal(name, 'no answer');
-    // The last tenth of a second and what was under way.
+    // The last 100 ms, plus the requests in flight.
     assert.ok(count >= 100 && count <= 102, `${count}`);
   });
 });

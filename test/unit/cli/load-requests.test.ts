@@ -1,4 +1,4 @@
-/** The requests that the load generator sends, as a server reads them. */
+/** The load generator's requests, as a server decodes them. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { LoadSession } from '../../../node/cli/bench/load-session.ts';
@@ -43,7 +43,7 @@ describe('requests of the load generator', () => {
     await Promise.all([session.close(), server.stop()]);
   });
 
-  /** What arrives when `count` are sent in one piece. */
+  /** Sends `count` requests in one flush and returns what the server received. */
   async function sent(requests: Requests, count: number): Promise<Request[]> {
     requests.send(session, count, 0);
     session.flush();
@@ -57,7 +57,7 @@ describe('requests of the load generator', () => {
     return all;
   }
 
-  it('are as many as asked for, on all of the znodes', async () => {
+  it('are sent in the requested number, across all znodes', async () => {
     for (const count of [1, 16, 1000]) {
       for (const request of await sent(new EncodedRequests(reads(PATHS)), count)) {
         assert.equal(request.type, OpCode.getData);
@@ -71,7 +71,7 @@ describe('requests of the load generator', () => {
     assert.deepEqual([...new Set(paths)].sort(), PATHS);
   });
 
-  it('are reads and writes in exactly the share that was asked for', () => {
+  it('mix reads and writes in exactly the requested ratio', () => {
     let written = 0;
     const count = (): Buffer => {
       written += 1;
@@ -84,7 +84,7 @@ describe('requests of the load generator', () => {
     }
   });
 
-  it('create one znode after the other', async () => {
+  it('create consecutively numbered znodes', async () => {
     const requests = new CreateRequests('/load', 100);
     const numbers: number[] = [];
     const data = new Set<string>();
@@ -96,7 +96,7 @@ describe('requests of the load generator', () => {
       }
     }
     assert.deepEqual(numbers, [...numbers.keys()]);
-    // Else snapshots would shrink as no user's do.
+    // Repeated data would make snapshots compress unrealistically well.
     assert.equal(data.size, numbers.length);
   });
 });

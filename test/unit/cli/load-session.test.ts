@@ -1,4 +1,4 @@
-/** Sessions of the load generator before a server whose every byte the test decides. */
+/** Load generator sessions against a fake server whose bytes the test controls. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { LoadSession, requestFrame } from '../../../node/cli/bench/load-session.ts';
@@ -11,7 +11,7 @@ import { type FakeConnection, FakeZooKeeper } from '../../helpers/clients/fake-z
 
 const READ = requestFrame({ type: OpCode.getData, path: '/a/17', watch: true });
 
-/** A reply whose data would pass for a reply themselves, if somebody began to read there. */
+/** A reply whose data looks like another reply to a misaligned parser. */
 function withFrameInside(xid: number): Buffer {
   const writer = new JuteWriter();
   writeHeaderReply(writer, 999, 1, 0);
@@ -26,9 +26,9 @@ describe('a session under load', () => {
   let server: FakeZooKeeper;
   let session: LoadSession;
   let connection: FakeConnection;
-  /** What the session has told since the test looked last. */
+  /** The events since the test last checked. */
   let told: unknown[];
-  /** Resolves at the end of the next turn, or when the connection is lost. */
+  /** Resolves after the next chunk is processed, or when the connection is lost. */
   let turn: () => Promise<void>;
 
   beforeEach(async () => {
@@ -71,7 +71,7 @@ describe('a session under load', () => {
     await over;
   }
 
-  it('tells the same wherever the stream of replies is cut', async () => {
+  it('reports the same events wherever the reply stream is split', async () => {
     const xids = async (): Promise<number[]> => {
       session.send(Buffer.concat([READ, READ]), 7);
       session.send(READ, 8);
@@ -94,7 +94,7 @@ describe('a session under load', () => {
       await arrives(bytes.subarray(0, cut));
       await arrives(bytes.subarray(cut));
       const [one, two] = [told.shift(), told[0]];
-      // Two replies in a row are told at once unless they came in two pieces.
+      // Two consecutive replies are reported together unless they arrive in separate chunks.
       if (JSON.stringify(one) === '[1,7,null]') {
         assert.deepEqual(two, [1, 7, null], `cut at ${cut}`);
         told.shift();
@@ -104,7 +104,7 @@ describe('a session under load', () => {
     }
   });
 
-  it('ends the connection on a reply that is not due', async () => {
+  it('closes the connection on an unexpected reply', async () => {
     session.send(READ, 7);
     session.flush();
     const { xid } = await connection.next();
@@ -115,7 +115,7 @@ describe('a session under load', () => {
     assert.deepEqual(told, [`reply ${xid} came in place of ${xid + 1}`]);
   });
 
-  it('ends the connection on a frame without a header, or without a length', async () => {
+  it('closes the connection on a frame with an invalid length', async () => {
     await arrives(Buffer.from([0xff, 0xff, 0xff, 0xff, ...new Uint8Array(20)]));
     assert.deepEqual(told, ['Len error -1']);
   });

@@ -1,4 +1,4 @@
-/** The picket command from outside: what it prints where, and what it exits with. */
+/** Black-box tests of the picket command: stdout, stderr and exit codes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -27,7 +27,7 @@ function node(...argv: string[]): Result {
   return { code: status, stdout, stderr };
 }
 
-test('--version is that of the package', () => {
+test('--version prints the package version', () => {
   const { code, stdout } = picket('--version');
   assert.equal(code, 0);
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);
@@ -40,7 +40,7 @@ test("the package's command runs the program", () => {
   assert.equal(node(path.join(repo, bin.picket), 'nosuch').code, 2);
 });
 
-test('help names every subcommand', () => {
+test('--help lists the subcommands', () => {
   const { code, stdout } = picket('--help');
   assert.equal(code, 0);
   for (const name of ['server', 'up', 'cli', 'bench'])
@@ -61,21 +61,21 @@ for (const [argv, message] of [
   [['cli', '-nosuch'], /unknown option -nosuch/],
   [['cli', '-server', 'a:b:c', 'ls', '/'], /write an IPv6 address as/],
 ] as const) {
-  test(`picket ${argv.join(' ')} says what is wrong and exits with 2`, () => {
+  test(`picket ${argv.join(' ')} prints an error and exits with code 2`, () => {
     const { code, stderr } = picket(...argv);
     assert.equal(code, 2);
     assert.match(stderr, message);
   });
 }
 
-test('the options of cli are its own, single dash and all', () => {
+test('cli parses its own single-dash options', () => {
   const { code, stdout, stderr } = picket('cli', '-timeout', '50', '-server', '127.0.0.1:1', 'ls');
   assert.equal(code, 1);
   assert.equal(stdout, 'Connecting to 127.0.0.1:1\n');
   assert.match(stderr, /^ls \[-s\] \[-w\] \[-R\] path$/m);
 });
 
-test('without a server, a command says why and gives up after the timeout', () => {
+test('without a server, cli prints the reason and gives up after the timeout', () => {
   const { code, stderr } = picket('cli', '-server', '127.0.0.1:1', '-timeout', '100', 'ls', '/');
   assert.equal(code, 1);
   assert.match(stderr, /Cannot connect to 127\.0\.0\.1:1: .*ECONNREFUSED/);

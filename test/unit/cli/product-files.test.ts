@@ -1,17 +1,17 @@
-/** What `npm run build` makes of the peer: few files, and nothing that only some peers need. */
+/** Checks the bundle: the server loads few files, and no optional features. */
 import { deepEqual, ok } from 'node:assert/strict';
 import fs from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { test } from 'node:test';
 
 const COMMANDS = new URL('../../../node/cli/', import.meta.url);
-/** Each costs a peer about half a millisecond of its start, on a board several. */
+/** Each file adds about half a millisecond to startup. */
 const FILES_MAX = 8;
 
-/** In the way of the compiler or of the bundler, which leaves out spaces. */
+/** Matches both compiler output and minified bundler output. */
 const IMPORT = /\b(?:from|import) ?['"]([^'"]+)['"];/g;
 
-/** What is loaded with a file: the files, its own among them, and modules by their names. */
+/** The static imports of a file: the files, including itself, and the bare module names. */
 function loadedWith(entry: URL): { files: Set<string>; named: string[] } {
   const files = new Set([entry.href]);
   const named: string[] = [];
@@ -25,7 +25,7 @@ function loadedWith(entry: URL): { files: Set<string>; named: string[] } {
   return { files, named };
 }
 
-test('what is packed needs no package, now or later', () => {
+test('the bundle imports no package, statically or dynamically', () => {
   const commands = fs.readdirSync(COMMANDS).filter((name) => /^main\.js$|-command\.js$/.test(name));
   ok(commands.length > 7);
   const shared = fs.readdirSync(new URL('../shared', COMMANDS)).filter((name) => /js$/.test(name));
@@ -38,7 +38,7 @@ test('what is packed needs no package, now or later', () => {
   }
 });
 
-test('a peer loads no serial port and no facts about the machine, now or later', () => {
+test('the server loads neither serialport nor systeminformation', () => {
   const { files } = loadedWith(new URL('server-command.js', COMMANDS));
   for (const file of files) {
     const text = fs.readFileSync(new URL(file), 'utf8');
@@ -47,10 +47,10 @@ test('a peer loads no serial port and no facts about the machine, now or later',
 });
 
 for (const name of ['main.js', 'server-command.js']) {
-  test(`${name} is loaded in one go`, () => {
+  test(`${name} loads only a few bundled files`, () => {
     const { files, named } = loadedWith(new URL(name, COMMANDS));
-    // Not even one of Node's own modules: see `nodesOwnModules` in bundle.js.
+    // Not even Node's built-in modules: see `nodesOwnModules` in bundle.js.
     deepEqual(named, []);
-    ok(files.size <= FILES_MAX, `${files.size} files: was the last step of the build left out?`);
+    ok(files.size <= FILES_MAX, `${files.size} files: was the bundling step skipped?`);
   });
 }

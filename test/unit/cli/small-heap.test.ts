@@ -1,4 +1,4 @@
-/** The engine's limits hold for a whole process, and each test file has one of its own. */
+/** V8 flags apply to the whole process. Each test file runs in a separate process. */
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -13,12 +13,10 @@ function youngBytes(): number {
   );
 }
 
-test('a loaded peer gets more room for garbage than an idle one', { timeout: 60_000 }, async ({
-  signal,
-}) => {
+test('the young generation grows under load', { timeout: 60_000 }, async ({ signal }) => {
   keepHeapSmall();
   const before = youngBytes();
-  // As with requests under way, the newest thousands of objects are alive.
+  // Keep the newest few thousand objects alive, as requests in flight would.
   const alive: number[][] = [];
   for (let i = 0; youngBytes() < 8 * MIB && !signal.aborted; i += 1) {
     for (let n = 0; n < 3000; n += 1) alive[n] = new Array(50).fill(i);

@@ -1,6 +1,6 @@
 /**
- * `picket status`: what it reads from the network, and what it prints for people. How it asks is
- * tested in test/integration/status.test.ts.
+ * `picket status`: response decoding and text output. Querying servers is tested in
+ * test/integration/status.test.ts.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -35,8 +35,8 @@ function status(more: Partial<EnsembleStatus> = {}): EnsembleStatus {
 
 const DEAD = { health: null, celsius: null, card: null, behind: null } as const;
 
-describe('what picket status prints', () => {
-  it('warns of servers with another list, and says for whom a peer waits', () => {
+describe('picket status output', () => {
+  it('warns about different voter lists, and shows which voters a server waits for', () => {
     const others = [{ sid: 3, voters: '1:2' }];
     const voters = { own: '1:2:3', others, remembered: ['1:2:3:4:5'] };
     const serving = statusLines(status({ voters }), 1).join(' ');
@@ -54,7 +54,7 @@ describe('what picket status prints', () => {
     );
   });
 
-  it('is a sentence and a table where all is well', () => {
+  it('is a headline and a table for a healthy ensemble', () => {
     assert.deepEqual(statusLines(status(), 1), [
       'All is well: server 2 leads, and any one more board may fail.',
       '',
@@ -65,7 +65,7 @@ describe('what picket status prints', () => {
     ]);
   });
 
-  it('says on request what each board is', () => {
+  it('includes hardware details on request', () => {
     const facts = { model: 'Raspberry Pi 5', disk: `/ 58 GB (29 free)${', /data'.repeat(12)}` };
     const boards = [told(1, { facts }), told(2, { role: 'leading' }), told(3, { ...DEAD })];
     const asked = status({
@@ -84,7 +84,7 @@ describe('what picket status prints', () => {
     assert.equal(statusLines(asked, 1).length, lines.length - 4);
   });
 
-  it('tells why a board is not well and since when, and what else to know', () => {
+  it('shows why and for how long a board is unhealthy, followed by notes', () => {
     const reason =
       'the processor was at 86 °C, over its limit of 80 °C, and it is this board that…';
     const boards = [
@@ -125,7 +125,7 @@ describe('what picket status prints', () => {
     ]);
   });
 
-  it('fits into 80 columns, however long names are', () => {
+  it('fits in 80 columns, even with long names', () => {
     const host = 'a-board-with-a-long-name.in-some-domain.example.org';
     const boards = [1, 2, 3].map((sid) => told(sid, { host, role: null, reason: 'x'.repeat(200) }));
     const lines = statusLines(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
@@ -134,7 +134,7 @@ describe('what picket status prints', () => {
       [],
     );
     assert.match(lines.join('\n'), /^1 {7}a-board-with-a-… {2}not known {2}not known/m);
-    assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are whole');
+    assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are not truncated');
   });
 
   for (const [roles, outlook] of [
@@ -145,7 +145,7 @@ describe('what picket status prints', () => {
     ],
     ['looking looking offline', '2 of 3 voting servers are there and look for a leader.'],
   ] as const) {
-    it(`says what has to happen where nobody leads: ${roles}`, () => {
+    it(`explains what an election needs when there is no leader: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
         return told(i + 1, { role: role as BoardStatus['role'] });
       });
@@ -159,7 +159,7 @@ describe('what picket status prints', () => {
     });
   }
 
-  it('has times that a person would say', () => {
+  it('formats durations in readable units', () => {
     const texts = [999, 59_999, 60_000, 3_599_999, 47 * 3_600_000, 48 * 3_600_000].map(
       durationText,
     );
@@ -167,15 +167,15 @@ describe('what picket status prints', () => {
   });
 });
 
-describe('what picket status reads', () => {
+describe('decodeBoards', () => {
   const encode = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
-  it('is what a peer answers', () => {
+  it("decodes a server's response", () => {
     const answer = { version: '1', ...boardsView(ensemble()) };
     assert.deepEqual(decodeBoards(encode(answer)), answer);
   });
 
-  it('may come from a later version: what is unknown is not known', () => {
+  it('maps unknown values from a later version to null', () => {
     const later = { ...board(1), role: 'dreaming', health: 'happy', celsius: 'warm', more: [1] };
     const view = { ...boardsView(ensemble()), boards: [later], hasGroups: undefined, domains: 5 };
     const decoded = decodeBoards(encode(view));
@@ -184,7 +184,7 @@ describe('what picket status reads', () => {
     assert.deepEqual(decoded?.domains, { lethal: [], shared: [] });
   });
 
-  it('cannot control a terminal, nor lead a connection astray', () => {
+  it('replaces control characters and discards invalid numbers', () => {
     const evil = 'a\u001b[2J\u009b1m\u202eb\u2028\n';
     const lies: Partial<Record<keyof BoardView, unknown>> = { clientPort: 2181.5, behind: -1 };
     const texts = { reason: evil, card: evil, host: evil, facts: { model: evil } };
@@ -203,33 +203,33 @@ describe('what picket status reads', () => {
 
   for (const [what, text] of [
     ['nothing', ''],
-    ['no JSON', 'This ZooKeeper instance is not currently serving requests\n'],
-    ['half an answer', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
+    ['not JSON', 'This ZooKeeper instance is not currently serving requests\n'],
+    ['a truncated response', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
     ['a list', '[]'],
     ['null', 'null'],
     ['no boards', encode({ ...boardsView(ensemble()), boards: [] })],
-    ['boards without the one asked', encode(boardsView(ensemble({ askedSid: 9 })))],
+    ['boards without the queried server', encode(boardsView(ensemble({ askedSid: 9 })))],
     ['a board without a host', encode(boardsView(ensemble({ boards: [board(1, { host: '' })] })))],
   ] as const) {
-    it(`is no answer: ${what}`, () => assert.equal(decodeBoards(text), null));
+    it(`rejects invalid input: ${what}`, () => assert.equal(decodeBoards(text), null));
   }
 });
 
-describe('a server that knows nothing of boards', () => {
+describe('a server without brds', () => {
   for (const [first, text] of [
     ['Zookeeper version: 3.9.5-picket-0.1.0, built on 2026', /^h:1 runs Picket 0\.1\.0\.$/],
     ['Zookeeper version: 3.8.0-abc, built', /^h:1 runs Apache ZooKeeper 3\.8\.0\.$/],
     ['This ZooKeeper instance is not currently serving requests', /runs Apache.* or an earlier P/],
     ['srvr is not executed because it is not in the whitelist.', /put srvr into its 4lw\.comm/],
   ] as const) {
-    it(`is named by what it says: ${first.slice(0, 40)}`, () => {
+    it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {
       const lines = [first, 'Mode: follower'];
       assert.equal(isPlainAnswer(lines), true);
       assert.match(plainLines('h:1', lines)[0] ?? '', text);
     });
   }
 
-  it('is told from other programs', () => {
+  it('is distinguished from other programs', () => {
     assert.equal(isPlainAnswer(['HTTP/1.1 400 Bad Request']), false);
     assert.equal(isPlainAnswer(['']), false);
   });

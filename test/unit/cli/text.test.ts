@@ -1,4 +1,4 @@
-/** What the shell reads and prints, compared with what zkCli 3.8 does. */
+/** The shell's parsing and output, compared with zkCli 3.8. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -45,7 +45,7 @@ for (const [line, words] of [
   });
 }
 
-test('flags stand anywhere, alone or together, with their value behind or attached', () => {
+test('flags can be anywhere, combined, and have separate or attached values', () => {
   const flags = parseFlags('sev:', ['-se', '/a', '-v', '-1', '--', '-x']);
   assert.deepEqual(flags.operands, ['/a', '-x']);
   assert.ok(flags.has('s') && flags.has('e'));
@@ -63,12 +63,12 @@ for (const [words, message] of [
   [['-v', 'abc'], "-v takes a whole number of 32 bits, not 'abc'"],
   [['-v', '2147483648'], "-v takes a whole number of 32 bits, not '2147483648'"],
 ] as const) {
-  test(`flags ${words.join(' ')} are refused`, () => {
+  test(`flags ${words.join(' ')} are rejected`, () => {
     assert.throws(() => parseFlags('sv:', words).int('v'), { message });
   });
 }
 
-test('flags that are words take the next word', () => {
+test('multi-letter flags take the next word as their value', () => {
   const flags = parseFlags('sv:', ['-add', '-x', '-s', '-v', '1f'], ['add', 'remove']);
   assert.deepEqual(
     [flags.value('add'), flags.has('remove'), flags.has('s'), flags.value('v'), flags.operands],
@@ -89,7 +89,7 @@ test('bytes are dumped as zkCli 3.9 does', () => {
   assert.deepEqual(hexDumpLines(Buffer.alloc(0)), ['']);
 });
 
-test('a client configuration is read for what it cannot have', (context) => {
+test('a client configuration causes warnings, and is rejected if it requires TLS', (context) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
   context.after(() => fs.rmSync(dir, { recursive: true, force: true }));
   const file = path.join(dir, 'client.properties');
@@ -105,7 +105,7 @@ test('a client configuration is read for what it cannot have', (context) => {
   );
 });
 
-test('options come before the command and end with it', () => {
+test('options are parsed only up to the command', () => {
   const argv = [
     '-server',
     'a:1,b:2/c',
@@ -133,13 +133,13 @@ for (const [argv, message] of [
   [['-timeout', '5s'], /-timeout takes milliseconds/],
   [['-x', 'ls'], /unknown option -x; usage: .*picket\S* cli/],
 ] as const) {
-  test(`options ${argv.join(' ')} are refused`, () => {
+  test(`options ${argv.join(' ')} are rejected`, () => {
     const parsed = parseCliOptions(argv);
     assert.match(parsed.kind === 'error' ? parsed.message : '', message);
   });
 }
 
-test('an ACL is read with colons inside its id and printed in the order cdrwa', () => {
+test('an ACL id may contain colons, and permissions are printed in the order cdrwa', () => {
   const warnings: string[] = [];
   const warn = (line: string) => warnings.push(line);
   const acl = parseAcl('digest:u:h=:awr,world:anyone:dc', warn);
@@ -165,13 +165,13 @@ for (const [zone, timeMs, text] of [
   ['Europe/London', 1782518400000, 'Sat Jun 27 01:00:00 BST 2026'],
   ['America/New_York', 1795522710123, 'Tue Nov 24 07:18:30 EST 2026'],
 ] as const) {
-  test(`a time in ${zone} is written as Java writes it`, () => {
+  test(`a time in ${zone} is formatted as in Java`, () => {
     env.TZ = zone;
     assert.equal(formatJavaDate(timeMs), text);
   });
 }
 
-test('a Stat is printed in the order and form of zkCli', () => {
+test("a Stat is printed in zkCli's order and format", () => {
   env.TZ = 'UTC';
   const stat = {
     czxid: 0x100000002,
@@ -201,7 +201,7 @@ test('a Stat is printed in the order and form of zkCli', () => {
   ]);
 });
 
-test('refusals of the server read as in zkCli', () => {
+test("server errors use zkCli's messages", () => {
   const text = (code: number, path?: string) => errorText(new ZooKeeperError(code, path));
   assert.equal(text(ErrorCode.noNode, '/x'), 'Node does not exist: /x');
   assert.equal(text(ErrorCode.nodeExists, '/x'), 'Node already exists: /x');
@@ -228,7 +228,7 @@ test('Tab completes commands, then paths', async () => {
   assert.deepEqual(await complete('create x'), [[], 'x']);
 });
 
-test('Tab completes options, words and paths in quotes', async () => {
+test('Tab completes options, keywords and quoted paths', async () => {
   const source = { childrenOf: async () => ['two words', 'one', "it's"] };
   const complete = (line: string) => completeLine(source, line);
   assert.deepEqual(await complete('get -'), [['-s', '-w', '-b', '-x'], '-']);
@@ -245,13 +245,13 @@ test('Tab completes options, words and paths in quotes', async () => {
   assert.deepEqual(await complete('set "/two words" /o'), [['/one'], '/o']);
 });
 
-test('a quote that is never closed is dropped, and splits nothing else', () => {
+test('an unclosed quote is dropped without affecting other words', () => {
   assert.deepEqual(splitWords('get "a b'), ['get', 'a', 'b']);
   assert.deepEqual(splitWords("set /a 'b c' \"d 'e f'"), ['set', '/a', 'b c', 'd', 'e f']);
   assert.deepEqual(splitWords('"'), []);
 });
 
-test('a list that Java clients lose their connection over comes with the remedy', () => {
+test('a child list that is too large for Java clients causes a warning with the remedy', () => {
   const names = Array.from({ length: 70_000 }, (_, i) => `node-${100_000 + i}`);
   assert.equal(longListWarning(names.slice(0, 60_000)), null);
   const warning = longListWarning(names) ?? '';
@@ -259,7 +259,7 @@ test('a list that Java clients lose their connection over comes with the remedy'
   assert.match(warning, /CLIENT_JVMFLAGS=-Djute\.maxbuffer=2100200/);
 });
 
-test('a full server says who refuses, how much is used and which key allows more', () => {
+test('a full tree is explained with the enforcing server, the usage and the key to raise', () => {
   const answer = roomText({ ...LEADER, room: { ...LEADER.room, treeBytes: 2 * 1024 * 1024 } });
   const room = parseRoom(answer, 'a:1');
   assert.ok(room !== null);

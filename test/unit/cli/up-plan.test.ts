@@ -10,7 +10,7 @@ import { loadConfigFile } from '../../../node/config/load-config.ts';
 
 const ARGUMENTS = { peers: 3, dir: '.picket', basePort: 2181 };
 
-test('the usual ports with the usual base port', () => {
+test('the default base port yields the default ports', () => {
   const plan = makePlan(ARGUMENTS);
   assert.equal(plan.connectString, '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183');
   assert.deepEqual(
@@ -19,14 +19,14 @@ test('the usual ports with the usual base port', () => {
   );
 });
 
-test('ports of two ensembles side by side do not meet', () => {
+test('ensembles with different base ports do not collide', () => {
   const ports = [2181, 2191, 12_181].flatMap((basePort) =>
     makePlan({ ...ARGUMENTS, peers: 7, basePort }).ports.map(({ port }) => port),
   );
   assert.equal(new Set(ports).size, ports.length);
 });
 
-test('what cannot be run is refused by name', () => {
+test('invalid options are rejected by name', () => {
   for (const peers of [0, 8, 1.5]) {
     assert.throws(() => makePlan({ ...ARGUMENTS, peers }), /--peers .* try 3 or 5/);
   }
@@ -35,7 +35,7 @@ test('what cannot be run is refused by name', () => {
   }
 });
 
-test('the server reads the configuration without a warning, in any directory', (context) => {
+test('the server reads the generated configuration without warnings, in any directory', (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
   context.after(() => fs.rmSync(root, { recursive: true, force: true }));
   const dir = path.join(root, 'a \u00e9\u6f22#=b\\users\\new');
@@ -61,7 +61,7 @@ test('the server reads the configuration without a warning, in any directory', (
   }
 });
 
-test('how a process ended, in words', () => {
+test('describes how a process exited', () => {
   assert.equal(howItEnded({ code: null, signal: 'SIGKILL' }), 'was killed by SIGKILL');
   assert.match(howItEnded({ code: 22, signal: null }), /exit code 22 \(another process uses/);
   assert.equal(howItEnded({ code: 99, signal: null }), 'ended with exit code 99');

@@ -1,4 +1,4 @@
-/** What `picket up` says of a peer that was started by hand, from its answers to `srvr`. */
+/** How `picket up` reports on a manually started server, based on its `srvr` responses. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -7,7 +7,7 @@ import type { PeerProcess } from '../../../node/cli/up/peer-process.ts';
 import type { UpPlan } from '../../../node/cli/up/plan.ts';
 import { Watch } from '../../../node/cli/up/watch.ts';
 
-test('a peer without a quorum still answers, and a silent one does not', async (t) => {
+test('distinguishes a server without a quorum from an unresponsive one', async (t) => {
   let answer = 'This ZooKeeper instance is not currently serving requests\n';
   const server = net.createServer((socket) => socket.resume().end(answer)).listen(0, '127.0.0.1');
   t.after(() => server.close());

@@ -1,6 +1,6 @@
 /**
- * Who may do what by a zoo.cfg: the same as in ZooKeeper, or less, or the peer does not start.
- * Hashes were made by the main method of ZooKeeper's DigestAuthenticationProvider.
+ * Access control in zoo.cfg: the server grants the same rights as ZooKeeper or fewer, or does not
+ * start. The hashes come from the main method of ZooKeeper's DigestAuthenticationProvider.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -18,7 +18,7 @@ function load(lines: string, base = STANDALONE): LoadedConfig {
   return loadConfig(`${base}${lines}\n`, { file: 'zoo.cfg', readText, hostNames: [] });
 }
 
-/** What is said of `lines`; the peer starts. */
+/** The warnings for `lines`, which must be accepted. */
 function said(lines: string, base = STANDALONE): string {
   return load(lines, base).warnings.join('\n');
 }
@@ -32,7 +32,7 @@ function refused(lines: string, message: RegExp, base = STANDALONE): void {
 }
 
 describe('skipACL', () => {
-  it('turns ACLs off with yes alone', () => {
+  it('disables ACLs only with the value yes', () => {
     const { config, warnings } = load('skipACL=yes');
     assert.equal(config.skipAcl, true);
     assert.match(warnings.join(), /skipACL: every client may read and change everything/);
@@ -45,15 +45,15 @@ describe('skipACL', () => {
     assert.deepEqual(load('skipACL=no').warnings, []);
   });
 
-  it('has no effect behind the prefix that ZooKeeper adds by itself', () => {
+  it('has no effect with the zookeeper. prefix', () => {
     const { config, warnings } = load('zookeeper.skipACL=yes');
     assert.equal(config.skipAcl, false);
     assert.match(warnings.join(), /zookeeper\.skipACL: .*ACLs are checked; write skipACL$/);
   });
 });
 
-describe('values that ZooKeeper compares with one word', () => {
-  it('have no effect when they are another one', () => {
+describe('values that ZooKeeper compares with a single word', () => {
+  it('have no effect if they differ from it', () => {
     assert.equal(load('leaderServes=no').config.leaderServes, false);
     assert.deepEqual(load('leaderServes=yes\nforceSync=yes').warnings, []);
     for (const value of ['false', 'No', 'maybe']) {
@@ -64,7 +64,7 @@ describe('values that ZooKeeper compares with one word', () => {
     }
   });
 
-  it('are true in any case, and otherwise false', () => {
+  it('are true only for a case-insensitive true', () => {
     const { config, warnings } = load('enforceQuota=TRUE\nextendedTypesEnabled=yes');
     assert.deepEqual(
       [config.enforceQuota, config.extendedTypesEnabled, warnings],
@@ -101,7 +101,7 @@ const SUPER = 'DigestAuthenticationProvider.superDigest';
 describe('digest ids', () => {
   const password = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('super:geheim') };
 
-  it('are made with the hash that the file names, and so is the super user', () => {
+  it('use the configured hash, as does the super user', () => {
     for (const [algorithm, hash] of HASHES) {
       for (const prefix of ['', 'zookeeper.']) {
         const lines = `${prefix}${ALG}=${algorithm}\n${prefix}${SUPER}=super:${hash}`;
@@ -113,12 +113,12 @@ describe('digest ids', () => {
     }
   });
 
-  it('need a hash that Java and Node both have', () => {
+  it('require a hash that both Java and Node.js support', () => {
     refused(`${ALG}=MD2`, /digestAlg=MD2: must be the hash of the digest ids .*SHA1, .*SHA-256/);
     refused(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
   });
 
-  it('of another hash make nobody the super user, as in ZooKeeper', () => {
+  it('with a different hash do not grant super user rights, as in ZooKeeper', () => {
     const sha1 = `super:${HASHES[0]?.[1]}`;
     const { config, warnings } = load(`${ALG}=SHA-256\n${SUPER}=${sha1}`);
     assert.match(
@@ -129,7 +129,7 @@ describe('digest ids', () => {
     assert.equal(idsAfter([], password, config)?.length, 1);
   });
 
-  it('can be switched off, unless the provider is named again', () => {
+  it('can be disabled, unless the provider is listed explicitly', () => {
     const off = 'DigestAuthenticationProvider.enabled=false';
     for (const line of [off, 'DigestAuthenticationProvider.enabled=yes']) {
       const { config, warnings } = load(line);
@@ -144,8 +144,8 @@ describe('digest ids', () => {
   });
 });
 
-describe('protection that Picket cannot give', () => {
-  it('ends the start where ZooKeeper would keep somebody out', () => {
+describe('unsupported protection', () => {
+  it('prevents startup if ZooKeeper would reject some clients', () => {
     for (const key of ['sessionRequireClientSASLAuth', 'zookeeper.sessionRequireClientSASLAuth']) {
       refused(`${key}=True`, /SASLAuth=True: Picket has no SASL yet, so this protection would be/);
     }
@@ -157,7 +157,7 @@ describe('protection that Picket cannot give', () => {
     refused(quorum, /learnerRequireSasl=true: Picket has no SASL yet/, ENSEMBLE);
   });
 
-  it('cannot be taken back by a key with the prefix, wherever that stands', () => {
+  it('cannot be overridden by a prefixed key, in either order', () => {
     const key = 'sessionRequireClientSASLAuth';
     refused(`${key}=true\nzookeeper.${key}=false`, /SASLAuth=true: Picket has no SASL yet/);
     refused(`zookeeper.${key}=false\n${key}=true`, /SASLAuth=true: Picket has no SASL yet/);
@@ -169,7 +169,7 @@ describe('protection that Picket cannot give', () => {
     );
   });
 
-  it('is not missed where ZooKeeper serves everybody', () => {
+  it('does not prevent startup if ZooKeeper would serve all clients', () => {
     const open = [
       'sessionRequireClientSASLAuth=false',
       'sessionRequireClientSASLAuth=yes',
@@ -184,7 +184,7 @@ describe('protection that Picket cannot give', () => {
       'ensembleAuthName=prod',
     ];
     for (const lines of open) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
-    // Alone, it talks to no other server.
+    // A standalone server has no server-to-server traffic.
     for (const key of ['sslQuorum', 'quorum.auth.learnerRequireSasl']) {
       assert.match(said(`${key}=true`), /has no effect on a standalone server/);
     }

@@ -1,6 +1,6 @@
 /**
- * zoo.cfg to PeerConfig: the files people have start as they are, defaults are ZooKeeper's, and
- * nothing is dropped in silence.
+ * Loading zoo.cfg: existing files work unchanged, the defaults are ZooKeeper's, and no key is
+ * ignored silently.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -40,8 +40,8 @@ function warnings(text: string, files: Record<string, string> = {}): readonly st
   return load(text, files).warnings;
 }
 
-describe('the files of the course', () => {
-  it('starts the standalone file as it is', () => {
+describe("the course's configuration files", () => {
+  it('accepts the standalone file unchanged', () => {
     const { config, warnings } = load(STANDALONE);
     assert.deepEqual(warnings, []);
     assert.equal(config.mode, 'standalone');
@@ -52,7 +52,7 @@ describe('the files of the course', () => {
     assert.deepEqual([config.minSessionTimeoutMs, config.maxSessionTimeoutMs], [4000, 40_000]);
   });
 
-  it('starts the ensemble file as it is, and says what it assumed', () => {
+  it('accepts the ensemble file unchanged, and warns about assumed values', () => {
     const { config, warnings } = load(COURSE, {}, ['SIserver2', 'siserver2.local', '10.0.0.2']);
     assert.equal(config.mode, 'replicated');
     assert.equal(config.sid, 2);
@@ -75,7 +75,7 @@ describe('the files of the course', () => {
 });
 
 describe('myid', () => {
-  it('is needed where no line, or more than one, is this machine', () => {
+  it('is required unless exactly one line matches this machine', () => {
     assert.match(problems(COURSE).join(), /dataDir: .*myid is missing and no server line matches/);
     const same = COURSE.replaceAll(/siserver\d\.local:2888:3888/g, (_, at: number) => {
       return `127.0.0.1:${3000 + at}:${4000 + at}`;
@@ -126,7 +126,7 @@ describe('defaults', () => {
     assert.equal(config.mqtt, undefined);
   });
 
-  it('give way to what the file says, with or without the zookeeper. prefix', () => {
+  it('are overridden by the file, with or without the zookeeper. prefix', () => {
     const { config, warnings } = load(
       `${STANDALONE}minSessionTimeout=100\nmaxSessionTimeout=900\nmaxClientCnxns=0
 zookeeper.globalOutstandingLimit=5\njute.maxbuffer=0x10000\nleaderServes=no
@@ -155,7 +155,7 @@ describe('local sessions', () => {
   const upgrading = 'localSessionsUpgradingEnabled=true\n';
   const inEnsemble = (lines: string): LoadedConfig => load(COURSE + lines, { [MYID]: '1' });
 
-  it('are off unless said, and become global only where that is said too', () => {
+  it('are off by default, and upgrade only if that is enabled too', () => {
     assert.equal(inEnsemble('').config.localSessions, 'off');
     assert.equal(inEnsemble(on).config.localSessions, 'on');
     const { config, warnings } = inEnsemble(on + upgrading);
@@ -163,7 +163,7 @@ describe('local sessions', () => {
     assert.ok(!warnings.some((warning) => warning.includes('localSessions')));
   });
 
-  it('have nobody to be local among on a standalone server, and no upgrade while off', () => {
+  it('have no effect on a standalone server, and upgrading has none while they are off', () => {
     const alone = load(STANDALONE + on);
     assert.equal(alone.config.localSessions, 'off');
     assert.match(alone.warnings.join(), /localSessionsEnabled.* on a standalone server/);
@@ -173,8 +173,8 @@ describe('local sessions', () => {
   });
 });
 
-describe('mistakes', () => {
-  it('are all reported at once, by line', () => {
+describe('errors', () => {
+  it('are all reported together, sorted by line', () => {
     assert.deepEqual(
       problems('tickTime=0\n\nclientPort=99999\nelectionAlg=2\nstandaloneEnabled=maybe\n'),
       [
@@ -187,7 +187,7 @@ describe('mistakes', () => {
     );
   });
 
-  it('in session timeouts name both', () => {
+  it('in the session timeouts show both values', () => {
     const [problem = ''] = problems(`${STANDALONE}minSessionTimeout=50000`);
     assert.match(problem, /^zoo\.cfg:4: minSessionTimeout=50000: .*\(50000 > 40000 ms\)$/);
     assert.match(
@@ -196,7 +196,7 @@ describe('mistakes', () => {
     );
   });
 
-  it('in a secret do not show it', () => {
+  it('in a secret do not reveal it', () => {
     const key = 'zookeeper.DigestAuthenticationProvider.superDigest';
     const [problem = ''] = problems(`${STANDALONE}${key}=super:opensesame`);
     assert.match(problem, /^zoo\.cfg:4: zookeeper\.Digest.*: must be user:base64/);
@@ -205,7 +205,7 @@ describe('mistakes', () => {
     assert.equal(load(`${STANDALONE}${key}=${digest}`).config.superDigest, digest);
   });
 
-  it('such as not closing a port are not made: 0 and unset mean no listener', () => {
+  it('do not include a client port that is 0 or unset, which disables the listener', () => {
     assert.deepEqual(load('dataDir=/d\nclientPort=0').warnings, []);
     assert.equal(load('dataDir=/d\nclientPort=0').config.clientPort, 0);
     assert.match(warnings('dataDir=/d').join(), /clientPort: is not set; no client can connect/);
@@ -218,7 +218,7 @@ describe('metrics', () => {
     'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider';
   const metricsOf = (lines: string) => load(`${STANDALONE}${lines}\n`).config.metrics;
 
-  it('are served where the provider is set, by default where ZooKeeper does', () => {
+  it("are served if the provider is set, on ZooKeeper's default address", () => {
     assert.equal(metricsOf(''), undefined);
     assert.deepEqual(metricsOf(PROMETHEUS), {
       host: '0.0.0.0',
@@ -235,14 +235,14 @@ metricsProvider.exportJvmInfo=false`;
     assert.equal(metricsOf(`metricsProvider.className=${name}`), undefined);
   });
 
-  it('need a provider that is known and a port', () => {
+  it('require a known provider and a valid port', () => {
     const lines = `metricsProvider.className=a.B\n`;
     assert.match(problems(`${STANDALONE}${lines}`).join(), /className=a\.B: must be org\.apache/);
     const port = `${PROMETHEUS}\nmetricsProvider.httpPort=0\n`;
     assert.match(problems(`${STANDALONE}${port}`).join(), /httpPort=0: must be a port from 1/);
   });
 
-  it('warn of keys that do nothing', () => {
+  it('warn about keys without effect', () => {
     const lines = warnings(`${STANDALONE}metricsProvider.httpPort=7000\n`);
     assert.match(lines.join(), /httpPort: has no effect without metricsProvider\.className=org/);
     const others = warnings(`${STANDALONE}${PROMETHEUS}\nmetricsProvider.maxQueueSize=5\n`);
@@ -251,7 +251,7 @@ metricsProvider.exportJvmInfo=false`;
 });
 
 describe('keys without effect', () => {
-  it('are named with the reason', () => {
+  it('are reported with the reason', () => {
     const text = `${STANDALONE}snapCount=1000\nautopurge.purgeInterval=1\nforceSync=no
 secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
     const lines = warnings(text);
@@ -262,13 +262,13 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
     assert.match(lines.join('\n'), /:8: skipACL: every client/);
   });
 
-  it('cause no warning where they ask for what happens anyway', () => {
+  it("cause no warning if they match Picket's behavior", () => {
     const same =
       'forceSync=yes\nadmin.enableServer=false\nreconfigEnabled=false\nsyncEnabled=true\n';
     assert.deepEqual(warnings(`${STANDALONE}${same}sslQuorum=false\n`), []);
   });
 
-  it('that nobody knows are named with the nearest one that somebody does', () => {
+  it('are reported with a spelling suggestion if they are unknown', () => {
     const lines = warnings(`${STANDALONE}tiktime=1\nsynclimit=4\npicket.mqtt.ulr=x\nqqqqqqqqq=1`);
     assert.match(lines[0] ?? '', /:4: tiktime: is no key .* did you mean tickTime\?/);
     assert.match(lines[1] ?? '', /:5: synclimit: .*did you mean syncLimit\?/);
@@ -276,7 +276,7 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
     assert.match(lines[3] ?? '', /:7: qqqqqqqqq: .*it has no effect$/);
   });
 
-  it('that are set twice are named, and the last counts', () => {
+  it('are reported if they are set twice, and the last line wins', () => {
     const { config, warnings } = load(`${STANDALONE}tickTime=500\n`);
     assert.equal(config.tickTimeMs, 500);
     assert.match(warnings.join(), /:4: tickTime: set before, on line 1/);
@@ -286,12 +286,12 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
 describe('directories', () => {
   const rest = '\nclientPort=2181';
 
-  it('in /tmp are warned of, for they are lost at a reboot', () => {
+  it('in /tmp cause a warning, because they are lost on reboot', () => {
     assert.match(warnings(`dataDir=/tmp/zookeeper${rest}`).join(), /lost at a reboot/);
     assert.deepEqual(warnings(`dataDir=/tmpfiles${rest}`), []);
   });
 
-  it('with Windows backslashes are an error or a warning, never a strange directory', () => {
+  it('with Windows backslashes cause an error or a warning', () => {
     const [problem = ''] = problems(`dataDir=\\tmp\\zookeeper${rest}`);
     assert.match(
       problem,
@@ -314,7 +314,7 @@ describe('directories', () => {
 describe("Picket's own keys", () => {
   const broker = 'picket.mqtt.url=mqtt://127.0.0.1:1883\n';
 
-  it('describe the bridge', () => {
+  it('configure the MQTT bridge', () => {
     assert.deepEqual(load(`${STANDALONE}${broker}`).config.mqtt, {
       url: 'mqtt://127.0.0.1:1883',
       topic: 'picket',
@@ -331,7 +331,7 @@ describe("Picket's own keys", () => {
     });
   });
 
-  it('are checked', () => {
+  it('are validated', () => {
     const with_ = (line: string): string[] => problems(`${STANDALONE}${broker}${line}`);
     assert.match(with_('picket.mqtt.url=http://x').join(), /must be a broker like mqtt:/);
     const [secret = ''] = with_('picket.mqtt.url=mqtt://u:pw123@h');
@@ -347,7 +347,7 @@ describe("Picket's own keys", () => {
 });
 
 describe('files', () => {
-  it('are read from disk, with a byte order mark or not, and myid beside the data', () => {
+  it('are read from disk, with or without a byte-order mark, with myid in dataDir', () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-'));
     try {
       fs.writeFileSync(path.join(dir, 'myid'), '1\n');
@@ -365,7 +365,7 @@ describe('files', () => {
     }
   });
 
-  it('include the annotated sample, which has nothing to complain of', () => {
+  it('include the annotated sample, which causes no warnings', () => {
     const sample = new URL('../../../../deploy/zoo.cfg.sample', import.meta.url);
     const { config, warnings } = load(fs.readFileSync(sample, 'utf8'), { [MYID]: '1' });
     assert.deepEqual(warnings, []);

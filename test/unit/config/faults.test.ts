@@ -1,4 +1,4 @@
-/** The keys that make a peer milder towards the signals of its board. */
+/** The `picket.fault.*` keys, which limit the actions that board signals trigger. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
@@ -23,11 +23,11 @@ function problems(...lines: string[]): string[] {
 }
 
 describe('picket.fault', () => {
-  it('is as usual unless something is said', () => {
+  it('uses the defaults if no key is set', () => {
     assert.deepEqual(load().config.faults, USUAL_RULES);
   });
 
-  it('changes and switches off what follows from a signal, and its limit', () => {
+  it('changes or disables the action of a signal, and changes its limit', () => {
     const { config, warnings } = load(
       'picket.fault.heat=Degrade',
       'picket.fault.heat.limit=75',
@@ -49,7 +49,7 @@ describe('picket.fault', () => {
     });
   });
 
-  it('lets no signal do more than it may', () => {
+  it("rejects an action above the signal's maximum", () => {
     const no = ': this signal is no reason for more';
     assert.deepEqual(
       problems(
@@ -69,7 +69,7 @@ describe('picket.fault', () => {
     );
   });
 
-  it('names a key that has no effect, and the one that was probably meant', () => {
+  it('warns about an unknown key and suggests the intended one', () => {
     const { warnings } = load('picket.fault.voltage.limit=4', 'picket.fault.haet=off');
     assert.match(
       warnings.join('\n'),
@@ -77,7 +77,7 @@ describe('picket.fault', () => {
     );
   });
 
-  it('keeps every row of a peer on trial from acting', () => {
+  it('only observes every signal in trial mode', () => {
     const { faults: rules } = load('picket.trial=yes').config;
     const model = boardModelOf('Raspberry Pi 5 Model B Rev 1.0');
     const { rows } = new FaultPolicy({ model, rules, criticalCelsius: 110 });

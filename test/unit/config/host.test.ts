@@ -9,25 +9,25 @@ function hostOf(...lines: readonly string[]): HostConfig {
   return loadConfig(text, { file: 'zoo.cfg', readText: () => undefined }).config.host;
 }
 
-test('a host has a port, and shuts its board down with systemd', () => {
+test('the host agent has a default port, and shuts down its board with systemd', () => {
   assert.deepEqual(hostOf(), { port: 4888, poweroff: ['systemctl', 'poweroff'] });
   const own = hostOf('picket.host.port=4999', 'picket.host.poweroff=sudo  /sbin/poweroff');
   assert.deepEqual(own, { port: 4999, poweroff: ['sudo', '/sbin/poweroff'] });
 });
 
-test('a trial shuts no computer down unless it is told how', () => {
+test('trial mode has no poweroff command unless one is configured', () => {
   assert.deepEqual(hostOf('picket.trial=true').poweroff, []);
   const told = hostOf('picket.trial=true', 'picket.host.poweroff=true');
   assert.deepEqual(told.poweroff, ['true']);
 });
 
-test('a port without a key is named, because it stays closed', () => {
+test('a port without a cluster key causes a warning', () => {
   const text = 'dataDir=/data\npicket.host.port=4999';
   const { warnings } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
   assert.ok(warnings.some((it) => /host\.port: has no effect without picket\.cluster/.test(it)));
 });
 
-test('the port of another part of the server is refused, and named where nobody chose it', () => {
+test('a port conflict is an error if the port is configured, and a warning for the default', () => {
   const load = (...lines: readonly string[]): readonly string[] => {
     const head = ['dataDir=/data', 'picket.cluster.keyFile=/key', 'server.1=a:2888:3888'];
     const text = [...head, 'server.2=b:2888:3888', ...lines].join('\n');
@@ -47,7 +47,7 @@ test('the port of another part of the server is refused, and named where nobody 
   assert.ok(!load('clientPort=2181').some((it) => /host\.port/.test(it)));
 });
 
-test('wrong values are named', () => {
+test('invalid values are rejected', () => {
   for (const [line, problem] of [
     ['picket.host.port=0', /picket\.host\.port=0: must be a port from 1 to 65535/],
     ['picket.host.poweroff=', /must be a program with its arguments, like systemctl poweroff/],

@@ -1,4 +1,4 @@
-/** The keys of the HTTP ports: what an old file holds under `admin.*` neither stops nor opens. */
+/** The HTTP keys. Invalid `admin.*` values neither prevent startup nor expose a port. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -9,8 +9,8 @@ function load(...lines: string[]) {
   return { ...config.http, warnings: warnings.join('\n') };
 }
 
-describe('the keys of the HTTP ports', () => {
-  it('take nonsense under admin.* for the default, with a warning', () => {
+describe('the HTTP keys', () => {
+  it('fall back to the default for invalid admin.* values, with a warning', () => {
     const { admin } = load();
     assert.deepEqual([admin?.address, admin?.port, admin?.page], [undefined, 8080, 'local']);
     const keys = ['serverAddress', 'serverPort', 'commandURL', 'idleTimeout', 'forceHttps', 'x'];
@@ -23,7 +23,7 @@ describe('the keys of the HTTP ports', () => {
     }
   });
 
-  it('keep plain HTTP off the network where the file asks for TLS', () => {
+  it('keep plain HTTP off the network if the file requires TLS', () => {
     const open = 'admin.serverAddress=0.0.0.0';
     for (const key of ['forceHttps', 'needClientAuth', 'portUnification']) {
       assert.equal(load(open, `admin.${key}=false`).admin?.address, '0.0.0.0');
@@ -32,7 +32,7 @@ describe('the keys of the HTTP ports', () => {
     }
   });
 
-  it("refuse mistakes in Picket's own keys", () => {
+  it("reject invalid values in Picket's own keys", () => {
     assert.deepEqual(load('picket.http.names=a.lan, b').names, ['a.lan', 'b']);
     assert.throws(() => load('picket.http.names=http://a.lan'), /without scheme or port/);
     assert.throws(() => load('picket.page=true'), /off, local, read or write/);

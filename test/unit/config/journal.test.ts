@@ -1,4 +1,4 @@
-/** The keys that say how the journal treats its medium: defaults, values, mistakes. */
+/** The `picket.journal.*` keys: defaults, values and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -9,17 +9,17 @@ function journal(lines: string) {
   return loadConfig(text, options).config.journal;
 }
 
-test('by default a block is written once, and no flush waits', () => {
+test('by default, packing is off and flushes are not delayed', () => {
   assert.deepEqual(journal(''), { segmentBytes: 4_194_304, isPacked: false, flushIntervalMs: 0 });
 });
 
-test('what the file says counts', () => {
+test('configured values override the defaults', () => {
   const lines = ['segmentBytes=65536', 'packing=yes', 'flushIntervalMs=5'];
   const found = journal(lines.map((line) => `picket.journal.${line}`).join('\n'));
   assert.deepEqual(found, { segmentBytes: 65_536, isPacked: true, flushIntervalMs: 5 });
 });
 
-test('mistakes are named with the key', () => {
+test('errors name the key', () => {
   for (const bytes of ['65535', '70000', '2e9', '-4096']) {
     assert.throws(() => journal(`picket.journal.segmentBytes=${bytes}`), /multiple of 4096/, bytes);
   }
@@ -27,7 +27,7 @@ test('mistakes are named with the key', () => {
   assert.throws(() => journal('picket.journal.packing=some'), /packing/);
 });
 
-test('a segment is no larger than a small board can read at its next start', () => {
+test('the segment size is limited to what a small board can recover', () => {
   assert.equal(journal('picket.journal.segmentBytes=67108864').segmentBytes, 67_108_864);
   for (const bytes of [67_112_960, 1_073_741_824]) {
     const line = `picket.journal.segmentBytes=${bytes}`;

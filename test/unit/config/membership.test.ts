@@ -1,6 +1,6 @@
 /**
- * The ensemble in zoo.cfg: server lines, groups and weights, dynamic files, and the text that goes
- * out to Apache's servers.
+ * The ensemble in zoo.cfg: server lines, groups and weights, dynamic files, and the configuration
+ * text that is sent to ZooKeeper servers.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -26,7 +26,7 @@ function refused(lines: string, message: RegExp, files?: Record<string, string>)
 }
 
 describe('a server line', () => {
-  it('has host, two ports, and perhaps a role and a client address', () => {
+  it('has a host, two ports, and an optional role and client address', () => {
     const base = { sid: 1, host: 'pi1.local', quorumPort: 2888, electionPort: 3888 };
     const participant = { ...base, role: 'participant' as const };
     const cases: Array<[string, unknown]> = [
@@ -47,7 +47,7 @@ describe('a server line', () => {
     }
   });
 
-  it('names what is wrong with it', () => {
+  it('is rejected with a specific message if it is malformed', () => {
     const cases: Array<[string, RegExp]> = [
       ['h', /^must be host:quorumPort/],
       ['h:2888', /election port is missing/],
@@ -70,7 +70,7 @@ describe('a server line', () => {
     }
   });
 
-  it('may have several addresses, of which the first is used, with a warning', () => {
+  it('may have several addresses; the first is used, with a warning', () => {
     const { config, warnings } = load(servers(2, 'server.3=a:1:2|b:3:4\n'));
     assert.equal(config.servers[2]?.host, 'a');
     assert.match(warnings.join(), /server\.3: has 2 addresses; only the first/);
@@ -93,12 +93,12 @@ describe('an ensemble', () => {
     assert.equal(load(`${servers(1)}standaloneEnabled=false`).config.mode, 'replicated');
   });
 
-  it('of two or four is warned of', () => {
+  it('of two or four causes a warning', () => {
     assert.match(load(servers(2)).warnings.join(), /no failure of a server will be tolerated/);
     assert.match(load(servers(4)).warnings.join(), /4 participants: no more failures.* with 3/);
   });
 
-  it('has observers beside participants, never alone', () => {
+  it('can have observers, but not only observers', () => {
     const observer = 'server.9=h9:2888:3888:observer\n';
     const { config } = load(servers(3, `${observer}peerType=observer\n`), { '/d/myid': '9' });
     assert.equal(config.isObserver, true);
@@ -114,13 +114,13 @@ describe('an ensemble', () => {
     refused(servers(3, 'peerType=witness\n'), /peerType=witness: must be participant or observer/);
   });
 
-  it('has no two servers on one address, and no sid out of range', () => {
+  it('rejects two servers on one address, and sids out of range', () => {
     refused(servers(2, 'server.3=H1:2888:3889\n'), /H1:2888 is already used by server\.1/);
     refused(servers(2, 'server.300=h3:2888:3888\n'), /server\.300=.*from 0 to 254/);
     refused(servers(2, 'server.x=h3:2888:3888\n'), /server\.x=.*from 0 to 254/);
   });
 
-  it('may give the client address in the server line; it must agree with clientPort', () => {
+  it('may set the client address in the server line, which must match clientPort', () => {
     const line = (client: string): string =>
       servers(2).replace('h1:2888:3888', `h1:2888:3888;${client}`);
     const { config } = load(line('10.0.0.1:2181'));
@@ -134,7 +134,7 @@ describe('an ensemble', () => {
 describe('groups', () => {
   const groups = 'group.1=1:2:3\ngroup.2=4:5\n';
 
-  it('make a hierarchical quorum', () => {
+  it('form a hierarchical quorum', () => {
     const { config, warnings } = load(servers(5, `${groups}weight.4=3\nweight.5=0\n`));
     assert.deepEqual(warnings, []);
     const verifier = quorumVerifierOf(config);
@@ -143,7 +143,7 @@ describe('groups', () => {
     assert.equal(verifier.weightOf(4), 3);
   });
 
-  it('must hold every participant once, and nobody else', () => {
+  it('must contain every participant exactly once, and nothing else', () => {
     refused(servers(5, 'group.1=1:2:3\n'), /server\.4=.*is in no group/);
     refused(servers(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is in group 1 too/);
     refused(servers(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
@@ -155,8 +155,8 @@ describe('groups', () => {
   });
 });
 
-describe('the text of the configuration', () => {
-  it("is that of Apache's server for the same lines", () => {
+describe('the configuration text', () => {
+  it("matches ZooKeeper's for the same lines", () => {
     const lines = `server.9=127.0.0.1:23309:23409:observer
 server.1=127.0.0.1:23301:23401\nserver.2=127.0.0.1:23302:23402\nserver.3=127.0.0.1:23303:23403\n`;
     assert.equal(
@@ -188,14 +188,14 @@ group.1=1\ngroup.2=10\nweight.1=1\nweight.10=2\nversion=0`,
 describe('a dynamic file', () => {
   const file = '/etc/zoo.cfg.dynamic.10000001f';
 
-  it('holds the servers, and its name the version', () => {
+  it('provides the servers, and its name provides the version', () => {
     const { config } = load(`dynamicConfigFile=${file}\n`, { [file]: servers(3), '/d/myid': '2' });
     assert.equal(config.sid, 2);
     assert.equal(config.configVersion, 0x10000001f);
     assert.match(configText(config), /\nversion=10000001f$/);
   });
 
-  it('is named in what is wrong with it', () => {
+  it('is named in its errors', () => {
     const key = `dynamicConfigFile=${file}\n`;
     refused(key, /dynamicConfigFile=.*: does not exist/);
     refused(`${key}${servers(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });

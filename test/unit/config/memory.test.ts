@@ -1,4 +1,4 @@
-/** The available memory, and the default limits that follow from it. */
+/** Available memory, and the default limits derived from it. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -12,7 +12,7 @@ import { readFile } from '../../tidy/source-files.ts';
 
 const MIB = 1024 * 1024;
 const FRAME_BYTES = 0xfffff;
-/** What a restart was measured to need besides the tree. */
+/** Measured memory use during a restart, excluding the tree. */
 const RECOVERY_BYTES = 70 * MIB;
 
 function memoryMib(t: TestContext, files: Record<string, unknown>, arch = 'arm64'): number {
@@ -36,7 +36,7 @@ test('a 32-bit process cannot use all of an 8 GB board', (t) => {
   assert.equal(memoryMib(t, {}, 'arm'), 2048);
 });
 
-test('the limit of a parent cgroup counts, in v1 and v2', (t) => {
+test('the limit of a parent cgroup applies, in v1 and v2', (t) => {
   const v2 = {
     'proc/self/cgroup': '0::/small.slice/picket.service',
     'sys/fs/cgroup/small.slice/memory.max': 256 * MIB,
@@ -52,13 +52,13 @@ test('the limit of a parent cgroup counts, in v1 and v2', (t) => {
   assert.equal(memoryMib(t, v1), 128);
 });
 
-test("a full tree fits twice at a restart, as when the leader's snapshot arrives", (t) => {
+test("a full tree fits twice during a restart, as needed to receive the leader's snapshot", (t) => {
   for (const mib of [128, 256, 1024]) {
     assert.ok(RECOVERY_BYTES + 2 * loadWith(t, mib).config.treeBytesMax < mib * MIB, `${mib} MiB`);
   }
 });
 
-test('the tree, the watches and the buffers fit together', (t) => {
+test('the tree, the watches and the buffers fit in memory together', (t) => {
   for (const mib of [256, 512, 830, 1024]) {
     const { treeBytesMax, watchBytesMax, memoryBytes } = loadWith(t, mib).config;
     const limits = limitsFor(FRAME_BYTES, watchBytesMax, memoryBytes);
@@ -81,7 +81,7 @@ test('by default, znodes of just over 4 KiB cannot use up the 2^19 chunks of a t
   assert.ok(defaultTreeBytes(16_384 * MIB) / 4104 < 2 ** 19);
 });
 
-test('a configured limit beyond the memory is kept, with a warning', (t) => {
+test('a configured limit above the available memory is kept, with a warning', (t) => {
   const { config, warnings } = loadWith(t, 128, 'picket.watches.bytesMax=134217728');
   assert.equal(config.watchBytesMax, 128 * MIB);
   assert.match(warnings.join(), /picket\.watches\.bytesMax.*out of memory/);

@@ -1,4 +1,4 @@
-/** Lines that ZooKeeper starts from, and lines that do not say what their writer meant. */
+/** Lines that ZooKeeper accepts, and lines that do not mean what their author intended. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { formatProblem } from '../../../node/config/config-error.ts';
@@ -7,7 +7,7 @@ import { readConfig } from '../../../node/config/load-config.ts';
 const BASE = ['dataDir=/d', 'clientPort=2181', 'initLimit=5', 'syncLimit=2'];
 const SERVERS = [0, 1, 2].map((sid) => `server.${sid}=b${sid}:2888:3888`);
 
-/** `lines` come first, and replace the lines of `base` that have the same key in any case. */
+/** `lines` come first and replace the lines of `base` with the same key, ignoring case. */
 function read(lines: string, myid = '0', base = [...BASE, ...SERVERS]) {
   const kept = base.filter(
     (it) => !lines.toLowerCase().includes(`${it.split('=')[0]}=`.toLowerCase()),
@@ -20,7 +20,7 @@ function read(lines: string, myid = '0', base = [...BASE, ...SERVERS]) {
 }
 
 describe('ids', () => {
-  it('begin at 0, in every key that has one', () => {
+  it('start at 0, in every key that has one', () => {
     const { config, errors } = read(
       'group.0=0:1:2\nweight.0=2\npicket.domain.0=rack=a\npicket.power.0=shelly,url=http://plug',
     );
@@ -29,14 +29,14 @@ describe('ids', () => {
     assert.deepEqual([sid, weights.get(0), domains.has(0), power.has(0)], [0, 2, true, true]);
   });
 
-  it('end at 254 for this peer, which still votes beside an Apache server 255', () => {
+  it('are limited to 254 for this server, but a ZooKeeper server may have 255', () => {
     assert.match(read('server.255=c:1:2', '255').errors.join(), /from 0 to 254/);
     const { errors, warnings } = read('server.255=c:1:2');
     assert.deepEqual(errors, []);
     assert.match(warnings.join(), /server\.255: can only be an Apache server/);
   });
 
-  it('are not asked of a standalone server', () => {
+  it('are not required on a standalone server', () => {
     for (const myid of ['', '1000', 'replace this text with the id']) {
       const { config, errors } = read('', myid, BASE);
       assert.deepEqual([config.sid, errors], [1, []]);
@@ -44,7 +44,7 @@ describe('ids', () => {
   });
 });
 
-describe('is read without a word:', () => {
+describe('is accepted without a warning:', () => {
   for (const [line, meant] of [
     ['server.1=a:2888:3888;', 'server.1=a:2888:3888'],
     ['server.1=a:+2888:3888:', 'server.1=a:2888:3888'],
@@ -60,7 +60,7 @@ describe('is read without a word:', () => {
   }
 });
 
-describe('is one warning:', () => {
+describe('causes one warning:', () => {
   for (const [line, says] of [
     ['dataDir=/var/lib/picket # SSD', /a comment behind.*is \/var\/lib\/picket # SSD/],
     ['dataDir=C:\\zookeeper\\data', /is a Windows path/],
@@ -89,7 +89,7 @@ describe('is one warning:', () => {
   }
 });
 
-describe('is one error, at the right line:', () => {
+describe('causes one error, on the right line:', () => {
   for (const [line, says] of [
     ['server.0=a:2888:3888 # first', /a comment behind/],
     ['server.0=a:2888\ngroup.1=0:1:2\npicket.domain.0=rack=a', /election port is missing/],
@@ -110,16 +110,16 @@ describe('is one error, at the right line:', () => {
   }
 });
 
-it('a dataDir in the wrong case is named as the cause', () => {
+it('a miscapitalized dataDir is reported as the cause', () => {
   assert.match(read('datadir=/x').errors.join(), /line 1 has datadir: did you mean dataDir/);
 });
 
-it('a peer with secureClientPort alone votes, and says why no client gets in', () => {
+it('a server with only secureClientPort starts, and warns that no client can connect', () => {
   const { errors, warnings } = read('secureClientPort=2281', '0', ['dataDir=/d', ...SERVERS]);
   assert.deepEqual(errors, []);
   assert.match(warnings.join(), /no client can connect.*secureClientPort needs TLS/);
 });
 
-it('names a placeholder in a key that a standalone server does without', () => {
+it('reports a placeholder in a key that a standalone server ignores', () => {
   assert.match(read('initLimit=INIT_LIMIT', '', BASE).warnings.join(), /is INIT_LIMIT a template/);
 });

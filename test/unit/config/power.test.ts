@@ -1,4 +1,4 @@
-/** The lines that say what switches the power of which board. */
+/** The `picket.power.N` lines, which assign a power switch to each board. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type LoadedConfig, loadConfig } from '../../../node/config/load-config.ts';
@@ -17,7 +17,7 @@ function load(...lines: string[]): LoadedConfig {
 }
 
 describe('picket.power.N', () => {
-  it('says which device switches which board', () => {
+  it('assigns a device to each board', () => {
     const { config, warnings } = load(
       'picket.supervisor.port=/dev/serial0',
       'picket.power.1=supervisor,board=2',
@@ -36,7 +36,7 @@ describe('picket.power.N', () => {
     });
   });
 
-  it('takes the broker of the bridge unless it names another', () => {
+  it("uses the MQTT bridge's broker by default", () => {
     const { config, warnings } = load(
       'picket.mqtt.url=mqtt://pi1:1883',
       'picket.mqtt.username=picket',
@@ -59,7 +59,7 @@ describe('picket.power.N', () => {
     });
   });
 
-  it('is nothing unless something is said', () => {
+  it('is empty by default', () => {
     const { config } = load();
     assert.equal(config.power.size, 0);
     assert.equal(config.supervisorPort, undefined);
@@ -98,18 +98,18 @@ describe('picket.power.N', () => {
     ],
     ['picket.power.1=shelly,topic=a,broker=mqtt://b,generation=1', /needs url=…: over MQTT/],
   ] as const) {
-    it(`is refused with the reason: ${line}`, () => {
+    it(`is rejected with the reason: ${line}`, () => {
       assert.throws(() => load(line), message);
     });
   }
 
-  it('refuses the credentials of one broker for another', () => {
+  it('rejects separate credentials without a separate broker', () => {
     const bridge = 'picket.mqtt.url=mqtt://pi1:1883';
     const line = 'picket.power.1=tasmota,topic=plug4,username=me';
     assert.throws(() => load(bridge, line), /has the credentials of picket\.mqtt; with others/);
   });
 
-  it('refuses a password, and does not repeat it', () => {
+  it('rejects a password without printing it', () => {
     for (const line of [
       'picket.power.1=tasmota,url=http://b,password=sesame',
       'picket.power.1=tasmota,url=http://admin:sesame@b',
@@ -121,13 +121,13 @@ describe('picket.power.N', () => {
     }
   });
 
-  it('refuses one switch for two boards', () => {
+  it('rejects one switch for two boards', () => {
     const line = `lcus,${usb},relay=1,contact=nc`;
     const both = () => load(`picket.power.1=${line}`, `picket.power.2=${line}`);
     assert.throws(both, /picket\.power\.2=.*: is the same switch as picket\.power\.1; each board/);
   });
 
-  it('warns of a port that may be another device after a restart', () => {
+  it('warns about a port name that can change after a reboot', () => {
     const { warnings } = load('picket.power.1=lcus,port=/dev/ttyUSB0,relay=1,contact=nc');
     assert.match(warnings[0] ?? '', /\/dev\/ttyUSB0 may be another device after a restart; take/);
   });

@@ -1,6 +1,4 @@
-/**
- * The syntax of zoo.cfg against what java.util.Properties makes of the same text.
- */
+/** The zoo.cfg parser, compared with the behavior of java.util.Properties. */
 
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -14,7 +12,7 @@ function read(text: string): Array<[string, string, number]> {
 }
 
 describe('java.util.Properties syntax', () => {
-  it('takes =, : and white space as separators, once', () => {
+  it('accepts one =, : or whitespace as the separator', () => {
     assert.deepEqual(read('a=1\nb:2\nc 3\nd\t=\f4\ne = : 5\nf\ng='), [
       ['a', '1', 1],
       ['b', '2', 2],
@@ -31,13 +29,13 @@ describe('java.util.Properties syntax', () => {
     assert.deepEqual(entry, ['server.1', 'host:2888:3888:participant;2181', 1]);
   });
 
-  it('skips comments and blank lines, and counts them', () => {
+  it('skips comments and blank lines, but counts them in line numbers', () => {
     assert.deepEqual(read('# one\n\n  ! two \\\n \t\na=1 # no comment\n'), [
       ['a', '1 # no comment', 5],
     ]);
   });
 
-  it('ends lines at LF, CR and CRLF alike', () => {
+  it('accepts LF, CR and CRLF line endings', () => {
     assert.deepEqual(read('a=1\r\nb=2\rc=3\n'), [
       ['a', '1', 1],
       ['b', '2', 2],
@@ -54,7 +52,7 @@ describe('java.util.Properties syntax', () => {
     ]);
   });
 
-  it('ends a continued line at an empty one, and does not see a comment in it', () => {
+  it('stops a continuation at an empty line, and ignores # inside it', () => {
     assert.deepEqual(read('a=1\\\n\nb=2\nc=3\\\n# 4'), [
       ['a', '1', 1],
       ['b', '2', 3],
@@ -62,24 +60,24 @@ describe('java.util.Properties syntax', () => {
     ]);
   });
 
-  it('undoes escapes in keys and values', () => {
+  it('unescapes keys and values', () => {
     assert.deepEqual(read('a\\=b\\:c\\ d=|\\t|\\n|\\r|\\f|\\q|\\\\|\\u00e9\\u20AC|'), [
       ['a=b:c d', '|\t|\n|\r|\f|q|\\|é€|', 1],
     ]);
   });
 
-  it('trims what surrounds a value, as ZooKeeper does', () => {
+  it('trims values, as ZooKeeper does', () => {
     assert.deepEqual(read('  dataDir =  /var/lib/x  \t\n'), [['dataDir', '/var/lib/x', 1]]);
   });
 
-  it('keeps repeated keys in order, for the reader to judge', () => {
+  it('keeps repeated keys in order', () => {
     assert.deepEqual(read('a=1\na=2'), [
       ['a', '1', 1],
       ['a', '2', 2],
     ]);
   });
 
-  it('names the line of a malformed \\u escape and goes on', () => {
+  it('reports the line of a malformed \\u escape and continues', () => {
     const { entries, problems } = parseProperties('a=1\ndataDir=C:\\users\\pi\nb=2');
     assert.deepEqual(
       entries.map(({ key }) => key),
@@ -92,7 +90,7 @@ describe('java.util.Properties syntax', () => {
     assert.match(problems[0]?.message ?? '', /four hexadecimal digits/);
   });
 
-  it('remembers how a value was written', () => {
+  it('keeps the raw value', () => {
     const [entry] = parseProperties('dataDir=\\tmp\\zookeeper').entries;
     assert.equal(entry?.value, 'mpzookeeper');
     assert.equal(entry?.rawValue, '\\tmp\\zookeeper');
@@ -100,7 +98,7 @@ describe('java.util.Properties syntax', () => {
 });
 
 describe('encoding', () => {
-  it('is UTF-8 where the bytes are, else Latin-1', () => {
+  it('is UTF-8 if the bytes are valid UTF-8, otherwise Latin-1', () => {
     assert.equal(decodeWritten(Buffer.from('d=/größe', 'utf8')).text, 'd=/größe');
     assert.equal(decodeWritten(Buffer.from('d=/größe', 'latin1')).text, 'd=/größe');
   });

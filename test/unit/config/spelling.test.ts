@@ -1,4 +1,4 @@
-/** "Did you mean" corrects the spelling, and never offers something else. */
+/** "Did you mean" corrects misspellings and never suggests a different meaning. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandLine } from '../../../node/cli/command-line.ts';

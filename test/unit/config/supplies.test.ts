@@ -1,4 +1,4 @@
-/** The keys that tell a host where it hears of the mains and of a UPS. */
+/** The keys for the host agent's sources of mains and UPS status. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ConfigError } from '../../../node/config/config-error.ts';
@@ -17,7 +17,7 @@ function load(...lines: string[]): SupplyConfig {
 }
 
 describe('picket.ups', () => {
-  it('is nowhere unless said', () => {
+  it('is unset by default', () => {
     assert.deepEqual(load(), { ups: undefined, mainsLost: undefined });
   });
 
@@ -27,20 +27,20 @@ describe('picket.ups', () => {
     ['ups@192.168.1.5:3000', 'ups', '192.168.1.5', 3000],
     ['ups@[fd00::5]:3000', 'ups', 'fd00::5', 3000],
   ] as const) {
-    it(`may be ${text}, as upsc takes it`, () => {
+    it(`accepts ${text}, as upsc does`, () => {
       assert.deepEqual(load(`picket.ups=${text}`).ups, { name, host, port });
     });
   }
 
   for (const text of ['@nas', 'a b@nas', 'ups@', 'ups@nas:0', 'ups@nas:70000', 'ups@a@b']) {
-    it(`may not be ${text}`, () => {
+    it(`rejects ${text}`, () => {
       assert.throws(() => load(`picket.ups=${text}`), /picket\.ups=.*must be like ups, ups@host/);
     });
   }
 });
 
 describe('picket.mainsLost', () => {
-  it('is a line, and the level that means it', () => {
+  it('is a GPIO line with an optional active level', () => {
     for (const [text, offset, isLostWhenHigh] of [
       ['gpio6', 6, true],
       ['GPIO6,high', 6, true],
@@ -50,7 +50,7 @@ describe('picket.mainsLost', () => {
     }
   });
 
-  it('is refused where the header has no such line, or for another level', () => {
+  it('rejects a line that is not on the header, and an invalid level', () => {
     for (const text of ['6', 'gpio28', 'gpio6,up', 'gpio']) {
       assert.throws(() => load(`picket.mainsLost=${text}`), ConfigError, text);
     }

@@ -1,4 +1,4 @@
-/** The keys by which ZooKeeper limits what clients may ask: defaults, values, mistakes. */
+/** ZooKeeper's throttling keys: defaults, values and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfigError } from '../../../node/config/config-error.ts';
@@ -37,7 +37,7 @@ test("defaults are ZooKeeper's: no throttle, and no request is large", () => {
   });
 });
 
-test('what the file says counts, as system properties too', () => {
+test('configured values apply, also under their system property names', () => {
   const { config, warnings } = load(`zookeeper.nio.sessionlessCnxnTimeout=500
 zookeeper.connection_throttle_tokens=20
 connection_throttle_fill_time=1000
@@ -81,7 +81,7 @@ clientTcpKeepAlive=true
   assert.deepEqual(config.largeRequests, { thresholdBytes: 1000, bytesMax: 5000 });
 });
 
-test('keep-alive is on in any case, and whoever turns it off is told', () => {
+test('disabling keep-alive has no effect and causes a warning', () => {
   assert.match(load('clientTcpKeepAlive=false').warnings.join(), /KeepAlive: has no effect/);
 });
 
@@ -92,7 +92,7 @@ for (const [line, expected] of [
   ['largeRequestThreshold=0', /must be positive, or -1 for no limit/],
   ['largeRequestThreshold=11\nlargeRequestMaxBytes=10', /not be larger than largeRequestMaxBytes/],
 ] as const) {
-  test(`a mistake is named: ${line.replace('\n', ', ')}`, () => {
+  test(`an invalid value is an error: ${line.replace('\n', ', ')}`, () => {
     assert.match(problem(line), expected);
   });
 }
@@ -103,7 +103,7 @@ for (const [line, expected] of [
   ['request_throttle_stall_time=0', /must be milliseconds from 1/],
   ['nio.sessionlessCnxnTimeout=0', /must be milliseconds from 1/],
 ] as const) {
-  test(`a value that ZooKeeper starts with is a warning: ${line}`, () => {
+  test(`an invalid value that ZooKeeper tolerates is a warning: ${line}`, () => {
     assert.match(load(line).warnings.join(), expected);
   });
 }

@@ -1,4 +1,4 @@
-/** zoo.cfg, myid, passwords and keys, saved as people save them. */
+/** zoo.cfg, myid, password and key files in the encodings that editors produce. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -21,7 +21,7 @@ function write(name: string, content: string | Buffer = ''): string {
   return file;
 }
 
-test('zoo.cfg, its dynamic file and myid are read alike in every form', () => {
+test('zoo.cfg, its dynamic file and myid read the same in every encoding', () => {
   const text = `dataDir=${directory}
 picket.domain.2=site=Küche
 dynamicConfigFile=${directory}/d
@@ -34,7 +34,7 @@ dynamicConfigFile=${directory}/d
   }
 });
 
-test('lines that a shell has appended to UTF-16 are read', () => {
+test('UTF-8 lines that a shell appended to a UTF-16 file are read', () => {
   for (const form of ['UTF-16', 'UTF-16, big-endian']) {
     const saved = savedForms('a=1\n').get(form) ?? assert.fail();
     for (const added of ['b=2\n', 'b=ü\n', '\n']) {
@@ -45,7 +45,7 @@ test('lines that a shell has appended to UTF-16 are read', () => {
   }
 });
 
-test('lines that PowerShell has appended as UTF-16 are named, and the others are read', () => {
+test('UTF-16 lines that PowerShell appended cause a warning, and the others are read', () => {
   const added = Buffer.from('server.1=board1.local:2888:3888\r\n', 'utf16le');
   const bytes = Buffer.concat([Buffer.from('dataDir=/dd\nclientPort=2181\n'), added]);
   const { config, warnings } = loadConfigFile(write('zoo.cfg', bytes));
@@ -53,18 +53,18 @@ test('lines that PowerShell has appended as UTF-16 are named, and the others are
   assert.match(warnings.join(), /:3: .*server\.1 is written in UTF-16/);
 });
 
-test('a path that a Latin-1 comment garbles is named', () => {
+test('a path that is garbled by a Latin-1 comment causes a warning', () => {
   const parts = [Buffer.from('dataDir=/küche\n'), Buffer.from('# für\n', 'latin1')];
   const { warnings } = loadConfigFile(write('zoo.cfg', Buffer.concat(parts)));
   assert.match(warnings.join(), /mixes UTF-8 and Latin-1; did you mean \/küche\?/);
 });
 
-test('an empty dynamic file does not make a standalone server in silence', () => {
+test('an empty dynamic file causes a warning that the server runs standalone', () => {
   const file = write('zoo.cfg', `dataDir=${directory}\ndynamicConfigFile=${write('d')}`);
   assert.match(loadConfigFile(file).warnings.join(), /is empty, so this server runs standalone/);
 });
 
-test('a secret is read alike in every form', () => {
+test('a secret reads the same in every encoding', () => {
   for (const [form, bytes] of savedForms(`${KEY}\nanother line\n`)) {
     assert.equal(readSecret(write('key', bytes), CLUSTER_KEY).text, KEY, form);
   }
@@ -73,11 +73,11 @@ test('a secret is read alike in every form', () => {
   }
 });
 
-test('last words are believed under the key as version 0.1.0 reads the same file', () => {
+test('accepts a dying gasp signed with the key as version 0.1.0 reads it from the same file', () => {
   const gasp = { sid: 0, boot: 'b', reason: 'r' };
   const binary = Buffer.from('9f0d00c3281be280a1ff7f0410fe33908877aa01', 'hex');
   const forms = savedForms(`${KEY} \n`).set('binary', binary);
-  // That version refuses a blank first line.
+  // That version rejects a blank first line.
   forms.delete('blanks');
   for (const [form, bytes] of forms) {
     const released = Buffer.from(bytes.toString().split(/\r?\n/)[0] ?? '');
@@ -86,7 +86,7 @@ test('last words are believed under the key as version 0.1.0 reads the same file
   }
 });
 
-test('a secret keeps its dashes and quotes, with a warning that does not show it', () => {
+test('a secret keeps its dashes and quotes, with a warning that does not reveal it', () => {
   for (const secret of ['open–sesame', '"sesame"', 'sesame # broker', '{\\rtf1 sesame']) {
     const { text, doubt = 'sesame' } = readSecret(write('pw', secret), MQTT_PASSWORD);
     assert.equal(text, secret);
@@ -94,7 +94,7 @@ test('a secret keeps its dashes and quotes, with a warning that does not show it
   }
 });
 
-test('a file that is no plain text is refused with the cause', () => {
+test('a file that is not plain text is rejected with the reason', () => {
   assert.throws(() => loadConfigFile(write('a.cfg', '{\\rtf1\\ansi')), /rich text.*plain text/);
   assert.throws(() => loadConfigFile(write('a.cfg', '\n<!DOCTYPE html>')), /a web page/);
   assert.throws(() => loadConfigFile(write('b.cfg.txt').slice(0, -4)), /cfg\.txt does; rename/);
