@@ -25,6 +25,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
   const program = new Command(name)
     .description('A ZooKeeper-compatible coordination service for single-board computers')
     .version(packageVersion())
+    .addHelpText('after', '\nExample:\n  picket up --peers 3')
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ outputError: (text, write) => write(usageError(text)) })
@@ -33,79 +34,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
       if (!['server', 'host', 'up'].includes(command.name())) endWithOutput();
     });
 
-  program
-    .command('server')
-    .description('run one server in the foreground')
-    .argument('<file>', 'configuration file (zoo.cfg)')
-    .action(async (file: string) => {
-      const { runServer } = await import('./daemon/server-command.ts');
-      end(await runServer(file));
-    });
-
-  program
-    .command('host')
-    .description('run the host agent, which starts and monitors a server and controls board power')
-    .argument('<file>', "the server's configuration file (zoo.cfg)")
-    .option('--watch', 'only monitor a server that runs as a separate service', false)
-    .action(async (file: string, options: { watch: boolean }) => {
-      const { runHost } = await import('./daemon/host-command.ts');
-      end(await runHost(file, options));
-    });
-
-  program
-    .command('check')
-    .description('validate a configuration file')
-    .argument('<file>', 'configuration file (zoo.cfg)')
-    .option('--json', 'print the errors, warnings and notes as JSON', false)
-    .action(async (file: string, options: { json: boolean }) => {
-      const { runCheck } = await import('./check/check-command.ts');
-      end(await runCheck(file, options));
-    });
-
-  program
-    .command('setting')
-    .description('print configuration values, one per line, for scripts')
-    .argument('<file>', 'configuration file (zoo.cfg)')
-    .argument('<key...>', 'keys to print; an unset key prints an empty line')
-    .action(async (file: string, keys: string[]) => {
-      const { runSetting } = await import('./check/setting-command.ts');
-      end(runSetting(file, keys));
-    });
-
-  program
-    .command('members')
-    .description('show the configured and the last known voters')
-    .argument('<file>', 'configuration file (zoo.cfg)')
-    .option(
-      '--forget',
-      'forget the last known voters; use only if they are permanently lost',
-      false,
-    )
-    .action(async (file: string, options: MembersOptions) => {
-      const { runMembers } = await import('./storage/members-command.ts');
-      end(await runMembers(file, options));
-    });
-
-  program
-    .command('set-aside')
-    .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
-    .argument('<file>', 'configuration file (zoo.cfg)')
-    .action(async (file: string) => {
-      const { runSetAside } = await import('./storage/set-aside-command.ts');
-      end(await runSetAside(file));
-    });
-
-  program
-    .command('board')
-    .description('show the health of this board')
-    .argument('[file]', "the server's zoo.cfg, for the fault rules and the journal's disk")
-    .option('--json', 'print the result as JSON', false)
-    .option('--clear', 'clear the record of why servers on this board stopped', false)
-    .action(async (file: string | undefined, options: BoardOptions) => {
-      const { runBoard } = await import('./board/board-command.ts');
-      end(await runBoard(file, options));
-    });
-
+  program.commandsGroup('Getting started:');
   addUpCommand(program, end);
 
   program
@@ -114,32 +43,11 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .option('--server <host:port,...>', 'any servers of the ensemble', 'localhost:2181')
     .option('--facts', "also show each board's model, memory, disks and network", false)
     .option('--json', 'print the result as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket status --server board1:2181')
     .action(async (options: StatusOptions) => {
       const { runStatus } = await import('./status/status-command.ts');
       end(await runStatus(options));
     });
-
-  program
-    .command('spare')
-    .description('check whether a board is safe to take down')
-    .argument('<board>', 'host name or server id')
-    .option('--server <host:port,...>', 'any servers of the ensemble', 'localhost:2181')
-    .option('--json', 'print the result as JSON', false)
-    .action(async (board: string, options: SpareOptions) => {
-      const { runSpare } = await import('./spare/spare-command.ts');
-      end(await runSpare(board, options));
-    });
-
-  withPowerOptions(program.command('power')).action(
-    async (action: Action, board: string | undefined, options: PowerOptions) => {
-      const { runPower } = await import('./power/power-command.ts');
-      end(await runPower(action, board, options));
-    },
-  );
-
-  addMqttCommands(program, end);
-  addStorageCommands(program, end);
-  addLabCommands(program, end);
 
   program
     .command('cli')
@@ -150,11 +58,119 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     .allowUnknownOption()
     .passThroughOptions()
     .helpOption(false)
+    .addHelpText('after', '\nExample:\n  picket cli -server board1:2181 ls /')
     .action(async (args: string[]) => {
       const { runCli } = await import('./shell/cli-command.ts');
       end(await runCli(args));
     });
 
+  program.commandsGroup('Running a server:');
+  program
+    .command('server')
+    .description('run one server in the foreground')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .addHelpText('after', '\nExample:\n  picket server /etc/picket/zoo.cfg')
+    .action(async (file: string) => {
+      const { runServer } = await import('./daemon/server-command.ts');
+      end(await runServer(file));
+    });
+
+  program
+    .command('host')
+    .description('run the host agent, which starts and monitors a server and controls board power')
+    .argument('<file>', "the server's configuration file (zoo.cfg)")
+    .option('--watch', 'only monitor a server that runs as a separate service', false)
+    .addHelpText('after', '\nExample:\n  picket host /etc/picket/zoo.cfg')
+    .action(async (file: string, options: { watch: boolean }) => {
+      const { runHost } = await import('./daemon/host-command.ts');
+      end(await runHost(file, options));
+    });
+
+  program
+    .command('check')
+    .description('validate a configuration file')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .option('--json', 'print the errors, warnings and notes as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket check /etc/picket/zoo.cfg')
+    .action(async (file: string, options: { json: boolean }) => {
+      const { runCheck } = await import('./check/check-command.ts');
+      end(await runCheck(file, options));
+    });
+
+  program
+    .command('setting')
+    .description('print configuration values, one per line, for scripts')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .argument('<key...>', 'keys to print; an unset key prints an empty line')
+    .addHelpText('after', '\nExample:\n  picket setting /etc/picket/zoo.cfg dataDir clientPort')
+    .action(async (file: string, keys: string[]) => {
+      const { runSetting } = await import('./check/setting-command.ts');
+      end(runSetting(file, keys));
+    });
+
+  program.commandsGroup('Operating an ensemble:');
+  program
+    .command('spare')
+    .description('check whether a board is safe to take down')
+    .argument('<board>', 'host name or server id')
+    .option('--server <host:port,...>', 'any servers of the ensemble', 'localhost:2181')
+    .option('--json', 'print the result as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket spare board2 --server board1:2181')
+    .action(async (board: string, options: SpareOptions) => {
+      const { runSpare } = await import('./spare/spare-command.ts');
+      end(await runSpare(board, options));
+    });
+
+  program
+    .command('board')
+    .description('show the health of this board')
+    .argument('[file]', "the server's zoo.cfg, for the fault rules and the journal's disk")
+    .option('--json', 'print the result as JSON', false)
+    .option('--clear', 'clear the record of why servers on this board stopped', false)
+    .addHelpText('after', '\nExample:\n  picket board /etc/picket/zoo.cfg')
+    .action(async (file: string | undefined, options: BoardOptions) => {
+      const { runBoard } = await import('./board/board-command.ts');
+      end(await runBoard(file, options));
+    });
+
+  withPowerOptions(program.command('power')).action(
+    async (action: Action, board: string | undefined, options: PowerOptions) => {
+      const { runPower } = await import('./power/power-command.ts');
+      end(await runPower(action, board, options));
+    },
+  );
+
+  addMqttCommands(program, end);
+
+  program
+    .command('members')
+    .description('show the configured and the last known voters')
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .option(
+      '--forget',
+      'forget the last known voters; use only if they are permanently lost',
+      false,
+    )
+    .addHelpText('after', '\nExample:\n  picket members /etc/picket/zoo.cfg')
+    .action(async (file: string, options: MembersOptions) => {
+      const { runMembers } = await import('./storage/members-command.ts');
+      end(await runMembers(file, options));
+    });
+
+  program.commandsGroup('Managing data:');
+  addStorageCommands(program, end);
+
+  program
+    .command('set-aside')
+    .description("move a stopped server's data aside, so that it rejoins its ensemble empty")
+    .argument('<file>', 'configuration file (zoo.cfg)')
+    .addHelpText('after', '\nExample:\n  picket set-aside /etc/picket/zoo.cfg')
+    .action(async (file: string) => {
+      const { runSetAside } = await import('./storage/set-aside-command.ts');
+      end(await runSetAside(file));
+    });
+
+  program.commandsGroup('Testing:');
   withBenchOptions(program.command('bench')).action(
     async (loads: string[], options: BenchOptions) => {
       const { runBench } = await import('./bench/bench-command.ts');
@@ -162,7 +178,9 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
     },
   );
 
-  return program;
+  addLabCommands(program, end);
+
+  return program.commandsGroup('Help:').helpCommand(true);
 }
 
 function withPowerOptions(command: Command): Command {
@@ -184,7 +202,8 @@ function withPowerOptions(command: Command): Command {
       wholeNumber(0, 9999),
     )
     .option('--config <file>', 'the zoo.cfg of the server on this board', '/etc/picket/zoo.cfg')
-    .option('--json', 'print the result as JSON', false);
+    .option('--json', 'print the result as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket power off board2 --for 30s');
 }
 
 function withBenchOptions(command: Command): Command {
@@ -201,5 +220,6 @@ function withBenchOptions(command: Command): Command {
       'send n requests per second regardless of responses; latency counts from each due time',
       wholeNumber(1, 10_000_000),
     )
-    .option('--json', 'print the results as JSON', false);
+    .option('--json', 'print the results as JSON', false)
+    .addHelpText('after', '\nExample:\n  picket bench read write --server board1:2181');
 }

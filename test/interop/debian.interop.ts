@@ -44,11 +44,11 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
       const page = await run('man', ['-l', `${root}/usr/share/man/man1/picket.1.gz`]);
       assert.match(page, /picket log dump .*\n +print every record[\s\S]*--log-dir/);
       assert.deepEqual(await completions(root, 's'), [
+        'status',
         'server',
         'setting',
-        'set-aside',
-        'status',
         'spare',
+        'set-aside',
       ]);
       assert.deepEqual(await completions(root, 'log dump --l'), ['--log-dir']);
       assert.deepEqual(await completions(root, 'power o'), ['off', 'on']);

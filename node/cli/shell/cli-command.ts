@@ -20,6 +20,7 @@ export async function runCli(argv: readonly string[]): Promise<number> {
     case 'help':
       terminal.out(`Usage: ${CLI_USAGE}`);
       for (const line of Shell.usageLines()) terminal.out(line);
+      terminal.out('\nExample:\n  picket cli -server board1:2181 ls /');
       return ExitCode.ok;
     case 'error':
       terminal.err(parsed.message);

@@ -24,6 +24,7 @@ export function addUpCommand(program: Command, end: (exitCode: number) => void):
     .option('--mqtt-topic <topic>', `base of all topics (default: ${DEFAULT_BASE})`)
     .option('--mqtt-username <name>', 'user name for that broker')
     .option('--mqtt-password-file <file>', 'file whose first line is the password')
+    .addHelpText('after', '\nExample:\n  picket up --peers 5')
     .action(async (options: UpArguments) => {
       const { runUp } = await import('./up-command.ts');
       end(await runUp(options));

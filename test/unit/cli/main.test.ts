@@ -5,6 +5,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { allCommands } from '../../../deploy/debian/command-tree.ts';
+import { commandLine } from '../../../node/cli/command-line.ts';
 
 const MAIN = fileURLToPath(new URL('../../../node/cli/main.js', import.meta.url));
 
@@ -45,6 +47,32 @@ test('--help lists the subcommands', () => {
   assert.equal(code, 0);
   for (const name of ['server', 'up', 'cli', 'bench'])
     assert.match(stdout, new RegExp(`^  ${name} `, 'm'));
+});
+
+test('--help groups all commands, most used first', () => {
+  const { stdout } = picket('--help');
+  assert.match(stdout, /^Getting started:\n {2}up /m);
+  // Commander lists commands without a group under this heading.
+  assert.doesNotMatch(stdout, /^Commands:/m);
+});
+
+test('the help of every command and subcommand has an example', () => {
+  const lacking = allCommands(commandLine('picket', () => undefined)).filter(
+    ({ words, command }) => {
+      let help = '';
+      const writeOut = (text: string): void => {
+        help += text;
+      };
+      command.configureOutput({ writeOut }).outputHelp();
+      return !new RegExp(`^Examples?:\n( .*\n)* {2}.*\\b${words}\\b`, 'm').test(help);
+    },
+  );
+  assert.deepEqual(
+    lacking.map(({ words }) => words),
+    [],
+  );
+  // `picket cli` prints its own help.
+  assert.match(picket('cli', '--help').stdout, /^Example:\n {2}picket cli /m);
 });
 
 for (const [argv, message] of [
