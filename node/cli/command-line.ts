@@ -2,11 +2,16 @@
  * Defines the subcommands of `picket` with their arguments and options. `--help`, the man page and
  * the bash completion are all generated from these definitions.
  */
+import fs from 'node:fs';
+import process from 'node:process';
 import { Argument, Command } from 'commander';
 import { OFF_MS_MAX, OFF_MS_MIN } from '../../firmware-host/host/power/orders.ts';
+import { DEFAULT_BASE } from '../config/keys/mqtt-base.ts';
+import { likelyMeant } from '../config/spelling.ts';
+import { printableLines } from '../core/printable.ts';
+import { ExitCode } from '../runtime/exit-codes.ts';
 import type { BenchOptions } from './bench/bench-command.ts';
 import type { BoardOptions } from './board/board-command.ts';
-import { endWithOutput } from './closed-output.ts';
 import { addLabCommands } from './lab/lab-options.ts';
 import { addMqttCommands } from './mqtt/mqtt-options.ts';
 import { packageVersion } from './package-files.ts';
@@ -16,8 +21,8 @@ import type { SpareOptions } from './spare/spare-command.ts';
 import type { StatusOptions } from './status/status-command.ts';
 import type { MembersOptions } from './storage/members-command.ts';
 import { addStorageCommands } from './storage/storage-options.ts';
-import { addUpCommand } from './up/up-options.ts';
-import { usageError } from './usage-error.ts';
+import { BASE_PORT_DEFAULT, DIR_DEFAULT, PEERS_DEFAULT, PEERS_MAX, PORT_MAX } from './up/plan.ts';
+import type { UpArguments } from './up/up-command.ts';
 import { wholeNumber } from './whole-number.ts';
 
 /** `name` is the command as the user types it. `end` receives the subcommand's exit code. */
@@ -222,4 +227,55 @@ function withBenchOptions(command: Command): Command {
     )
     .option('--json', 'print the results as JSON', false)
     .addHelpText('after', '\nExample:\n  picket bench read write --server board1:2181');
+}
+
+/**
+ * Exits when the output is closed. In `picket log dump … | head`, the reader exits early, which is
+ * not an error. Any other output error, such as a full disk, is reported in one line.
+ */
+function endWithOutput(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EPIPE') process.exit(ExitCode.ok);
+      fs.writeSync(process.stderr.fd, `cannot write the output: ${error.message}\n`);
+      process.exit(ExitCode.unexpected);
+    });
+  }
+}
+
+const GUESS = /(unknown (?:option|command) '(.*)')\n\(Did you mean (?:one of )?(.*)\?\)/;
+
+/** Drops misleading suggestions: by edit distance, Commander offers `--forget` for `--force`. */
+function usageError(text: string): string {
+  const checked = text.replace(GUESS, (_all, error: string, typed: string, guesses: string) => {
+    const meant = likelyMeant(typed.split('=')[0] ?? '', guesses.split(', '));
+    return `${error}\n(${meant === undefined ? 'See --help.' : `Did you mean ${meant}?`})`;
+  });
+  return printableLines(checked);
+}
+
+function addUpCommand(program: Command, end: (exitCode: number) => void): void {
+  program
+    .command('up')
+    .description('run a local ensemble with an MQTT broker')
+    .option(
+      '--peers <n>',
+      `number of servers (default: the number found in the directory, or ${PEERS_DEFAULT})`,
+      wholeNumber(1, PEERS_MAX),
+    )
+    .option('--dir <directory>', "directory for the servers' data", DIR_DEFAULT)
+    .option(
+      '--base-port <port>',
+      `the first server's client port (default: ${BASE_PORT_DEFAULT}, or a free one)`,
+      wholeNumber(1, PORT_MAX),
+    )
+    .option('--mqtt <url>', 'publish to this broker instead of starting one')
+    .option('--mqtt-topic <topic>', `base of all topics (default: ${DEFAULT_BASE})`)
+    .option('--mqtt-username <name>', 'user name for that broker')
+    .option('--mqtt-password-file <file>', 'file whose first line is the password')
+    .addHelpText('after', '\nExample:\n  picket up --peers 5')
+    .action(async (options: UpArguments) => {
+      const { runUp } = await import('./up-command.ts');
+      end(await runUp(options));
+    });
 }

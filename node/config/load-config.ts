@@ -14,12 +14,12 @@ import { readDirectories } from './directories.ts';
 import { readAccess } from './keys/access-keys.ts';
 import { readDomains } from './keys/domain-keys.ts';
 import { readFaults } from './keys/fault-keys.ts';
-import { readFlash } from './keys/flash-keys.ts';
 import { checkHostPort, readHost } from './keys/host-keys.ts';
 import { readHttp } from './keys/http-keys.ts';
 import { readMetrics } from './keys/metrics-keys.ts';
 import {
   readElectionPatience,
+  readFlash,
   readHeartbeats,
   readJournalShape,
   readMemoryLimits,

@@ -3,9 +3,11 @@
  * NAME…` selects trials, and `--only PATTERN` selects tests in them. `-- --boards N [--zookeeper]
  * --hold` boots boards and keeps them running for manual experiments.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { fetchNodeForPackage } from '../helpers/commands/debian-package.ts';
 import { cardImage } from './rig/card-image.ts';
 import { BOARDS_MAX } from './rig/rig.ts';
@@ -68,6 +70,6 @@ try {
     await runTrials(positionals, values.only);
   }
 } catch (error) {
-  print(`${error instanceof Error ? error.message : error}\n`);
+  print(`${errorMessage(error)}\n`);
   process.exitCode = 1;
 }

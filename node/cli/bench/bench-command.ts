@@ -5,12 +5,14 @@
 
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
-import { answeringServers } from './answering-servers.ts';
+import { refusalReason } from '../refusal-reason.ts';
 import { HEADING, jsonOf, lineOf, type Measured, remarkOn } from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
+import { LoadSession } from './load-session.ts';
 import { prepare, WORKLOADS, type Work, type Workload } from './workloads.ts';
 
 const PROGRESS_MS = 250;
@@ -39,7 +41,7 @@ export async function runBench(names: readonly string[], options: BenchOptions):
   try {
     ({ hosts } = parseConnectString(options.server));
   } catch (error) {
-    say(messageOf(error));
+    say(errorMessage(error));
     return ExitCode.invalidInvocation;
   }
   const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
@@ -49,7 +51,7 @@ export async function runBench(names: readonly string[], options: BenchOptions):
   try {
     return await measureAll(workloads, hosts, options, stopping.signal);
   } catch (error) {
-    say(messageOf(error));
+    say(errorMessage(error));
     return ExitCode.unexpected;
   } finally {
     for (const signal of SIGNALS) process.off(signal, stop);
@@ -133,10 +135,6 @@ function isWorkload(name: string): name is Workload {
   return Object.hasOwn(WORKLOADS, name);
 }
 
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 function say(text: string): void {
   process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
@@ -144,4 +142,36 @@ function say(text: string): void {
 /** Prints a line that the next call overwrites. */
 function showProgress(text: string): void {
   process.stderr.write(`\r\u001b[K${text}`);
+}
+
+interface AnsweringServers {
+  readonly servers: readonly HostPort[];
+  /** `host:port: reason` for each server that accepted no session. */
+  readonly problems: readonly string[];
+}
+
+/** Finds the servers that accept sessions. Load on the others would only measure timeouts. */
+async function answeringServers(hosts: readonly HostPort[]): Promise<AnsweringServers> {
+  const reasons = await Promise.all(hosts.map(whyNot));
+  return {
+    servers: hosts.filter((_, index) => reasons[index] === null),
+    problems: hosts.flatMap((host, index) => {
+      const reason = reasons[index] ?? null;
+      return reason === null ? [] : [`${formatHostPort(host)}: ${reason}`];
+    }),
+  };
+}
+
+/** Resolves to null if the server accepts a session, otherwise to the reason. */
+function whyNot(host: HostPort): Promise<string | null> {
+  return new Promise((resolve) => {
+    const fail = (error: Error): void => resolve(refusalReason(host, error));
+    const session = new LoadSession(host, {
+      ready: () => session.close().then(() => resolve(null), fail),
+      replies: () => undefined,
+      event: () => undefined,
+      turnOver: () => undefined,
+      lost: fail,
+    });
+  });
 }

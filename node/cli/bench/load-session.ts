@@ -14,7 +14,6 @@ import { encodeRequestFrame } from '../../jute/requests.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { Xid } from '../../jute/xids.ts';
 import { LoadSocket } from './load-socket.ts';
-import { TagRing } from './tag-ring.ts';
 
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 const SESSION_TIMEOUT_MS = 30_000;
@@ -204,4 +203,40 @@ export class LoadSession {
 
 function following(xid: number): number {
   return xid === XID_MAX ? 1 : xid + 1;
+}
+
+const CAPACITY_MIN = 64;
+
+/** A queue of numbers in a growable ring buffer. */
+class TagRing {
+  /** The capacity is a power of two. */
+  private tags = new Float64Array(CAPACITY_MIN);
+  private head = 0;
+  private count = 0;
+
+  get length(): number {
+    return this.count;
+  }
+
+  push(tag: number): void {
+    if (this.count === this.tags.length) this.grow();
+    this.tags[(this.head + this.count) & (this.tags.length - 1)] = tag;
+    this.count += 1;
+  }
+
+  /** Removes and returns the oldest number. The queue must not be empty. */
+  shift(): number {
+    const tag = this.tags[this.head] ?? 0;
+    this.head = (this.head + 1) & (this.tags.length - 1);
+    this.count -= 1;
+    return tag;
+  }
+
+  private grow(): void {
+    const grown = new Float64Array(2 * this.tags.length);
+    grown.set(this.tags.subarray(this.head));
+    grown.set(this.tags.subarray(0, this.head), this.tags.length - this.head);
+    this.tags = grown;
+    this.head = 0;
+  }
 }

@@ -3,6 +3,7 @@
 import { unknownWordsWarning } from '../../admin/words/four-letter.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -27,8 +28,7 @@ export async function runServer(file: string): Promise<number> {
     if (note !== undefined) log.info(note);
     return await serve(config, log, packageVersion(), systemClock, manager);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    for (const line of asTyped(message).split('\n')) log.error(line);
+    for (const line of asTyped(errorMessage(error)).split('\n')) log.error(line);
     if (error instanceof ConfigError) for (const warning of error.warnings) log.warn(warning);
     const exitCode = exitCodeOf(error);
     if (exitCode === ExitCode.unexpected && error instanceof Error) log.error(String(error.stack));

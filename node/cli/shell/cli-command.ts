@@ -3,12 +3,15 @@
  * interactive shell on a terminal, or one command per line from a pipe. Results go to stdout and
  * everything else to stderr, with zkCli's wording.
  */
+
+import readline from 'node:readline';
+import { Readable } from 'node:stream';
+import { decodeWritten } from '../../config/written-text.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { readClientConfiguration } from './client-configuration.ts';
-import type { CliOutput } from './command.ts';
 import { runInteractive, TerminalOutput } from './interactive.ts';
 import { CLI_USAGE, parseCliOptions } from './options.ts';
-import { pipedLines } from './piped-lines.ts';
 import { Shell } from './shell.ts';
 
 /** `argv` holds the arguments after `cli`. Resolves to the exit code of the last command. */
@@ -50,13 +53,9 @@ function openShell(...[options, output]: ConstructorParameters<typeof Shell>): S
     for (const line of file === undefined ? [] : readClientConfiguration(file)) output.err(line);
     return new Shell(options, output);
   } catch (error) {
-    report(output, error);
+    output.err(`Error: ${errorMessage(error)}`);
     return undefined;
   }
-}
-
-function report(output: CliOutput, error: unknown): void {
-  output.err(`Error: ${error instanceof Error ? error.message : String(error)}`);
 }
 
 async function runPiped(shell: Shell): Promise<void> {
@@ -66,4 +65,24 @@ async function runPiped(shell: Shell): Promise<void> {
   }
   // After `quit`, a pipe that is still open must not keep the process alive.
   process.stdin.pause().unref?.();
+}
+
+/** Yields the lines of a pipe or a command file as soon as they arrive. */
+async function* pipedLines(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  const bytes = Readable.from(withoutUtf16(input), { objectMode: false }).setEncoding('latin1');
+  for await (const line of readline.createInterface({ input: bytes, crlfDelay: Infinity })) {
+    yield decodeWritten(Buffer.from(line, 'latin1')).text;
+  }
+}
+
+/** UTF-16 cannot be split at newline bytes. Such input comes from a file, so it is read in full. */
+async function* withoutUtf16(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const held: Buffer[] = [];
+  let isUtf16: boolean | undefined;
+  for await (const chunk of input) {
+    isUtf16 ??= decodeWritten(chunk).encoding === 'UTF-16';
+    if (isUtf16) held.push(chunk);
+    else yield chunk;
+  }
+  if (isUtf16) yield Buffer.from(decodeWritten(Buffer.concat(held)).text);
 }

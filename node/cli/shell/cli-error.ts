@@ -1,6 +1,8 @@
 /** Shell command errors, and zkCli's messages for server errors. */
+
 import { hasCode, ZooKeeperError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
+import { errorMessage } from '../../core/system-error.ts';
 
 /** Exit code for an unknown command, as in zkCli and sh. */
 export const EXIT_NOT_FOUND = 127;
@@ -60,5 +62,5 @@ export function errorText(error: unknown): string {
   }
   const whole = error instanceof ZooKeeperError ? WHOLE_TEXTS.get(error.code) : undefined;
   if (whole !== undefined) return whole;
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }

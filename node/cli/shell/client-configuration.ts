@@ -2,8 +2,10 @@
  * Reads the -client-configuration file, which holds properties of ZooKeeper's Java client. This
  * client uses none of them: it warns about each, and rejects a file that requires TLS.
  */
+
 import { parseProperties } from '../../config/properties.ts';
 import { readWrittenFile } from '../../config/written-text.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { CliError } from './cli-error.ts';
 
 /** Returns one warning per key. Throws CliError if the file is unreadable or requires TLS. */
@@ -22,7 +24,6 @@ function textOf(file: string): string {
   try {
     return readWrittenFile(file).text;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CliError(`-client-configuration cannot be read: ${reason}`);
+    throw new CliError(`-client-configuration cannot be read: ${errorMessage(error)}`);
   }
 }

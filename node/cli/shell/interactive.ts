@@ -7,7 +7,6 @@ import { printableLines } from '../../core/printable.ts';
 import type { CliOutput } from './command.ts';
 import { completeLine } from './completion.ts';
 import { HISTORY_LINES_MAX, historyFile, loadHistory, saveHistory } from './history-file.ts';
-import { LineQueue } from './line-queue.ts';
 import type { Shell } from './shell.ts';
 
 /** How long the first prompt waits for the connection, so that it shows CONNECTED. */
@@ -98,4 +97,40 @@ async function ask(
   output.editing(false);
   if (line === undefined) output.out('');
   return line;
+}
+
+/**
+ * Yields terminal lines one at a time. Lines that are typed or pasted while a command is running
+ * are queued.
+ */
+class LineQueue {
+  /** Resolves when the input is closed by Ctrl-D or Ctrl-C. */
+  readonly closed: Promise<void>;
+  private readonly lines: string[] = [];
+  private isClosed = false;
+  private wake: () => void = () => undefined;
+
+  constructor(editor: readline.Interface) {
+    editor.on('line', (line) => {
+      this.lines.push(line);
+      this.wake();
+    });
+    this.closed = new Promise((resolve) => {
+      editor.once('close', () => {
+        this.isClosed = true;
+        this.wake();
+        resolve();
+      });
+    });
+  }
+
+  /** The next line, or undefined once the input is closed and the queue is empty. */
+  async next(): Promise<string | undefined> {
+    while (this.lines.length === 0 && !this.isClosed) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+    return this.lines.shift();
+  }
 }

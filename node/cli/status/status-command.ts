@@ -2,7 +2,9 @@
  * `picket status`: reports the health of an ensemble, in its output and its exit code. It works
  * from any machine through any one server, even without a leader.
  */
+
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { askAny, silenceText } from './ask-any.ts';
 import { type EnsembleStatus, ensembleStatus } from './ensemble-status.ts';
@@ -29,7 +31,7 @@ export async function runStatus({ server, json, facts }: StatusOptions): Promise
   try {
     ({ hosts } = parseConnectString(server));
   } catch (error) {
-    process.stderr.write(`picket status: ${error instanceof Error ? error.message : error}\n`);
+    process.stderr.write(`picket status: ${errorMessage(error)}\n`);
     return ExitCode.invalidInvocation;
   }
   const { server: asked, answer } = await askAny(hosts);

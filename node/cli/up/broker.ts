@@ -2,8 +2,10 @@
  * The embedded MQTT broker of `picket up`: aedes, in memory and on loopback only. It lets users
  * watch events without installing anything. A real cluster uses an external broker.
  */
+
 import net from 'node:net';
 import type { Aedes } from 'aedes';
+import { errorMessage } from '../../core/system-error.ts';
 import { UpError } from './up-error.ts';
 
 export class EmbeddedBroker {
@@ -20,9 +22,8 @@ export class EmbeddedBroker {
       await listen(server, port);
     } catch (error) {
       aedes.close();
-      const reason = error instanceof Error ? error.message : String(error);
       throw UpError.usage(
-        `the MQTT broker cannot listen on port ${port}: ${reason}; use another --base-port`,
+        `the MQTT broker cannot listen on port ${port}: ${errorMessage(error)}; use another --base-port`,
       );
     }
     return new EmbeddedBroker(aedes, server);

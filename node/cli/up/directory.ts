@@ -3,9 +3,11 @@
  * DIR/up.json lists the processes, so that `picket up` can detect leftovers from an earlier run.
  * The data persists between runs.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { SecretFileError } from '../../config/secret-file.ts';
+import { errorCode, errorMessage } from '../../core/system-error.ts';
 import { lockOwner } from '../../log/lock/lock-file.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { shown } from '../invocation.ts';
@@ -94,9 +96,8 @@ export function writeFiles(plan: UpPlan): Login {
     return login;
   } catch (error) {
     if (error instanceof SecretFileError) throw UpError.usage(error.message);
-    const reason = error instanceof Error ? error.message : String(error);
     throw new UpError(
-      `${plan.dir} cannot be written: ${reason}; choose another --dir`,
+      `${plan.dir} cannot be written: ${errorMessage(error)}; choose another --dir`,
       ExitCode.dataDir,
     );
   }
@@ -181,7 +182,7 @@ function isRunning(pid: number, mark: string): boolean {
     process.kill(pid, 0);
   } catch (error) {
     // EPERM means that the process exists but belongs to another user.
-    if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) return false;
+    if (errorCode(error) !== 'EPERM') return false;
   }
   try {
     // The pid may have been reused. Only Linux has this file.

@@ -1,5 +1,6 @@
 /** Picket's own keys: MQTT bridge, journal, memory limits, heartbeats and timeouts. */
 
+import type { FlashConfig } from '../../../firmware-host/signals/flash-wear.ts';
 import { LIMITS } from '../../core/limits.ts';
 import { bufferBytes, defaultTreeBytes, usableBytes } from '../../core/memory-budget.ts';
 import type { HeartbeatConfig, JournalConfig, MqttConfig, PeerConfig } from '../peer-config.ts';
@@ -133,4 +134,16 @@ function readTopic(settings: Settings): string {
   const topic = settings.text(key) ?? DEFAULT_BASE;
   if (!isUsableBase(topic)) settings.problem(key, BASE_RULE);
   return topic;
+}
+
+/** The `picket.flash.*` keys, for the wear of the journal's disk. */
+export function readFlash(settings: Settings): FlashConfig {
+  const optional = (key: string, min: number): number | undefined => {
+    if (settings.text(key) === undefined) return undefined;
+    return settings.decimal(key, { fallback: min, min, max: 1e6 });
+  };
+  return {
+    ratedTerabytes: optional('picket.flash.ratedTerabytes', 0.001),
+    dailyBudgetMb: optional('picket.flash.dailyBudgetMb', 0),
+  };
 }
