@@ -3,7 +3,7 @@
  * the connection, so the reason must be requested with `srvr`.
  */
 import type { HostPort } from '../client/connect-string.ts';
-import { askWord } from '../client/four-letter-word.ts';
+import { askWord, parseMode } from '../client/four-letter-word.ts';
 import { printable } from '../core/printable.ts';
 
 const TIMEOUT_MS = 1000;
@@ -20,7 +20,7 @@ export async function refusalReason(
     return failure.message;
   }
   const answer = await askWord('srvr', { ...server, timeoutMs: TIMEOUT_MS, signal });
-  if (/^Mode: read-only$/m.test(answer)) {
+  if (parseMode(answer) === 'read-only') {
     return 'the server has no quorum and accepts only read-only clients';
   }
   if (!answer.includes('not currently serving requests')) return failure.message;

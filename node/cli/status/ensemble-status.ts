@@ -3,8 +3,10 @@
  * view are queried directly: ZooKeeper servers, older Picket versions, and all servers while there
  * is no leader.
  */
+
 import type { BoardsAnswer, VotersView } from '../../admin/words/boards.ts';
 import { formatHostPort, type HostPort } from '../../client/connect-string.ts';
+import { parseMode } from '../../client/four-letter-word.ts';
 import type { BoardRole, BoardView } from '../../core/boards/board-report.ts';
 import type { DomainFindings } from '../../core/boards/domains.ts';
 import { mayFail } from '../../core/boards/spare.ts';
@@ -169,7 +171,7 @@ function withDuration({ sinceMs, rejoinsAtMs, ...board }: BoardView, timeMs: num
 
 /** The role in a `srvr` response, or null if it has none. */
 function roleIn(lines: readonly string[]): BoardRole | null {
-  const mode = lines.find((line) => line.startsWith('Mode: '))?.slice('Mode: '.length);
+  const mode = parseMode(lines.join('\n'));
   if (mode !== undefined) return MODES.get(mode) ?? null;
   return lines.some((line) => line.includes('not currently serving')) ? 'looking' : null;
 }

@@ -1,5 +1,5 @@
 /** Queries a local server with the four-letter word `srvr`. */
-import { askWord } from '../../client/four-letter-word.ts';
+import { askWord, parseMode } from '../../client/four-letter-word.ts';
 
 export interface ServerState {
   /** Also true for a server without a quorum. */
@@ -10,7 +10,7 @@ export interface ServerState {
 
 export async function askState(port: number, timeoutMs: number): Promise<ServerState> {
   const answer = await askWord('srvr', { host: '127.0.0.1', port, timeoutMs });
-  return { isAnswering: answer !== '', mode: /^Mode: (\w+)$/m.exec(answer)?.[1] };
+  return { isAnswering: answer !== '', mode: parseMode(answer) };
 }
 
 /** Describes the Picket or ZooKeeper server on the port; undefined for any other program. */
