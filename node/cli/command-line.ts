@@ -275,7 +275,7 @@ function addUpCommand(program: Command, end: (exitCode: number) => void): void {
     .option('--mqtt-password-file <file>', 'file whose first line is the password')
     .addHelpText('after', '\nExample:\n  picket up --peers 5')
     .action(async (options: UpArguments) => {
-      const { runUp } = await import('./up-command.ts');
+      const { runUp } = await import('./up/up-command.ts');
       end(await runUp(options));
     });
 }
