@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 /** This module and every bundle that contains it are three levels below the package root. */
 export const PACKAGE_DIR = fileURLToPath(new URL('../../..', import.meta.url));
-export const MAIN_FILE = fileURLToPath(new URL('./main.js', import.meta.url));
+export const MAIN_FILE = path.join(PACKAGE_DIR, 'dist/node/cli/main.js');
 
 export function packageVersion(): string {
   const text = fs.readFileSync(path.join(PACKAGE_DIR, 'package.json'), 'utf8');
