@@ -82,7 +82,7 @@ export function commandLine(name: string, end: (exitCode: number) => void): Comm
 
   program
     .command('host')
-    .description('run the host agent, which starts and monitors a server and controls board power')
+    .description('run the host agent, which monitors a server and controls board power')
     .argument('<file>', "the server's configuration file (zoo.cfg)")
     .option('--watch', 'only monitor a server that runs as a separate service', false)
     .addHelpText('after', '\nExample:\n  picket host /etc/picket/zoo.cfg')

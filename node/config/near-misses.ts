@@ -64,7 +64,7 @@ function nearMissInPath(value: string): string | undefined {
   // A single Latin-1 byte, even in a comment, causes the whole file to be read as Latin-1.
   const bytes = Buffer.from(value, 'latin1');
   if (bytes.toString('latin1') === value && isUtf8(bytes) && bytes.toString() !== value) {
-    return `the file mixes UTF-8 and Latin-1; did you mean ${bytes}? If so, save the whole file as UTF-8`;
+    return `the file mixes UTF-8 and Latin-1; did you mean ${bytes}? If so, save it all as UTF-8`;
   }
   if (value.startsWith('~')) {
     return 'only a shell expands ~ to the home directory; write the full path';

@@ -91,7 +91,7 @@ export function readSecret(
     return { text, verbatim: differs ? verbatim : undefined, doubt: doubtAbout(line) };
   }
   if (text !== '' && fits(verbatim)) {
-    const doubt = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as raw bytes`;
+    const doubt = `is ${isText ? 'too short as text' : 'binary'}, so its first line is used as is`;
     return { text: verbatim, verbatim: undefined, doubt };
   }
   const size = `${bytesMin} to ${SECRET_BYTES_MAX} bytes`;

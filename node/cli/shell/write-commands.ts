@@ -147,7 +147,7 @@ async function setAclBelow(
 function quotingHint(name: string, { operands: [path, ...words] }: Flags): string {
   const data = words.join(' ').replace(/^[“„‘](.*)[”“’]$/, '$1');
   const quote = data.includes('"') ? "'" : '"';
-  return `Put data that contains spaces in straight quotes: ${name} ${path} ${quote}${data}${quote}`;
+  return `Put data with spaces in straight quotes: ${name} ${path} ${quote}${data}${quote}`;
 }
 
 function decodeBase64(text: string): Buffer {

@@ -134,7 +134,7 @@ function factLines({ facts, role }: BoardStatus): string[] {
 function* notesOn(status: EnsembleStatus, askedSid: number): Generator<string> {
   const { toldBySid, boards, domains, waitsFor, otherKeySids } = status;
   if (toldBySid !== askedSid) {
-    yield `The queried server ${askedSid} has no leader; this report comes from server ${toldBySid}.`;
+    yield `The queried server ${askedSid} has no leader; this view is from server ${toldBySid}.`;
   }
   if (waitsFor !== undefined) yield `Server ${askedSid} is not serving: ${waitsFor}.`;
   const mute = boards.filter(({ role, health }) => health === null && role !== 'offline');
@@ -168,7 +168,8 @@ function* notesOnVoters({ voters, boards }: EnsembleStatus, askedSid: number): G
   const { own, others, remembered } = voters;
   for (const { sid, voters: list } of others) {
     const here = `${listed(own)} at server ${askedSid}`;
-    yield `Warning: server ${sid} has different voters in its zoo.cfg: ${listed(list)}, not ${here}.`;
+    const lists = `${listed(list)}, not ${here}`;
+    yield `Warning: server ${sid} has different voters in its zoo.cfg: ${lists}.`;
   }
   const former = remembered.filter((list) => list !== own);
   const isLooking = boards.some(({ sid, role }) => sid === askedSid && role === 'looking');

@@ -23,7 +23,8 @@ export class EmbeddedBroker {
     } catch (error) {
       aedes.close();
       throw UpError.usage(
-        `the MQTT broker cannot listen on port ${port}: ${errorMessage(error)}; use another --base-port`,
+        `the MQTT broker cannot listen on port ${port}: ${errorMessage(error)}; ` +
+          'use another --base-port',
       );
     }
     return new EmbeddedBroker(aedes, server);

@@ -149,7 +149,7 @@ function expectNoMissingProtection(settings: Settings, isReplicated: boolean): v
 const PROVIDERS: Readonly<Record<string, string | null>> = {
   DigestAuthenticationProvider: null,
   IPAuthenticationProvider: null,
-  SASLAuthenticationProvider: `${NO_SASL}: clients continue without it, and sasl ACLs match no client`,
+  SASLAuthenticationProvider: `${NO_SASL}: clients skip it, and sasl ACLs match no client`,
   X509AuthenticationProvider: `${NO_TLS}: x509 ACLs match no client`,
   EnsembleAuthenticationProvider: 'clients that specify an ensemble name are rejected',
 };
