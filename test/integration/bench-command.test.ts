@@ -45,7 +45,7 @@ describe('picket bench', () => {
       ['write', 'create', 'read', 'mixed', 'watch'],
     );
     for (const { workload, perSecond, latencyMs, errors } of results) {
-      assert.ok(perSecond > 10, `${workload}: ${perSecond} a second`);
+      assert.ok(perSecond > 10, `${workload}: ${perSecond} per second`);
       assert.ok(latencyMs.p99 >= latencyMs.p50 && latencyMs.p50 > 0, workload);
       assert.deepEqual(errors, {}, workload);
     }
@@ -57,7 +57,7 @@ describe('picket bench', () => {
     const servers = `127.0.0.1:${port},${peer.connectString}`;
     const program = bench('--server', servers, '--rate', '200', 'write');
     const output = await program.succeeded();
-    assert.match(output, new RegExp(`without 127.0.0.1:${port}: .*ECONNREFUSED`));
+    assert.match(output, new RegExp(`skipping 127.0.0.1:${port}: .*ECONNREFUSED`));
     assert.match(output, /^write +200 .* none$/m);
   });
 
@@ -78,10 +78,10 @@ describe('picket bench', () => {
   it('reports invalid arguments and unreachable servers', async () => {
     const unknown = bench('--server', peer.connectString, 'writes');
     assert.equal((await unknown.ended).code, 2);
-    assert.match(unknown.output, /no load 'writes'; choose among write, create, read/);
+    assert.match(unknown.output, /unknown workload 'writes'; choose from write, create, read/);
     const [port = 0] = await claimPorts(1);
     const nobody = bench('--server', `127.0.0.1:${port}`);
     assert.equal((await nobody.ended).code, 1);
-    assert.match(nobody.output, /no server of 127.0.0.1:\d+ takes a session/);
+    assert.match(nobody.output, /no server of 127.0.0.1:\d+ accepts a session/);
   });
 });

@@ -50,7 +50,7 @@ test('prints all findings, errors first, and one line for unneeded keys', () => 
   const expected = [
     /^zoo.cfg:2: .*holds the data of Apache ZooKeeper.*/,
     /zoo.cfg:11: .*the file is empty/,
-    /zoo.cfg:13: .*is the client port too.*/,
+    /zoo.cfg:13: .*is also the client port.*/,
     /warning: zoo.cfg:6: .*did you mean syncLimit.*/,
     /note: .*snapCount, autopurge.purgeInterval\n$/,
   ];
@@ -64,7 +64,7 @@ test('warns if the service registry uses the default AdminServer or host agent p
     home.configure(port, [key, `picket.isos.port=${number}`]);
     const reading = readConfig(readConfigText(home.configFile), { file: home.configFile });
     checkPortNumbers(reading);
-    assert.match(reading.findings.warnings.join(), new RegExp(`${number} is the \\w+ port too`));
+    assert.match(reading.findings.warnings.join(), new RegExp(`${number} is also the \\w+ port`));
   }
 });
 
@@ -118,7 +118,7 @@ test('warns once about an address that is not available yet', async () => {
 test('suspects a wrong myid if its address is missing and another line names this machine', async () => {
   write('data/myid', '1');
   const here = `server.4=${os.hostname()}:2888:3888`;
-  assert.match((await check([...SERVERS, here])).warnings, /myid says 1, but server\.4 names this/);
+  assert.match((await check([...SERVERS, here])).warnings, /myid is 1, but server\.4 names this/);
   const sound = ['server.1=127.0.0.1:2889:3889', ...SERVERS.slice(1), here];
   assert.doesNotMatch((await check(sound)).warnings, /myid/);
 });
@@ -127,11 +127,14 @@ test('checks only the file on a machine that is not one of its servers', async (
   const { errors, warnings } = await check([...SERVERS, `picket.cluster.keyFile=${home.dir}/key`]);
   assert.equal(errors, '');
   assert.match(warnings, /only the file is checked\n.*key does not exist/);
-  assert.match((await check([...SERVERS, 'server.4={{ ip }}:1:2'])).errors, /is a template/);
+  assert.match(
+    (await check([...SERVERS, 'server.4={{ ip }}:1:2'])).errors,
+    /is an unexpanded template/,
+  );
 });
 
 test('reports a myid.txt, and a dataDir under a file', async () => {
   const file = write('data/myid.txt', '1');
   assert.match((await check(SERVERS)).errors, /rename .*myid\.txt to myid/);
-  assert.match((await check([], path.join(file, 'data'))).errors, /myid\.txt is no directory/);
+  assert.match((await check([], path.join(file, 'data'))).errors, /myid\.txt is not a directory/);
 });

@@ -32,7 +32,7 @@ describe('commands that take a server', { concurrency: true }, () => {
       [`cli --timeout=20000 --server=${server} ls /`, /\[zookeeper]/],
       [`status -server ${server} -json`, /"leaderSid"/],
       [`spare 7 -server=${server}`, /\b7\b/],
-      [`bench -server ${server} nothing`, /there is no load 'nothing'/],
+      [`bench -server ${server} nothing`, /unknown workload 'nothing'/],
     ];
     for (const [line, printed] of lines) {
       assert.match((await endOf(picket(t, line))).output, printed, line);

@@ -41,8 +41,8 @@ describe('picket status', () => {
     const { clientPort } = await server(ensemble());
     const { code, text } = await picketStatus(clientPort);
     assert.equal(code, 0);
-    assert.match(text, /^All is well: server 2 leads, and any one more board may fail\.\n/);
-    assert.match(text, /^3 +127\.0\.0\.1 +following +sound +53 °C +0 +mmcblk0, 3 % used$/m);
+    assert.match(text, /^Healthy\. Leader: server 2\. Tolerates 1 failure\.\n/);
+    assert.match(text, /^3 +127\.0\.0\.1 +following +healthy +53 °C +0 +mmcblk0, 3 % used$/m);
   });
 
   it('exits with code 30 if a board is degraded or missing', async () => {
@@ -127,7 +127,7 @@ describe('picket status', () => {
     assert.deepEqual([said.code, said.leaderSid, said.mayFail], [0, 2, 1]);
     assert.match(
       (await picketStatus(clientPort)).text,
-      /health of servers 2 and 3: Apache ZooKeeper/,
+      /health of servers 2 and 3 is unknown: Apache ZooKeeper/,
     );
     await follower.stop();
     const less = await statusJson(clientPort);
@@ -153,7 +153,7 @@ describe('picket status', () => {
     const { clientPort } = await server(null, { version });
     const { code, text } = await picketStatus(clientPort);
     assert.equal(code, 32);
-    assert.match(text, /runs Picket 0\.1\.0\.\nIt knows nothing of boards/);
+    assert.match(text, /runs Picket 0\.1\.0\.\nIt does not report board health/);
     assert.match(text, /^Mode: follower$/m);
   });
 
@@ -173,7 +173,7 @@ describe('picket status', () => {
   it('reports that no server responds and exits with code 32', async () => {
     const { code, text } = await picketStatus(await mutePort());
     assert.equal(code, 32);
-    assert.match(text, /^picket status: no server answers at 127\.0\.0\.1:\d+; does a peer run/);
+    assert.match(text, /^picket status: no server responds at 127\.0\.0\.1:\d+; check that/);
   });
 
   it('rejects an invalid server address with exit code 2', async () => {

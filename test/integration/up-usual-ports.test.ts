@@ -48,17 +48,17 @@ test('starts next to a running mosquitto and another ensemble', { skip }, async 
   assert.match(first.output, /port 1883 is in use, so the MQTT broker is on 1893\.\n.*--mqtt /);
   assert.match(first.output, /connect to {2}127\.0\.0\.1:2181\n.*:8080\/.*:2058\/ISoS.* -p 1893 /s);
   const second = await up('b');
-  assert.match(second.output, /client port of peer 1 is on 2191\.\n.*another Picket peer/);
+  assert.match(second.output, /client port of server 1 is on 2191\.\n.*another Picket server/);
   assert.match(second.output, /127\.0\.0\.1:8090\/.* -p 1903 /s);
   await second.stop('SIGTERM');
   const asked = await endOf(start('b', '--base-port', '2181'));
   assert.equal(asked.code, 2);
-  assert.match(asked.output, /port 2181 \(client port of peer 1\) is in use/);
+  assert.match(asked.output, /port 2181 \(client port of server 1\) is in use/);
   await first.stop('SIGTERM');
   assert.doesNotMatch(broker.output, /New connection/, 'no connection without --mqtt');
 
   const again = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
-  assert.match(again.output, /is on 2191, as last time\.\n.*finds nothing there/);
+  assert.match(again.output, /is on 2191, as last time\.\n.*find nothing there/);
   assert.match(again.output, /-p 1883 -t 'trial\/#'/);
   await broker.waitFor(/ as trial-1 /);
   const login = /password \w+/;

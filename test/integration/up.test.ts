@@ -60,7 +60,7 @@ describe('picket up', () => {
     const plan = await freePlan(3);
     const first = up(plan);
     context.after(() => first.stop());
-    const [, , pidText = ''] = await first.waitFor(/peer (\d) {2}leads .* pid (\d+)/, WAIT_MS);
+    const [, , pidText = ''] = await first.waitFor(/server (\d) {2}leader .* pid (\d+)/, WAIT_MS);
     await first.waitFor(/Ctrl-C/);
     assert.ok(first.output.includes(`Clients connect to  ${plan.connectString}`));
     assert.ok(first.output.includes(`mosquitto_sub -v -h 127.0.0.1 -p ${plan.mqttPort} -t '#'`));
@@ -72,23 +72,23 @@ describe('picket up', () => {
 
     process.kill(Number(pidText), 'SIGKILL');
     const died = await first.waitFor(
-      /peer (\d) \(pid (\d+)\) was killed by SIGKILL; peers (\d), (\d) go on/,
+      /server (\d) \(pid (\d+)\) was killed by SIGKILL; servers (\d), (\d) keep running/,
     );
     assert.equal(died[2], pidText);
     const dead = plan.peers.find(({ sid }) => String(sid) === died[1]);
     assert.ok(dead !== undefined);
-    await first.waitFor(/restart it, in another terminal: .* server .*zoo\.cfg/);
-    await first.waitFor(/peer \d leads now/, WAIT_MS);
+    await first.waitFor(/restart it in another terminal: .* server .*zoo\.cfg/);
+    await first.waitFor(/server \d is now the leader/, WAIT_MS);
     await cli(plan, 'set', '/osgi', 'again');
     await ears.until('the event', () => ears.events().some((e) => e.data === 'again'));
 
     const byHand = new Program(process.execPath, [MAIN, 'server', dead.configFile]);
     context.after(() => byHand.stop());
-    await first.waitFor(new RegExp(`peer ${dead.sid} is back`), WAIT_MS);
+    await first.waitFor(new RegExp(`server ${dead.sid} is back`), WAIT_MS);
     assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null });
     assert.match(
       first.output,
-      new RegExp(`peer ${dead.sid} was started by hand and is left running: kill ${byHand.pid}`),
+      new RegExp(`server ${dead.sid} was started manually and is left running: kill ${byHand.pid}`),
     );
     for (const peer of plan.peers) {
       if (peer !== dead) assert.equal(await serverReport(peer.clientPort), undefined);
@@ -97,7 +97,7 @@ describe('picket up', () => {
     assert.equal(inTheWay.code, 2);
     assert.match(
       inTheWay.text,
-      new RegExp(`peer ${dead.sid} \\(pid ${byHand.pid}\\) .*kill ${byHand.pid}$`, 's'),
+      new RegExp(`server ${dead.sid} \\(pid ${byHand.pid}\\) .*kill ${byHand.pid}$`, 's'),
     );
     assert.deepEqual(await byHand.stop('SIGTERM'), { code: 0, signal: null });
 
@@ -113,14 +113,14 @@ describe('picket up', () => {
     const plan = await freePlan(1);
     const running = up(plan);
     context.after(() => running.stop());
-    await running.waitFor(/peer 1 {2}leads/, WAIT_MS);
+    await running.waitFor(/server 1 {2}leader/, WAIT_MS);
     await running.waitFor(/Ctrl-C/);
     const ears = await Listener.start(plan.mqtt.url);
     context.after(() => ears.stop());
     await cli(plan, 'create', '/a', 'x');
     await ears.until('the event', () => ears.events().some((e) => e.path === '/a'));
 
-    const [, password = ''] = /as {5}super, password (\w{20})$/m.exec(running.output) ?? [];
+    const [, password = ''] = /login {8}super, password (\w{20})$/m.exec(running.output) ?? [];
     const client = new ZooKeeperClient({ connectString: plan.connectString });
     context.after(() => client.close());
     await client.connect();
@@ -150,7 +150,7 @@ describe('picket up', () => {
       basePort: (await freePlan(3)).basePort,
     });
     assert.equal(again.code, 2);
-    const each = pids.map((pid, i) => `peer ${i + 1} \\(pid ${pid}\\)`).join(', ');
+    const each = pids.map((pid, i) => `server ${i + 1} \\(pid ${pid}\\)`).join(', ');
     assert.match(again.text, new RegExp(`${each} .*kill ${pids.join(' ')}$`, 's'));
   });
 
@@ -165,7 +165,7 @@ describe('picket up', () => {
       const line = `exec 4>&1; echo "end $({ ${piped}; } 3>&1)"`;
       return new Program('sh', ['-c', line]).succeeded(WAIT_MS);
     };
-    assert.equal(await run(`up ${args}`), 'Starting 3 peers ...\nend 0\n');
+    assert.equal(await run(`up ${args}`), 'Starting 3 servers ...\nend 0\n');
     for (const { clientPort } of peers) assert.equal(await serverReport(clientPort), undefined);
     const said = await run(`cli -server 127.0.0.1:${basePort} -timeout 1000 nosuch`);
     assert.match(said, /^Connecting to .*\nend \d+\n$/);
@@ -179,7 +179,7 @@ describe('picket up', () => {
     await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
     const { code, text } = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
-    assert.match(text, new RegExp(`port ${port} \\(election port of peer 2\\) is in use`));
+    assert.match(text, new RegExp(`port ${port} \\(election port of server 2\\) is in use`));
     assert.match(text, /--base-port/);
     assert.ok(!fs.existsSync(plan.dir));
   });
@@ -188,9 +188,9 @@ describe('picket up', () => {
     const { dir, basePort, mqtt } = await freePlan(1);
     const login = { mqtt: mqtt.url, mqttUsername: 'u' };
     for (const [options, message] of [
-      [{ mqtt: 'mqtt://u:sesame@127.0.0.1' }, /--mqtt must be a broker like/],
+      [{ mqtt: 'mqtt://u:sesame@127.0.0.1' }, /--mqtt must be a broker URL like/],
       [{ mqttTopic: 'a//b' }, /--mqtt-topic must be/],
-      [{ mqttUsername: 'u' }, /needs --mqtt /],
+      [{ mqttUsername: 'u' }, /--mqtt-username requires --mqtt$/],
       [{ ...login, mqttPasswordFile: path.join(root, 'none') }, /none/],
     ] as const) {
       const { code, text } = await refused({ dir, basePort, ...options });
@@ -208,9 +208,9 @@ describe('picket up', () => {
     }
     const { code, text } = await refused({ peers: 2, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
-    assert.match(text, /holds the data of 3 peers/);
-    assert.match(text, /Go on with 3: .* up --dir \S+ --base-port \d+$/m);
-    assert.match(text, /Begin anew with 2: .* up --peers 2 --dir \S+-2 --base-port \d+$/m);
+    assert.match(text, /holds the data of 3 servers/);
+    assert.match(text, /Continue with 3: .* up --dir \S+ --base-port \d+$/m);
+    assert.match(text, /Start fresh with 2: .* up --peers 2 --dir \S+-2 --base-port \d+$/m);
   });
 
   test('prints the log of a server that exits immediately, and stops the others', async () => {
@@ -221,8 +221,8 @@ describe('picket up', () => {
       failing,
     );
     assert.equal(code, 1);
-    assert.match(text, /2 peers survive no more failures than 1/);
-    assert.match(text, /peer \d ended with exit code 22 \(another process uses/);
+    assert.match(text, /2 servers tolerate no more failures than 1/);
+    assert.match(text, /server \d exited with code 22 \(another process uses/);
     assert.match(text, /no such card/);
   });
 
@@ -249,6 +249,6 @@ describe('picket up', () => {
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));
     kill.abort();
     assert.equal(await ended, 0);
-    assert.ok(printed.includes('peer 1 does not stop: SIGKILL'));
+    assert.ok(printed.includes('server 1 did not stop: sending SIGKILL'));
   });
 });

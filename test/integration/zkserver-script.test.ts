@@ -228,7 +228,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.mkdirSync(path.dirname(pidFile()), { recursive: true });
     fs.writeFileSync(pidFile(), String(process.pid));
     const { code, out } = await zkServer('stop', config);
-    const gone = `no zookeeper to stop (process ${process.pid} is gone)`;
+    const gone = `no zookeeper to stop (process ${process.pid} is not running)`;
     assert.deepEqual([code, out], [0, `Stopping zookeeper ... ${gone}\n`]);
     assert.ok(!fs.existsSync(pidFile()));
   });
@@ -243,7 +243,7 @@ describe('zkServer.sh', { skip, timeout: 240_000 }, () => {
     fs.writeFileSync(pidFile(), String(others.pid));
     const elsewhere = await zkServer('stop', config);
     assert.equal(elsewhere.code, 1);
-    assert.match(elsewhere.out, new RegExp(`not possible from here: process ${pid} uses`));
+    assert.match(elsewhere.out, new RegExp(`cannot stop it from here: process ${pid} uses`));
     fs.rmSync(pidFile());
     const again = await zkServer('start', config);
     const running = `Starting zookeeper ... already running as process ${pid}.\n`;

@@ -69,7 +69,7 @@ describe('the Debian package', { skip, concurrency: 2 }, () => {
   test('is not built with invalid options or a Node.js that has the wrong hash', async () => {
     const build = (option: string) => run(process.execPath, [BUILDER, option]);
     await assert.rejects(build('--arch=mips'), /--arch.*arm64, amd64, armhf/);
-    await assert.rejects(build('--version=v1'), /--version is "v1": begin with a digit/);
+    await assert.rejects(build('--version=v1'), /--version is "v1": start with a digit/);
     await assert.rejects(build(`--out=${BUILDER}`), /--out is .*name a directory/);
     const other = { ...ARCHITECTURES.arm64, nodeIntegrity: 'sha512-other' };
     await assert.rejects(nodeRuntime(other), /not the nodeIntegrity in/);

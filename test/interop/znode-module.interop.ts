@@ -94,11 +94,13 @@ async function resultsOf(
 ): Promise<Results> {
   const file = path.join(dir, 'results.json');
   const output = await runPlaybook(playbook, { ...variables, results: file }, dir);
-  assert.doesNotMatch(output, /not for logs|password/, 'a secret in Ansible's output');
+  assert.doesNotMatch(output, /not for logs|password/, 'a secret in the output');
   return new Map(Object.entries(JSON.parse(fs.readFileSync(file, 'utf8'))));
 }
 
-interopTest('picket_znode: three Picket servers', ['ansible'], () => withEnsemble(startThree(), tasks));
+interopTest('picket_znode: three Picket servers', ['ansible'], () =>
+  withEnsemble(startThree(), tasks),
+);
 
 interopTest('picket_znode: one ZooKeeper server', ['ansible', 'zookeeper'], () =>
   withEnsemble(ApacheEnsemble.start(1), tasks),

@@ -18,7 +18,7 @@ export function shell(cwd: string, line: string, folders: readonly string[] = []
 /** The text after a label in the output, as in the banner. */
 function said(program: Program, label: string): string {
   const [, text] = new RegExp(`^ *${label} +(.+)$`, 'm').exec(program.output) ?? [];
-  assert.ok(text !== undefined, `"${label}" in what was printed:\n${program.output}`);
+  assert.ok(text !== undefined, `"${label}" in the output:\n${program.output}`);
   return text;
 }
 
@@ -38,9 +38,9 @@ export async function useAsPrinted(
   assert.match(await shell(cwd, `${tryIt} create /osgi hello`, folders).succeeded(), /Created/);
 
   await shell(cwd, said(up, 'Kill the leader')).succeeded();
-  await up.waitFor(/peer \d leads now/, WAIT_MS);
-  const restarted = shell(cwd, said(up, 'restart it, in another terminal:'), folders);
-  await up.waitFor(/peer \d is back/, WAIT_MS);
+  await up.waitFor(/server \d is now the leader/, WAIT_MS);
+  const restarted = shell(cwd, said(up, 'restart it in another terminal:'), folders);
+  await up.waitFor(/server \d is back/, WAIT_MS);
 
   const second = shell(cwd, line, folders);
   await second.waitFor(/To stop them: .*\n/, WAIT_MS);
@@ -48,7 +48,7 @@ export async function useAsPrinted(
   await Promise.all([up.ended, restarted.ended]);
 
   const grown = shell(cwd, `${line} --peers 5`, folders);
-  await grown.waitFor(/grows from 3 to 5 peers/, WAIT_MS);
+  await grown.waitFor(/grows from 3 to 5 servers/, WAIT_MS);
   await grown.waitFor(/Ctrl-C/, WAIT_MS);
   assert.match(await shell(cwd, `${tryIt} get /osgi`, folders).succeeded(), /^hello$/m);
   await grown.stop('SIGINT');

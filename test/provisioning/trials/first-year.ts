@@ -52,7 +52,7 @@ test('the inventory names resolve to the boards', async () => {
   );
 });
 
-test("upgrade.yml restarts the leader last and drops only the restarting board's connections", async (t) => {
+test('upgrade.yml restarts the leader last and drops connections only on the restarting board', async (t) => {
   await site.addPackage();
   const leader = await site.leader();
   const seen = await Load.during(site, async (load) => {

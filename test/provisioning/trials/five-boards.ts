@@ -20,7 +20,7 @@ test('--check on fresh boards lists the changes and makes none', async () => {
 
 test('five fresh boards serve after site.yml', async () => {
   await site.play('site');
-  assert.match(await site.rig.board(1).sh('picket status'), /^All is well/);
+  assert.match(await site.rig.board(1).sh('picket status'), /^Healthy/);
 });
 
 test('the second run changes nothing', async () => {

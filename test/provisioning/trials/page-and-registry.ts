@@ -74,7 +74,7 @@ test('a lease survives a power cut of the board that granted it', async (t) => {
   assert.equal(await registry(second, `${SERVICE}?any`), ENDPOINT);
 });
 
-test("a backup is restored over the registry's own entries, but not over a registered system", async () => {
+test('a backup is restored over built-in registry entries, but not over a registered system', async () => {
   await site.play('backup');
   // The boards have no curl, and the super user can log in only locally.
   const snapshot = await second.sh(`python3 -c 'import urllib.request as u

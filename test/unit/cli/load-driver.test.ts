@@ -136,7 +136,7 @@ describe('load without a rate', () => {
     };
     const result = new LoadDriver(SHAPE, open, clock).run();
     clock.time.runFor(60_000);
-    await assert.rejects(result, /not all connections came up: connection refused/);
+    await assert.rejects(result, /not all connections were established: connection refused/);
   });
 });
 

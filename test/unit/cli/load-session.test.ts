@@ -112,7 +112,7 @@ describe('a session under load', () => {
     writeHeaderReply(writer, xid, 1, 0);
     writeHeaderReply(writer, xid, 1, 0);
     await arrives(writer.take());
-    assert.deepEqual(told, [`reply ${xid} came in place of ${xid + 1}`]);
+    assert.deepEqual(told, [`received reply ${xid}, expected ${xid + 1}`]);
   });
 
   it('closes the connection on a frame with an invalid length', async () => {

@@ -42,12 +42,15 @@ describe('picket status output', () => {
     const serving = statusLines(status({ voters }), 1).join(' ');
     assert.match(
       serving,
-      /server 3 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
+      /server 3 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
     );
     assert.doesNotMatch(serving, /last served/);
     const boards = [told(1, { role: 'looking' }), told(2), told(3)];
     const looking = statusLines(status({ voters, boards, leaderSid: null }), 1).join(' ');
-    assert.match(looking, /^This server has no leader, and its zoo.cfg has other voters/);
+    assert.match(
+      looking,
+      /^Unhealthy\. This server has no leader, and the voters in its zoo.cfg differ/,
+    );
     assert.match(
       looking,
       /Server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
@@ -56,13 +59,19 @@ describe('picket status output', () => {
 
   it('is a headline and a table for a healthy ensemble', () => {
     assert.deepEqual(statusLines(status(), 1), [
-      'All is well: server 2 leads, and any one more board may fail.',
+      'Healthy. Leader: server 2. Tolerates 1 failure.',
       '',
-      'server  host          role       health  temp   behind  card',
-      '1       board1.local  following  sound   51 °C  0       mmcblk0, 3 % used',
-      '2       board2.local  leading    sound   52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  following  sound   53 °C  0       mmcblk0, 3 % used',
+      'server  host          role       health   temp   behind  card',
+      '1       board1.local  following  healthy  51 °C  0       mmcblk0, 3 % used',
+      '2       board2.local  leading    healthy  52 °C  0       mmcblk0, 3 % used',
+      '3       board3.local  following  healthy  53 °C  0       mmcblk0, 3 % used',
     ]);
+  });
+
+  it('states the fault tolerance in the headline only if it is known', () => {
+    const headline = (mayFail: number | null) => statusLines(status({ mayFail }), 1)[0];
+    assert.equal(headline(null), 'Healthy. Leader: server 2.');
+    assert.equal(headline(2), 'Healthy. Leader: server 2. Tolerates 2 failures.');
   });
 
   it('includes hardware details on request', () => {
@@ -78,7 +87,7 @@ describe('picket status output', () => {
         '        Raspberry Pi 5',
         '        / 58 GB (29 free), /data, /data, /data, /data, /data, /data, /data,',
         '        /data, /data, /data, /data, /data',
-        '        no host runs there that could say what this board is',
+        '        no hardware details: no host agent is running on this board',
       ],
     );
     assert.equal(statusLines(asked, 1).length, lines.length - 4);
@@ -101,23 +110,22 @@ describe('picket status output', () => {
       1,
     );
     assert.deepEqual(lines, [
-      'The ensemble works, but not all boards are well: server 2 leads, and no further',
-      'board may fail.',
+      'Degraded. Leader: server 2. Tolerates no failures.',
       '',
-      'server  host          role       health     temp   behind  card',
-      '1       board1.local  following  degraded   86 °C  7       mmcblk0, 3 % used',
+      'server  host          role       health    temp   behind  card',
+      '1       board1.local  following  degraded  86 °C  7       mmcblk0, 3 % used',
       '        the processor was at 86 °C, over its limit of 80 °C, and it is this',
       '        board that… (for 12 min)',
-      '2       board2.local  leading    sound      52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  offline    failed     –      –       –',
+      '2       board2.local  leading    healthy   52 °C  0       mmcblk0, 3 % used',
+      '3       board3.local  offline    failed    –      –       –',
       '        stopped 9 s ago: no power',
-      '4       board4.local  offline    –          –      –       –',
-      '        nothing was heard of it for 2 days',
-      '5       board5.local  observing  not known  –      –       –',
+      '4       board4.local  offline    –         –      –       –',
+      '        unreachable for 2 days',
+      '5       board5.local  observing  unknown   –      –       –',
       '',
-      'Server 1, which was asked, has no leader; server 2 has told this.',
-      'Nothing is known of the health of server 5: Apache ZooKeeper and earlier',
-      'versions of Picket do not say.',
+      'The queried server 1 has no leader; this view is from server 2.',
+      'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
+      'Picket do not report it.',
       'Warning: if power=a fails, the majority fails with it (servers 1 and 2): move',
       'server 2 to power=c.',
       'Note: every server that votes stands in site=x: if it fails, so does the',
@@ -133,17 +141,14 @@ describe('picket status output', () => {
       lines.filter((line) => line.length > 80),
       [],
     );
-    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-… {2}not known {2}not known/m);
+    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-long… {2}unknown {2}unknown/m);
     assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are not truncated');
   });
 
   for (const [roles, outlook] of [
-    ['looking offline offline', '1 of 3 voting servers is there; 1 more must come back.'],
-    [
-      'looking offline offline offline waiting',
-      '1 of 5 voting servers is there; 2 more must come back.',
-    ],
-    ['looking looking offline', '2 of 3 voting servers are there and look for a leader.'],
+    ['looking offline offline', '1 of 3 voters is online; a quorum needs 1 more.'],
+    ['looking offline offline offline waiting', '1 of 5 voters is online; a quorum needs 2 more.'],
+    ['looking looking offline', '2 of 3 voters are online and electing a leader.'],
   ] as const) {
     it(`explains what an election needs when there is no leader: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
@@ -154,8 +159,8 @@ describe('picket status output', () => {
         const lines = statusLines(status({ ...none, boards, ...more }), 1);
         return lines.slice(0, lines.indexOf('')).join(' ');
       };
-      assert.equal(text(), `No server leads, so nothing can be written. ${outlook}`);
-      assert.match(text({ hasGroups: true }), /voting servers (?:is|are) there\.$/);
+      assert.equal(text(), `Unhealthy. No leader, so writes are unavailable. ${outlook}`);
+      assert.match(text({ hasGroups: true }), /voters (?:is|are) online\.$/);
     });
   }
 
@@ -220,7 +225,7 @@ describe('a server without brds', () => {
     ['Zookeeper version: 3.9.5-picket-0.1.0, built on 2026', /^h:1 runs Picket 0\.1\.0\.$/],
     ['Zookeeper version: 3.8.0-abc, built', /^h:1 runs Apache ZooKeeper 3\.8\.0\.$/],
     ['This ZooKeeper instance is not currently serving requests', /runs Apache.* or an earlier P/],
-    ['srvr is not executed because it is not in the whitelist.', /put srvr into its 4lw\.comm/],
+    ['srvr is not executed because it is not in the whitelist.', /add srvr to its 4lw\.comm/],
   ] as const) {
     it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {
       const lines = [first, 'Mode: follower'];

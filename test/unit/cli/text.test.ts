@@ -60,8 +60,8 @@ for (const [words, message] of [
   [['-sx'], 'Unrecognized option: -sx'],
   [['-:'], 'Unrecognized option: -:'],
   [['-v'], 'Missing argument for option: v'],
-  [['-v', 'abc'], "-v takes a whole number of 32 bits, not 'abc'"],
-  [['-v', '2147483648'], "-v takes a whole number of 32 bits, not '2147483648'"],
+  [['-v', 'abc'], "-v takes a 32-bit integer, not 'abc'"],
+  [['-v', '2147483648'], "-v takes a 32-bit integer, not '2147483648'"],
 ] as const) {
   test(`flags ${words.join(' ')} are rejected`, () => {
     assert.throws(() => parseFlags('sv:', words).int('v'), { message });
@@ -98,7 +98,7 @@ test('a client configuration causes warnings, and is rejected if it requires TLS
   assert.match(warning ?? '', /zookeeper\.request\.timeout has no effect/);
   assert.deepEqual(more, []);
   fs.writeFileSync(file, 'zookeeper.client.secure=true\n');
-  assert.throws(() => readClientConfiguration(file), /asks for TLS/);
+  assert.throws(() => readClientConfiguration(file), /requires TLS/);
   assert.throws(
     () => readClientConfiguration(path.join(dir, 'none')),
     /cannot be read.*does not exist/,
@@ -255,7 +255,7 @@ test('a child list that is too large for Java clients causes a warning with the 
   const names = Array.from({ length: 70_000 }, (_, i) => `node-${100_000 + i}`);
   assert.equal(longListWarning(names.slice(0, 60_000)), null);
   const warning = longListWarning(names) ?? '';
-  assert.match(warning, /it takes 1050100 bytes, and they take 1048575\./);
+  assert.match(warning, /it is 1050100 bytes, and their limit is 1048575\./);
   assert.match(warning, /CLIENT_JVMFLAGS=-Djute\.maxbuffer=2100200/);
 });
 
@@ -264,8 +264,8 @@ test('a full tree is explained with the enforcing server, the usage and the key 
   const room = parseRoom(answer, 'a:1');
   assert.ok(room !== null);
   const reason = treeReason(room);
-  assert.match(reason, /full: the leader, server 3 at 127\.0\.0\.1, refuses/);
-  assert.match(reason, / takes 2\.0 MiB of 1\.9 MiB; .*picket\.tree\.bytesMax/);
+  assert.match(reason, /full: the leader, server 3 at 127\.0\.0\.1, rejects/);
+  assert.match(reason, / uses 2\.0 MiB of 1\.9 MiB; .*picket\.tree\.bytesMax/);
   assert.match(watchReason(room, 'a:1'), /200 bytes of 400 bytes at a:1, and one .* 200 bytes/);
   const follower = parseRoom(roomText(FOLLOWER), 'a:1');
   assert.ok(follower !== null);

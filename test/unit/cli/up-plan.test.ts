@@ -63,6 +63,9 @@ test('the server reads the generated configuration without warnings, in any dire
 
 test('describes how a process exited', () => {
   assert.equal(howItEnded({ code: null, signal: 'SIGKILL' }), 'was killed by SIGKILL');
-  assert.match(howItEnded({ code: 22, signal: null }), /exit code 22 \(another process uses/);
-  assert.equal(howItEnded({ code: 99, signal: null }), 'ended with exit code 99');
+  assert.match(
+    howItEnded({ code: 22, signal: null }),
+    /exited with code 22 \(another process uses/,
+  );
+  assert.equal(howItEnded({ code: 99, signal: null }), 'exited with code 99');
 });

@@ -21,7 +21,7 @@ test('distinguishes a server without a quorum from an unresponsive one', async (
     if (lines.push(line) === 2) stop.abort();
   }).run(stop.signal);
   assert.deepEqual(lines, [
-    'no peer leads, 1 of 1 answer',
-    'peer 1, started by hand, does not answer any more',
+    'no leader; 1 of 1 servers respond',
+    'server 1 (started manually) no longer responds',
   ]);
 });

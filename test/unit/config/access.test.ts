@@ -39,7 +39,8 @@ describe('skipACL', () => {
     for (const value of ['true', 'YES', 'Yes', 'on', '1', 'false', '']) {
       const { config, warnings } = load(`skipACL=${value}`);
       assert.equal(config.skipAcl, false, value);
-      const message = `skipACL: ${value} has no effect: only yes has, so ACLs are checked`;
+      const why = 'only yes is recognized, so ACLs are checked';
+      const message = `skipACL: ${value} has no effect: ${why}`;
       assert.ok(warnings.join().includes(message), `${warnings}`);
     }
     assert.deepEqual(load('skipACL=no').warnings, []);
@@ -59,8 +60,11 @@ describe('values that ZooKeeper compares with a single word', () => {
     for (const value of ['false', 'No', 'maybe']) {
       const { config, warnings } = load(`leaderServes=${value}\nforceSync=${value}`);
       assert.equal(config.leaderServes, true, value);
-      assert.match(warnings.join(), /leaderServes: \w+ has no effect: only no has, so the leader/);
-      assert.match(warnings.join(), /forceSync: has no effect: Picket acknowledges nothing/);
+      assert.match(
+        warnings.join(),
+        /leaderServes: \w+ has no effect: only no is recognized, so the leader/,
+      );
+      assert.match(warnings.join(), /forceSync: has no effect: Picket always flushes/);
     }
   });
 
@@ -76,8 +80,8 @@ describe('values that ZooKeeper compares with a single word', () => {
       [false, false],
     );
     assert.equal(other.config.readOnlyMode, false);
-    assert.match(other.warnings.join('\n'), /enforceQuota: is taken for false, as in ZooKeeper/);
-    assert.match(other.warnings.join('\n'), /readonlymode\.enabled: is taken for false/);
+    assert.match(other.warnings.join('\n'), /enforceQuota: is treated as false, as in ZooKeeper/);
+    assert.match(other.warnings.join('\n'), /readonlymode\.enabled: is treated as false/);
     assert.equal(other.warnings.length, 2);
   });
 });
@@ -114,17 +118,17 @@ describe('digest ids', () => {
   });
 
   it('require a hash that both Java and Node.js support', () => {
-    refused(`${ALG}=MD2`, /digestAlg=MD2: must be the hash of the digest ids .*SHA1, .*SHA-256/);
+    refused(
+      `${ALG}=MD2`,
+      /digestAlg=MD2: must be the hash algorithm of the digest ids .*SHA1, .*SHA-256/,
+    );
     refused(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
   });
 
   it('with a different hash do not grant super user rights, as in ZooKeeper', () => {
     const sha1 = `super:${HASHES[0]?.[1]}`;
     const { config, warnings } = load(`${ALG}=SHA-256\n${SUPER}=${sha1}`);
-    assert.match(
-      warnings.join(),
-      /superDigest: is no hash by SHA-256, so nobody is the super user/,
-    );
+    assert.match(warnings.join(), /superDigest: is not a SHA-256 hash, so there is no super user/);
     assert.doesNotMatch(warnings.join(), /4CwTK/);
     assert.equal(idsAfter([], password, config)?.length, 1);
   });
@@ -133,7 +137,7 @@ describe('digest ids', () => {
     const off = 'DigestAuthenticationProvider.enabled=false';
     for (const line of [off, 'DigestAuthenticationProvider.enabled=yes']) {
       const { config, warnings } = load(line);
-      assert.match(warnings.join(), /enabled: is not true, so nobody can prove a digest id/);
+      assert.match(warnings.join(), /enabled: is not true, so digest authentication is off/);
       assert.equal(idsAfter([], password, config), null);
     }
     assert.deepEqual(load('DigestAuthenticationProvider.enabled=TRUE').warnings, []);
@@ -147,25 +151,38 @@ describe('digest ids', () => {
 describe('unsupported protection', () => {
   it('prevents startup if ZooKeeper would reject some clients', () => {
     for (const key of ['sessionRequireClientSASLAuth', 'zookeeper.sessionRequireClientSASLAuth']) {
-      refused(`${key}=True`, /SASLAuth=True: Picket has no SASL yet, so this protection would be/);
+      refused(
+        `${key}=True`,
+        /SASLAuth=True: Picket does not support SASL yet, so this protection would be/,
+      );
     }
     const enforced = 'enforce.auth.enabled=true\nenforce.auth.schemes=';
-    refused(`${enforced}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot demand/);
-    refused('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot demand/);
-    refused('sslQuorum=true', /sslQuorum=true: Picket has no TLS yet.*set it to false/, ENSEMBLE);
+    refused(`${enforced}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot require/);
+    refused('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot require/);
+    refused(
+      'sslQuorum=true',
+      /sslQuorum=true: Picket does not support TLS yet.*set it to false/,
+      ENSEMBLE,
+    );
     const quorum = 'quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true';
-    refused(quorum, /learnerRequireSasl=true: Picket has no SASL yet/, ENSEMBLE);
+    refused(quorum, /learnerRequireSasl=true: Picket does not support SASL yet/, ENSEMBLE);
   });
 
   it('cannot be overridden by a prefixed key, in either order', () => {
     const key = 'sessionRequireClientSASLAuth';
-    refused(`${key}=true\nzookeeper.${key}=false`, /SASLAuth=true: Picket has no SASL yet/);
-    refused(`zookeeper.${key}=false\n${key}=true`, /SASLAuth=true: Picket has no SASL yet/);
+    refused(
+      `${key}=true\nzookeeper.${key}=false`,
+      /SASLAuth=true: Picket does not support SASL yet/,
+    );
+    refused(
+      `zookeeper.${key}=false\n${key}=true`,
+      /SASLAuth=true: Picket does not support SASL yet/,
+    );
     const { config, warnings } = load('skipACL=no\nzookeeper.skipACL=yes');
     assert.equal(config.skipAcl, false);
     assert.match(
       warnings.join(),
-      /:3: skipACL: counts; zookeeper\.skipACL on line 4 has no effect/,
+      /:3: skipACL: takes precedence; zookeeper\.skipACL on line 4 has no effect/,
     );
   });
 
@@ -193,10 +210,13 @@ describe('unsupported protection', () => {
   it('is explained for each provider', () => {
     const own = 'authProvider.1=org.apache.zookeeper.server.auth.';
     assert.equal(said(`${own}IPAuthenticationProvider`), '');
-    assert.match(said(`${own}SASLAuthenticationProvider`), /ACLs for sasl let nobody in/);
-    assert.match(said(`${own}X509AuthenticationProvider`), /ACLs for x509 let nobody in/);
-    assert.match(said(`${own}EnsembleAuthenticationProvider`), /name their ensemble are refused/);
-    assert.match(said('authProvider.ldap=org.example.Ldap'), /no providers of your own/);
+    assert.match(said(`${own}SASLAuthenticationProvider`), /sasl ACLs match no client/);
+    assert.match(said(`${own}X509AuthenticationProvider`), /x509 ACLs match no client/);
+    assert.match(
+      said(`${own}EnsembleAuthenticationProvider`),
+      /specify an ensemble name are rejected/,
+    );
+    assert.match(said('authProvider.ldap=org.example.Ldap'), /does not support custom providers/);
     assert.match(
       said('enforce.auth.schemes=sasl'),
       /no effect without enforce\.auth\.enabled=true/,

@@ -90,7 +90,7 @@ describe('myid', () => {
     }
     assert.match(
       problems(COURSE, { [MYID]: '4' }).join(),
-      /says 4, but there is no line server\.4/,
+      /contains 4, but there is no line server\.4/,
     );
     assert.equal(load(COURSE, { [MYID]: ' 2 \r\nrest' }).config.sid, 2);
   });
@@ -182,7 +182,8 @@ describe('errors', () => {
         'zoo.cfg:3: clientPort=99999: must be a port (0 for none) from 0 to 65535',
         'zoo.cfg:4: electionAlg=2: must be 3, fast leader election',
         'zoo.cfg:5: standaloneEnabled=maybe: must be true or false (or yes or no)',
-        'zoo.cfg: dataDir: is not set; name the directory for the data, dataDir=/var/lib/picket',
+        'zoo.cfg: dataDir: is not set; specify the data directory, ' +
+          'for example dataDir=/var/lib/picket',
       ],
     );
   });
@@ -256,9 +257,12 @@ describe('keys without effect', () => {
 secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
     const lines = warnings(text);
     assert.equal(lines.length, 4);
-    assert.match(load(text).note ?? '', /may stay: snapCount, autopurge\.purgeInterval$/);
-    assert.match(lines.join('\n'), /:6: forceSync: has no effect: Picket acknowledges nothing/);
-    assert.match(lines.join('\n'), /:7: secureClientPort: has no effect: Picket has no TLS/);
+    assert.match(load(text).note ?? '', /are harmless: snapCount, autopurge\.purgeInterval$/);
+    assert.match(lines.join('\n'), /:6: forceSync: has no effect: Picket always flushes/);
+    assert.match(
+      lines.join('\n'),
+      /:7: secureClientPort: has no effect: Picket does not support TLS/,
+    );
     assert.match(lines.join('\n'), /:8: skipACL: every client/);
   });
 
@@ -270,7 +274,10 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
 
   it('are reported with a spelling suggestion if they are unknown', () => {
     const lines = warnings(`${STANDALONE}tiktime=1\nsynclimit=4\npicket.mqtt.ulr=x\nqqqqqqqqq=1`);
-    assert.match(lines[0] ?? '', /:4: tiktime: is no key .* did you mean tickTime\?/);
+    assert.match(
+      lines[0] ?? '',
+      /:4: tiktime: is not a Picket or ZooKeeper key.* did you mean tickTime\?/,
+    );
     assert.match(lines[1] ?? '', /:5: synclimit: .*did you mean syncLimit\?/);
     assert.match(lines[2] ?? '', /:6: picket\.mqtt\.ulr: .*did you mean picket\.mqtt\.url\?/);
     assert.match(lines[3] ?? '', /:7: qqqqqqqqq: .*it has no effect$/);
@@ -279,7 +286,7 @@ secureClientPort=2281\nskipACL=yes\nmetricsProvider.httpPort=7000\n`;
   it('are reported if they are set twice, and the last line wins', () => {
     const { config, warnings } = load(`${STANDALONE}tickTime=500\n`);
     assert.equal(config.tickTimeMs, 500);
-    assert.match(warnings.join(), /:4: tickTime: set before, on line 1/);
+    assert.match(warnings.join(), /:4: tickTime: already set on line 1/);
   });
 });
 
@@ -287,7 +294,7 @@ describe('directories', () => {
   const rest = '\nclientPort=2181';
 
   it('in /tmp cause a warning, because they are lost on reboot', () => {
-    assert.match(warnings(`dataDir=/tmp/zookeeper${rest}`).join(), /lost at a reboot/);
+    assert.match(warnings(`dataDir=/tmp/zookeeper${rest}`).join(), /lost on reboot/);
     assert.deepEqual(warnings(`dataDir=/tmpfiles${rest}`), []);
   });
 
@@ -333,9 +340,9 @@ describe("Picket's own keys", () => {
 
   it('are validated', () => {
     const with_ = (line: string): string[] => problems(`${STANDALONE}${broker}${line}`);
-    assert.match(with_('picket.mqtt.url=http://x').join(), /must be a broker like mqtt:/);
+    assert.match(with_('picket.mqtt.url=http://x').join(), /must be a broker URL like mqtt:/);
     const [secret = ''] = with_('picket.mqtt.url=mqtt://u:pw123@h');
-    assert.match(secret, /must not hold credentials/);
+    assert.match(secret, /must not contain credentials/);
     assert.doesNotMatch(secret, /pw123/);
     for (const topic of ['a/#', 'a+', '/a', 'a/', 'a//b', 'a'.repeat(257), '$SYS', '']) {
       assert.match(with_(`picket.mqtt.topic=${topic}`).join(), /must be a topic/, topic);

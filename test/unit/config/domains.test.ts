@@ -31,7 +31,10 @@ describe('picket.domain.N', () => {
   });
 
   for (const [line, message] of [
-    ['picket.domain.4=site=a', /domain\.4=site=a: there is no line server\.4; name a server/],
+    [
+      'picket.domain.4=site=a',
+      /domain\.4=site=a: there is no line server\.4; specify an existing server/,
+    ],
     ['picket.domain.x=site=a', /domain\.x=.*number after picket\.domain\. must be from 0 to 254/],
     ['picket.domain.255=site=a', /must be from 0 to 254/],
     ['picket.domain.01=site=a', /must be from 0 to 254/],
@@ -41,10 +44,10 @@ describe('picket.domain.N', () => {
     ['picket.domain.1=site=', /site= is not name=value/],
     ['picket.domain.1=a=b=c', /a=b=c is not name=value/],
     ['picket.domain.1=site=a,=b', /: =b has no name/],
-    ['picket.domain.1=site=a,rack=b,site=c', /says twice what site is; keep the one/],
-    [`picket.domain.1=site=${'a'.repeat(65)}`, /at most 64 characters/],
-    ['picket.domain.1=site=a\\u001b[31m', /has characters that cannot be seen/],
-    ['picket.domain.1=site=a\\u202eb', /has characters that cannot be seen/],
+    ['picket.domain.1=site=a,rack=b,site=c', /sets site twice; keep only one/],
+    [`picket.domain.1=site=${'a'.repeat(65)}`, /limited to 64 characters/],
+    ['picket.domain.1=site=a\\u001b[31m', /contains invisible characters/],
+    ['picket.domain.1=site=a\\u202eb', /contains invisible characters/],
   ] as const) {
     it(`is rejected with the reason: ${line.slice(0, 60)}`, () => {
       assert.throws(() => load([line]), message);
@@ -59,9 +62,15 @@ describe('picket.domain.N', () => {
       'picket.domain.4=a=b',
     ];
     const [second = '', third = '', ...more] = load(lines, observer).warnings;
-    assert.match(second, /^zoo\.cfg:11: picket\.domain\.2: says nothing of power, as lines of/);
-    assert.match(third, /^zoo\.cfg: picket\.domain\.3: says nothing of site, power, as lines of/);
-    assert.match(third, /server 3 is taken to share none with them$/);
+    assert.match(
+      second,
+      /^zoo\.cfg:11: picket\.domain\.2: does not set power, unlike other servers/,
+    );
+    assert.match(
+      third,
+      /^zoo\.cfg: picket\.domain\.3: does not set site, power, unlike other servers/,
+    );
+    assert.match(third, /server 3 is assumed not to share those domains$/);
     assert.deepEqual(more, []);
   });
 });

@@ -50,7 +50,7 @@ describe('picket.fault', () => {
   });
 
   it("rejects an action above the signal's maximum", () => {
-    const no = ': this signal is no reason for more';
+    const no = ': this signal cannot trigger a stronger action';
     assert.deepEqual(
       problems(
         'picket.fault.wear=halt',
@@ -73,7 +73,7 @@ describe('picket.fault', () => {
     const { warnings } = load('picket.fault.voltage.limit=4', 'picket.fault.haet=off');
     assert.match(
       warnings.join('\n'),
-      /voltage\.limit: is no key.*\n.*did you mean picket\.fault\.heat\?/,
+      /voltage\.limit: is not a Picket.*\n.*did you mean picket\.fault\.heat\?/,
     );
   });
 

@@ -39,10 +39,12 @@ test('a port conflict is an error if the port is configured, and a warning for t
   };
   for (const port of [2181, 2888, 3888]) {
     const both = () => load('clientPort=2181', `picket.host.port=${port}`);
-    assert.throws(both, /picket\.host\.port=\d+: is the client, quorum or election port/);
+    assert.throws(both, /picket\.host\.port=\d+: is also the client, quorum or election port/);
   }
   assert.ok(
-    load('clientPort=4888').some((it) => /host\.port: 4888 unless set, is the cl/.test(it)),
+    load('clientPort=4888').some((it) =>
+      /host\.port: defaults to 4888, which is also the cl/.test(it),
+    ),
   );
   assert.ok(!load('clientPort=2181').some((it) => /host\.port/.test(it)));
 });

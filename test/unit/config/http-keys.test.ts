@@ -28,7 +28,7 @@ describe('the HTTP keys', () => {
     for (const key of ['forceHttps', 'needClientAuth', 'portUnification']) {
       assert.equal(load(open, `admin.${key}=false`).admin?.address, '0.0.0.0');
       assert.equal(load(open, `zookeeper.admin.${key}=TRUE`).admin?.address, undefined);
-      assert.throws(() => load('picket.page=read', `admin.${key}=true`), /asks for TLS/);
+      assert.throws(() => load('picket.page=read', `admin.${key}=true`), /requires TLS/);
     }
   });
 

@@ -57,7 +57,7 @@ describe('a server line', () => {
       ['h:2888:3888:witness', /role witness must be/],
       ['h:2888:3888:observer:1', /^must be host/],
       ['h:2888:3888;2181;2182', /^must be host/],
-      ['h:2888:3888;:2181', /:2181 stands after/],
+      ['h:2888:3888;:2181', /found :2181 after/],
       ['h:2888:3888;h:x', /client port x must/],
       ['fe80::1:2888:3888', /^must be host|quorum port/],
       ['[fe80::1:2888:3888', /brackets/],
@@ -88,13 +88,13 @@ describe('an ensemble', () => {
   it('of one runs standalone, unless standaloneEnabled=false', () => {
     const { config, warnings } = load(servers(1));
     assert.equal(config.mode, 'standalone');
-    assert.match(warnings.join(), /the only server: it runs standalone/);
+    assert.match(warnings.join(), /the only server, so it runs standalone/);
     assert.deepEqual([...quorumVerifierOf(config).participants], [1]);
     assert.equal(load(`${servers(1)}standaloneEnabled=false`).config.mode, 'replicated');
   });
 
   it('of two or four causes a warning', () => {
-    assert.match(load(servers(2)).warnings.join(), /no failure of a server will be tolerated/);
+    assert.match(load(servers(2)).warnings.join(), /tolerates no server failure/);
     assert.match(load(servers(4)).warnings.join(), /4 participants: no more failures.* with 3/);
   });
 
@@ -110,7 +110,7 @@ describe('an ensemble', () => {
   it('takes the role from the server line when peerType differs', () => {
     const { config, warnings } = load(servers(3, 'peerType=observer\n'));
     assert.equal(config.isObserver, false);
-    assert.match(warnings.join(), /peerType: differs from the server line/);
+    assert.match(warnings.join(), /peerType: differs from the role in the server line/);
     refused(servers(3, 'peerType=witness\n'), /peerType=witness: must be participant or observer/);
   });
 
@@ -126,8 +126,8 @@ describe('an ensemble', () => {
     const { config } = load(line('10.0.0.1:2181'));
     assert.deepEqual([config.clientPort, config.clientPortAddress], [2181, '10.0.0.1']);
     assert.equal(load(line('2181')).config.clientPortAddress, undefined);
-    refused(line('2182'), /clientPort=2181: server\.1 says 0\.0\.0\.0:2182; they must agree/);
-    refused(servers(2).replace('2888', '2181'), /is a quorum or election port of server\.1 too/);
+    refused(line('2182'), /clientPort=2181: server\.1 specifies 0\.0\.0\.0:2182; they must match/);
+    refused(servers(2).replace('2888', '2181'), /is also the quorum or election port of server\.1/);
   });
 });
 
@@ -144,11 +144,11 @@ describe('groups', () => {
   });
 
   it('must contain every participant exactly once, and nothing else', () => {
-    refused(servers(5, 'group.1=1:2:3\n'), /server\.4=.*is in no group/);
-    refused(servers(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is in group 1 too/);
+    refused(servers(5, 'group.1=1:2:3\n'), /server\.4=.*is not in a group/);
+    refused(servers(3, 'group.1=1:2:3\ngroup.2=3\n'), /group\.2=3: server 3 is also in group 1/);
     refused(servers(3, 'group.1=1:2:3\ngroup.2=7\n'), /has no participant/);
-    refused(servers(3, 'group.1=1:2::3\n'), /nothing is no participant/);
-    refused(servers(3, 'weight.1=2\n'), /weights count in groups only/);
+    refused(servers(3, 'group.1=1:2::3\n'), /an empty id is not a participant/);
+    refused(servers(3, 'weight.1=2\n'), /weights apply only to groups/);
     refused(servers(3, 'group.1=1:2:3\nweight.1=-2\n'), /weight\.1=-2: must be a whole number/);
     const zero = 'weight.1=0\nweight.2=0\nweight.3=0\n';
     refused(servers(3, `group.1=1:2:3\n${zero}`), /every weight is 0/);
@@ -200,7 +200,11 @@ describe('a dynamic file', () => {
     refused(key, /dynamicConfigFile=.*: does not exist/);
     refused(`${key}${servers(1)}`, /server\.1=.*must be in the dynamic file/, { [file]: '' });
     const files = (text: string) => ({ '/d/myid': '1', [file]: servers(3, text) });
-    refused(key, /10000001f:4: tickTime=1: a dynamic file holds server/, files('tickTime=1'));
-    refused(key, /10000001f:4: version=1: the version is in the name/, files('version=1'));
+    refused(
+      key,
+      /10000001f:4: tickTime=1: a dynamic file may contain only server/,
+      files('tickTime=1'),
+    );
+    refused(key, /10000001f:4: version=1: the version belongs in the name/, files('version=1'));
   });
 });

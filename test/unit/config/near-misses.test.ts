@@ -33,7 +33,7 @@ describe('ids', () => {
     assert.match(read('server.255=c:1:2', '255').errors.join(), /from 0 to 254/);
     const { errors, warnings } = read('server.255=c:1:2');
     assert.deepEqual(errors, []);
-    assert.match(warnings.join(), /server\.255: can only be an Apache server/);
+    assert.match(warnings.join(), /server\.255: can only be an Apache ZooKeeper server/);
   });
 
   it('are not required on a standalone server', () => {
@@ -62,24 +62,24 @@ describe('is accepted without a warning:', () => {
 
 describe('causes one warning:', () => {
   for (const [line, says] of [
-    ['dataDir=/var/lib/picket # SSD', /a comment behind.*is \/var\/lib\/picket # SSD/],
+    ['dataDir=/var/lib/picket # SSD', /a trailing comment.*is \/var\/lib\/picket # SSD/],
     ['dataDir=C:\\zookeeper\\data', /is a Windows path/],
-    ['dataDir=~/data', /home directory only in a shell/],
+    ['dataDir=~/data', /only a shell expands ~/],
     ['dataDir="/data"', /quotes are read as part/],
     ['dataDir=“/data”', /quotes are read as part/],
     ['dataDir=/zk–1', /did you mean \/zk-1\?.*directory is \/zk–1/],
-    ['dataLogDir=$HOME/log', /\$HOME is a template/],
-    ['server.1={{ ip }}:2888:3888', /\{\{ ip \}\} is a template/],
-    [`server.2=$\{HOST3}:2888:3888`, /\{HOST3\} is a template/],
+    ['dataLogDir=$HOME/log', /\$HOME is an unexpanded template/],
+    ['server.1={{ ip }}:2888:3888', /\{\{ ip \}\} is an unexpanded template/],
+    [`server.2=$\{HOST3}:2888:3888`, /\{HOST3\} is an unexpanded template/],
     ['dataDir=/data\\\ntickTime=2000', /backslash at the end.*joins the next/],
-    ['server.1=192.168.1.300:2888:3888', /192\.168\.1\.300 is no IPv4 address/],
-    ['{% endfor %}', /is a template/],
-    ['Server.3=c:1:2', /did you mean server\.3\? Upper and lower case/],
+    ['server.1=192.168.1.300:2888:3888', /192\.168\.1\.300 is not an IPv4 address/],
+    ['{% endfor %}', /is an unexpanded template/],
+    ['Server.3=c:1:2', /did you mean server\.3\? Keys are case-sensitive/],
     ['server3=c:1:2', /did you mean server\.3\?$/],
-    ['4lw.commands.whitelist=* # all', /a comment behind/],
+    ['4lw.commands.whitelist=* # all', /a trailing comment/],
     ['jute.maxbuffer=1073741824', /268435456 is used/],
-    ['group.1=0:1:2:7', /7 is no participant/],
-    ['weight.9=2\ngroup.1=0:1:2', /server 9 is no participant/],
+    ['group.1=0:1:2:7', /7 is not a participant/],
+    ['weight.9=2\ngroup.1=0:1:2', /server 9 is not a participant/],
   ] as const) {
     it(JSON.stringify(line), () => {
       const { errors, warnings } = read(line);
@@ -91,15 +91,15 @@ describe('causes one warning:', () => {
 
 describe('causes one error, on the right line:', () => {
   for (const [line, says] of [
-    ['server.0=a:2888:3888 # first', /a comment behind/],
+    ['server.0=a:2888:3888 # first', /a trailing comment/],
     ['server.0=a:2888\ngroup.1=0:1:2\npicket.domain.0=rack=a', /election port is missing/],
-    ['server.0=<host name>:2888:3888', /<host name> is a template/],
+    ['server.0=<host name>:2888:3888', /<host name> is an unexpanded template/],
     ['server.2=c:2888:3888tickTime=2000', /run together.*before tickTime/],
-    ['clientPort=2181 // usual\nclientPortAddress=::1', /a comment behind/],
+    ['clientPort=2181 // usual\nclientPortAddress=::1', /a trailing comment/],
     ['dataDir=C:\\users\\pi', /is a Windows path/],
     ['dataDir=\\usr\\zk', /malformed/],
     ['server.1=http://b:2888:3888', /remove http:\/\//],
-    ['clientPort=CLIENT_PORT', /is CLIENT_PORT a template/],
+    ['clientPort=CLIENT_PORT', /is CLIENT_PORT an unexpanded template/],
     ['clientPortAddress=10.0.0.1:2181', /without a port/],
   ] as const) {
     it(JSON.stringify(line), () => {
@@ -121,5 +121,8 @@ it('a server with only secureClientPort starts, and warns that no client can con
 });
 
 it('reports a placeholder in a key that a standalone server ignores', () => {
-  assert.match(read('initLimit=INIT_LIMIT', '', BASE).warnings.join(), /is INIT_LIMIT a template/);
+  assert.match(
+    read('initLimit=INIT_LIMIT', '', BASE).warnings.join(),
+    /is INIT_LIMIT an unexpanded template/,
+  );
 });

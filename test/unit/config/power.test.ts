@@ -68,33 +68,39 @@ describe('picket.power.N', () => {
   const usb = 'port=/dev/serial/by-id/x';
   for (const [line, message] of [
     ['picket.supervisor.port=serial0', /must be the path of a serial port, like \/dev\/serial0/],
-    ['picket.power.9=lcus', /there is no line server\.9; name a server that there is/],
+    ['picket.power.9=lcus', /there is no line server\.9; specify an existing server/],
     ['picket.power.x=lcus', /number after picket\.power\. must be from 0 to 254/],
-    ['picket.power.1=plug', /must begin with a device that Picket knows: supervisor, lcus, numato/],
+    ['picket.power.1=plug', /must start with a supported device: supervisor, lcus, numato/],
     ['picket.power.1=supervisor,board=2', /needs picket\.supervisor\.port, like picket/],
-    ['picket.power.1=supervisor,board=7', /board=… with a number from 1 to 6/],
-    ['picket.power.1=supervisor,port=2', /supervisor has no option port; it has board$/],
-    ['picket.power.1=lcus,relay=1,contact=nc', /must say port=…, like port=\/dev\/serial\/by-id/],
+    ['picket.power.1=supervisor,board=7', /board=… to a number from 1 to 6/],
+    ['picket.power.1=supervisor,port=2', /supervisor has no option port; its options are board$/],
+    ['picket.power.1=lcus,relay=1,contact=nc', /must set port=…, like port=\/dev\/serial\/by-id/],
     ['picket.power.1=lcus,port=ttyUSB0,relay=1,contact=nc', /port must be a path like/],
-    [`picket.power.1=lcus,${usb},contact=nc`, /must say relay=… with a number from 1 to 8/],
-    [`picket.power.1=lcus,${usb},relay=1`, /must say contact=nc if the board hangs on the contact/],
-    [`picket.power.1=lcus,${usb},relay=1,contact=on`, /must say contact=nc if/],
-    [`picket.power.1=lcus,${usb},relay=1,relay=2`, /says twice what relay is/],
+    [`picket.power.1=lcus,${usb},contact=nc`, /must set relay=… to a number from 1 to 8/],
+    [
+      `picket.power.1=lcus,${usb},relay=1`,
+      /must set contact=nc if the board is wired to the normally closed/,
+    ],
+    [`picket.power.1=lcus,${usb},relay=1,contact=on`, /must set contact=nc if/],
+    [`picket.power.1=lcus,${usb},relay=1,relay=2`, /sets relay twice/],
     [`picket.power.1=lcus,${usb},relay`, /"relay" is not name=value/],
-    [`picket.power.1=numato,${usb},relay=a,contact=nc`, /as the device calls it, like 0, A or/],
-    [`picket.power.1=numato,${usb},relay=64,contact=nc`, /like 0, A or \(of 64\) 07 to 63/],
-    [`picket.power.1=lcus,${usb},relay=9,contact=nc`, /with a number from 1 to 8/],
-    ['picket.power.1=shelly,url=http://b,generation=7', /generation=… with a number from 1 to 4/],
-    ['picket.power.1=tasmota', /must say either topic=… \(over MQTT\) or url=http/],
-    ['picket.power.1=tasmota,topic=a,url=http://b', /must say either topic=/],
+    [`picket.power.1=numato,${usb},relay=a,contact=nc`, /own relay name, like 0, A or/],
+    [
+      `picket.power.1=numato,${usb},relay=64,contact=nc`,
+      /like 0, A or \(with 64 relays\) 07 to 63/,
+    ],
+    [`picket.power.1=lcus,${usb},relay=9,contact=nc`, /to a number from 1 to 8/],
+    ['picket.power.1=shelly,url=http://b,generation=7', /generation=… to a number from 1 to 4/],
+    ['picket.power.1=tasmota', /must set either topic=… \(over MQTT\) or url=http/],
+    ['picket.power.1=tasmota,topic=a,url=http://b', /must set either topic=/],
     ['picket.power.1=tasmota,topic=plug4', /needs picket\.mqtt\.url, or broker=mqtt:/],
-    ['picket.power.1=tasmota,topic=a/#,broker=mqtt://b', /topic must be without \+ and #/],
-    ['picket.power.1=tasmota,topic=tasmotas,broker=mqtt://b', /switches every device at once/],
+    ['picket.power.1=tasmota,topic=a/#,broker=mqtt://b', /topic must not contain \+ or #/],
+    ['picket.power.1=tasmota,topic=tasmotas,broker=mqtt://b', /switches all devices/],
     ['picket.power.1=shelly,url=10.0.0.15', /url must be like http:\/\/10\.0\.0\.15/],
-    ['picket.power.1=shelly,url=http://b,broker=mqtt://c', /broker belongs to topic=/],
+    ['picket.power.1=shelly,url=http://b,broker=mqtt://c', /broker applies only to topic=/],
     [
       'picket.power.1=shelly,url=http://b,passwordFile=/none',
-      /\/none does not exist; it has to hold/,
+      /\/none does not exist; its first line must contain/,
     ],
     ['picket.power.1=shelly,topic=a,broker=mqtt://b,generation=1', /needs url=…: over MQTT/],
   ] as const) {
@@ -106,7 +112,7 @@ describe('picket.power.N', () => {
   it('rejects separate credentials without a separate broker', () => {
     const bridge = 'picket.mqtt.url=mqtt://pi1:1883';
     const line = 'picket.power.1=tasmota,topic=plug4,username=me';
-    assert.throws(() => load(bridge, line), /has the credentials of picket\.mqtt; with others/);
+    assert.throws(() => load(bridge, line), /uses the credentials of picket\.mqtt; to use other/);
   });
 
   it('rejects a password without printing it', () => {
@@ -116,7 +122,8 @@ describe('picket.power.N', () => {
     ]) {
       assert.throws(
         () => load(line),
-        ({ message }: Error) => /must not hold a password/.test(message) && !/sesame/.test(message),
+        ({ message }: Error) =>
+          /must not contain a password/.test(message) && !/sesame/.test(message),
       );
     }
   });
@@ -129,6 +136,9 @@ describe('picket.power.N', () => {
 
   it('warns about a port name that can change after a reboot', () => {
     const { warnings } = load('picket.power.1=lcus,port=/dev/ttyUSB0,relay=1,contact=nc');
-    assert.match(warnings[0] ?? '', /\/dev\/ttyUSB0 may be another device after a restart; take/);
+    assert.match(
+      warnings[0] ?? '',
+      /\/dev\/ttyUSB0 may refer to a different device after a reboot; use/,
+    );
   });
 });

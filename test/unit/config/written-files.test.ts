@@ -50,7 +50,7 @@ test('UTF-16 lines that PowerShell appended cause a warning, and the others are 
   const bytes = Buffer.concat([Buffer.from('dataDir=/dd\nclientPort=2181\n'), added]);
   const { config, warnings } = loadConfigFile(write('zoo.cfg', bytes));
   assert.deepEqual([config.clientPort, warnings.length], [2181, 1]);
-  assert.match(warnings.join(), /:3: .*server\.1 is written in UTF-16/);
+  assert.match(warnings.join(), /:3: .*server\.1 is encoded in UTF-16/);
 });
 
 test('a path that is garbled by a Latin-1 comment causes a warning', () => {
