@@ -90,8 +90,8 @@ for (const canAsk of [true, false]) {
     await eventually('both to answer', () => newcomer.runtime.peer.members.differing.size === 2);
     const status = await statusAt(newcomer);
     assert.match(status, /Server 3 is not serving: .* has the voters 1, 2, without server 3/);
-    assert.match(status, /server 1 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
-    assert.doesNotMatch(status, /earlier versions|All is well|No server leads/);
+    assert.match(status, /server 1 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3/);
+    assert.doesNotMatch(status, /earlier versions|Healthy\.|writes are unavailable/);
     assert.ok(status.endsWith(`exit ${canAsk ? ExitCode.impaired : ExitCode.noQuorum}`), status);
     assert.equal(one.log.count(/warn: server 3 wants to vote, but there is no server\.3 here/), 1);
   });

@@ -47,9 +47,9 @@ test('a create that the leader refuses for want of memory is explained at a foll
   const leader = await ensemble.leader();
   const [error, reason = ''] = err;
   assert.equal(error, 'KeeperErrorCode = SystemError for /c');
-  const who = `the leader, server ${leader} at 127.0.0.1, refuses`;
+  const who = `the leader, server ${leader} at 127.0.0.1, rejects`;
   assert.ok(reason.startsWith(`The tree is full: ${who}`), reason);
-  assert.match(reason, / takes 1\.1 MiB;/);
+  assert.match(reason, / uses 1\.1 MiB;/);
   assert.match(reason, /picket\.tree\.bytesMax/);
   assert.equal(await run('room'), 0);
   assert.match(out[0] ?? '', /^znodes: 1\.1 MiB; the leader, server \d .*picket\.tree\.bytesMax/);
@@ -62,8 +62,8 @@ test('a watch that there is no room for is explained, too', async () => {
   assert.match(err[0] ?? '', /SystemError/);
   assert.match(
     err[1] ?? '',
-    /no room for another watch.* 32768 bytes; .*picket\.watches\.bytesMax/,
+    /memory limit for watches is reached.* 32768 bytes; .*picket\.watches\.bytesMax/,
   );
   assert.equal(await run('config', '-w'), 1);
-  assert.match(err[1] ?? '', /no room for another watch/);
+  assert.match(err[1] ?? '', /memory limit for watches is reached/);
 });

@@ -51,7 +51,7 @@ describe('the state of the MQTT bridge', () => {
     assert.equal(server.process?.output.match(/Not authorized/g)?.length, 1);
     isRefusing = false;
     await until('recovery', 2 * WAIT_MS, async () => (await metrics()).join() === '0,1,0');
-    await statusShows(address, /^All is well.*publishing, lag 0 changes\. $/);
+    await statusShows(address, /^Healthy(?!.*needs attention).*publishing, lag 0 changes\. $/);
   });
 
   test("any server shows the leader's bridge, and a leader without one as a pause", async () => {

@@ -247,7 +247,7 @@ test('a myid that may not be read is not called missing', async () => {
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
   fs.chmodSync(file, 0);
-  assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*let .* read`));
+  assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*give .* read`));
 });
 
 test('a dataDir on a medium that is mounted read-only', { skip: mountMissing() }, async () => {

@@ -44,7 +44,7 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     why: 'data of several words without quotes gets a hint here; zkCli leaves the user guessing',
-    pattern: /^.* Put data with blanks in plain quotes: .*\n/gm,
+    pattern: /^.* Put data with spaces in straight quotes: .*\n/gm,
     replacement: '',
   },
   {

@@ -68,5 +68,5 @@ test('picket up serves status and bench', async (t) => {
     printed([...PICKET, 'bench', 'write', '--duration', '3', '--connections', '1', ...server]),
     /write/,
   );
-  assert.match(printed([...PICKET, 'status', ...server]), /server \d leads/);
+  assert.match(printed([...PICKET, 'status', ...server]), /Leader: server \d/);
 });

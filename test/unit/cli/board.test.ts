@@ -131,7 +131,7 @@ describe('picket board', () => {
     assert.equal(signals.clock.text, 'steady');
     const wrong = run('/no/such/zoo.cfg');
     assert.deepEqual([wrong.status, wrong.stdout], [2, '']);
-    assert.match(wrong.stderr, /cannot be read; name an existing zoo\.cfg/);
+    assert.match(wrong.stderr, /cannot be read; specify an existing zoo\.cfg/);
   });
 
   it('goes by the rules of a zoo.cfg', () => {

@@ -112,8 +112,14 @@ describe('picket check', () => {
 
   it('says what relays lack without a key', () => {
     configure(relay);
-    assert.match(picket('check', config).text, /without .*keyFile, no host switches another board/);
+    assert.match(
+      picket('check', config).text,
+      /without .*keyFile, a host agent cannot switch the power of another/,
+    );
     configure(relay, `picket.cluster.keyFile=${directory}/key`);
-    assert.doesNotMatch(picket('check', config).text, /no host switches another board/);
+    assert.doesNotMatch(
+      picket('check', config).text,
+      /a host agent cannot switch the power of another/,
+    );
   });
 });

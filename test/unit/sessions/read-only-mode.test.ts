@@ -143,5 +143,5 @@ test('it is off unless the configuration of an ensemble says so', () => {
   assert.match(alone.warnings.join('\n'), /readonlymode.enabled: has no effect on a standalone/);
   const unsure = load(`${ENSEMBLE}readonlymode.enabled=perhaps\n`);
   assert.equal(unsure.config.readOnlyMode, false);
-  assert.match(unsure.warnings.join('\n'), /readonlymode.enabled: is taken for false/);
+  assert.match(unsure.warnings.join('\n'), /readonlymode.enabled: is treated as false/);
 });
