@@ -1,7 +1,4 @@
-/**
- * The staging directory for dpkg-deb. Every mode is set explicitly, so the builder's umask does not
- * affect the package.
- */
+/** The staging directory for dpkg-deb. Modes are explicit, so the builder's umask has no effect. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';

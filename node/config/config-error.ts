@@ -8,9 +8,7 @@ import { printable } from '../core/printable.ts';
 /** Maximum number of characters of a line to quote in a message. */
 const SHOWN_MAX = 200;
 
-/**
- * Identifies a finding in `picket check --json`. Scripts rely on these values: never rename one.
- */
+/** Identifies a finding in `picket check --json`. Scripts rely on these values. */
 export type FindingCode =
   | { readonly code: 'port-in-use'; readonly port: number }
   | { readonly code: 'address-unavailable' | 'name-is-loopback'; readonly host: string };

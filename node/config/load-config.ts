@@ -165,9 +165,7 @@ export function readConfig(text: string, options: LoadOptions): ConfigReading {
   return { config, ownSid, findings, settings, note: nameUnusedKeys(settings) };
 }
 
-/**
- * Whether this server's line, which was not found, could set a client port or the observer role.
- */
+/** Whether this server's line, which was not found, could set a client port or a role. */
 function mayHoldOwnSettings({ servers, isComplete, isReplicated }: ReadMembership): boolean {
   const saysMore = (it: ServerSpec): boolean =>
     it.clientPort !== undefined || it.role === 'observer';

@@ -1,7 +1,4 @@
-/**
- * This machine's names and addresses. Without a myid file, they are compared with the hosts of the
- * `server.N` lines.
- */
+/** This machine's names and addresses, for finding its `server.N` line without a myid file. */
 import os from 'node:os';
 
 /** Host name, with and without its domain, with `.local` (mDNS), and every interface address. */

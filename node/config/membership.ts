@@ -1,7 +1,4 @@
-/**
- * Reads the server, group and weight lines from zoo.cfg or the dynamicConfigFile, and validates
- * them as ZooKeeper does.
- */
+/** Reads the server, group and weight lines, and validates them as ZooKeeper does. */
 
 import { isIPv4 } from 'node:net';
 import { MEMBER_SID_MAX, SID_MAX } from '../core/tree/sessions/session-id-generator.ts';
@@ -222,9 +219,7 @@ function* numbered(settings: Settings, kind: string): Generator<[string, number,
   }
 }
 
-/**
- * The sid in a key like `picket.power.N`. Records a problem and returns undefined if it is invalid.
- */
+/** The sid in a key like `picket.power.N`. If it is invalid, records a problem instead. */
 export function serverOfKey(
   settings: Settings,
   key: string,

@@ -67,10 +67,7 @@ export function parseRole(text: string): ServerRole | undefined {
   return role === 'participant' || role === 'observer' ? role : undefined;
 }
 
-/**
- * Splits `[::1]:1:2` or `host:1:2` into the host and the other parts. Undefined for an unclosed
- * bracket.
- */
+/** Splits `[::1]:1:2` or `host:1:2` into host and other parts. Undefined for an unclosed `[`. */
 function splitHostAndRest(text: string): string[] | undefined {
   if (!text.startsWith('[')) return split(text, ':');
   const match = /^\[([0-9a-fA-F:.%a-z]+)\](?::(.*))?$/.exec(text);

@@ -183,10 +183,7 @@ export class Settings {
     if (why !== undefined) this.warn(key, why);
   }
 
-  /**
-   * Records that a key is invalid or missing. If its line has a near miss, that is the cause and
-   * replaces `message`.
-   */
+  /** Records an invalid or missing key. A near miss in its line replaces `message`. */
   problem(key: string, message: string): void {
     const value = SECRETS.has(key) ? undefined : this.text(key);
     const why = this.explain(key) ?? `${message}${placeholderRemark(value ?? '')}`;

@@ -64,8 +64,12 @@ async function measureAll(
   options: BenchOptions,
   stopping: AbortSignal,
 ): Promise<number> {
-  const { servers, problems } = await answeringServers(hosts);
-  for (const problem of problems) say(`skipping ${problem}`);
+  // Load on a server that accepts no session would only measure timeouts.
+  const reasons = await Promise.all(hosts.map(whyNot));
+  const servers = hosts.filter((host, index) => {
+    if (reasons[index] !== null) say(`skipping ${formatHostPort(host)}: ${reasons[index]}`);
+    return reasons[index] === null;
+  });
   if (servers.length === 0) throw new Error(`no server of ${options.server} accepts a session`);
   const work = workOf(options, servers);
   const print = options.json
@@ -142,24 +146,6 @@ function say(text: string): void {
 /** Prints a line that the next call overwrites. */
 function showProgress(text: string): void {
   process.stderr.write(`\r\u001b[K${text}`);
-}
-
-interface AnsweringServers {
-  readonly servers: readonly HostPort[];
-  /** `host:port: reason` for each server that accepted no session. */
-  readonly problems: readonly string[];
-}
-
-/** Finds the servers that accept sessions. Load on the others would only measure timeouts. */
-async function answeringServers(hosts: readonly HostPort[]): Promise<AnsweringServers> {
-  const reasons = await Promise.all(hosts.map(whyNot));
-  return {
-    servers: hosts.filter((_, index) => reasons[index] === null),
-    problems: hosts.flatMap((host, index) => {
-      const reason = reasons[index] ?? null;
-      return reason === null ? [] : [`${formatHostPort(host)}: ${reason}`];
-    }),
-  };
 }
 
 /** Resolves to null if the server accepts a session, otherwise to the reason. */

@@ -1,7 +1,4 @@
-/**
- * Creates and removes the benchmark's znodes. They all live under one dedicated root; the rest of
- * the tree is not modified.
- */
+/** Creates and removes the benchmark's znodes, all of which live under one dedicated root. */
 import { parseConnectString } from '../../client/connect-string.ts';
 import { ZooKeeperClient } from '../../client/zookeeper-client.ts';
 import { OpCode } from '../../core/request/op-code.ts';

@@ -26,14 +26,9 @@ const ERR_AT = 12;
 
 export interface LoadSessionEvents {
   ready(): void;
-  /**
-   * `count` consecutive requests with this tag completed. `error` is the name of their error, or
-   * null on success.
-   */
+  /** `count` consecutive requests with this tag completed. `error` is null on success. */
   replies(count: number, tag: number, error: string | null): void;
-  /**
-   * A watch fired. The path ends at offset `end` of `bytes`, which is valid only during the call.
-   */
+  /** A watch fired. The path ends at offset `end`. `bytes` is valid only during the call. */
   event(bytes: Buffer, end: number): void;
   /** All received frames have been reported. */
   turnOver(): void;

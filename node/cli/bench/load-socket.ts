@@ -46,10 +46,7 @@ export class LoadSocket {
     this.socket.once('close', () => this.fail(new Error('the server closed the connection')));
   }
 
-  /**
-   * Queues a copy of `bytes`, or of the range `from` to `to`, for the next flush. Returns its
-   * offset in `pending`.
-   */
+  /** Queues a copy of `bytes[from..to)` for the next flush. Returns its offset in `pending`. */
   write(bytes: Buffer, from = 0, to = bytes.length): number {
     const at = this.length;
     const end = at + to - from;

@@ -23,10 +23,7 @@ export interface WatchLoadOptions {
   /** The connections are spread over these servers. */
   readonly servers: readonly HostPort[];
   readonly watchers: number;
-  /**
-   * At least one path per outstanding request. Each path ends in its index in this list, which
-   * identifies it in a notification.
-   */
+  /** One per outstanding request. Each ends in its index, which identifies it in notifications. */
   readonly paths: readonly string[];
   readonly dataBytes: number;
 }

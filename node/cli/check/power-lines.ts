@@ -4,9 +4,7 @@ import path from 'node:path';
 import process from 'node:process';
 import type { PeerConfig } from '../../config/peer-config.ts';
 
-/**
- * The host agent runs as a service, with these folders on its PATH. A user's PATH may lack them.
- */
+/** These folders are on the host agent's PATH, but may be missing from the user's. */
 const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 /** The default poweroff program. It is required only if power control is configured. */
 const USUAL_PROGRAM = 'systemctl';

@@ -46,6 +46,10 @@ export async function runCommand(
   await command.run(context, flags);
 }
 
+export function printLines(output: CliOutput, lines: readonly string[]): void {
+  for (const line of lines) output.out(line);
+}
+
 export function usageError({ name, usage }: Command): CliError {
   return new CliError(`${name} ${usage}`);
 }

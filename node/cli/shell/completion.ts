@@ -51,9 +51,7 @@ function lastWord(line: string): LastWord {
   return last;
 }
 
-/**
- * Omits names that contain control characters, and names that the current quoting cannot express.
- */
+/** Omits names with control characters, and names that the current quoting cannot express. */
 async function completePath(source: CompletionSource, word: LastWord): Promise<string[]> {
   const { quote, text, raw } = word;
   const slash = text.lastIndexOf('/');

@@ -4,7 +4,7 @@ import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
 import { readWrittenFile, WrittenFileError } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
-import { type Command, type CommandContext, usageError } from './command.ts';
+import { type Command, printLines, usageError } from './command.ts';
 import type { Flags } from './flags.ts';
 import { statLines } from './stat-text.ts';
 
@@ -17,7 +17,7 @@ const CONFIG: Command = {
     const { data, stat } = await context.client.getConfig(flags.has('w'));
     const text = data === null ? 'null' : data.toString('utf8');
     context.out(flags.has('c') ? clientConfig(text) : text);
-    if (flags.has('s')) showLines(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -32,7 +32,7 @@ const RECONFIG: Command = {
   async run(context, flags) {
     const { data, stat } = await context.client.reconfig(reconfiguration(flags));
     context.out(`Committed new configuration:\n${data?.toString('utf8') ?? ''}`);
-    if (flags.has('s')) showLines(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -111,8 +111,4 @@ function membersOf(file: string): string {
     .map(({ key, value }) => `${key}=${value}\n`);
   if (lines.length === 0) throw new CliError(`Error processing ${file}: it has no server lines`);
   return lines.join('');
-}
-
-function showLines(context: CommandContext, lines: readonly string[]): void {
-  for (const line of lines) context.out(line);
 }

@@ -99,10 +99,7 @@ async function ask(
   return line;
 }
 
-/**
- * Yields terminal lines one at a time. Lines that are typed or pasted while a command is running
- * are queued.
- */
+/** Queues the lines that are typed or pasted while a command is running. */
 class LineQueue {
   /** Resolves when the input is closed by Ctrl-D or Ctrl-C. */
   readonly closed: Promise<void>;

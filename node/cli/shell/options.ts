@@ -1,6 +1,4 @@
-/**
- * The options of `picket cli`: zkCli's options, with one or two dashes, then an optional command.
- */
+/** The options of `picket cli`: zkCli's, with one or two dashes, then an optional command. */
 
 import { plainPunctuation } from '../../config/written-text.ts';
 import { ownCommand } from '../invocation.ts';

@@ -2,7 +2,7 @@
 import { ZooKeeperError } from '../../client/client-error.ts';
 import { ErrorCode } from '../../core/request/error-code.ts';
 import { aclLines } from './acl-text.ts';
-import { type Command, type CommandContext, usageError, wantsWatch } from './command.ts';
+import { type Command, printLines, usageError, wantsWatch } from './command.ts';
 import { hexDumpLines } from './hex-dump.ts';
 import { statLines } from './stat-text.ts';
 import { listSubtree } from './subtree.ts';
@@ -19,9 +19,9 @@ const GET: Command = {
       wantsWatch('get', '[-s] [-w] path', context, flags),
     );
     if (data === null) context.out('null');
-    else if (flags.has('x')) showAll(context, hexDumpLines(data));
+    else if (flags.has('x')) printLines(context, hexDumpLines(data));
     else context.out(data.toString(flags.has('b') ? 'base64' : 'utf8'));
-    if (flags.has('s')) showAll(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -36,19 +36,19 @@ const LS: Command = {
   letters: 'swR?',
   operandsMin: 0,
   async run(context, flags) {
-    if (flags.has('?')) showAll(context, LS_HELP);
+    if (flags.has('?')) printLines(context, LS_HELP);
     const [path] = flags.operands;
     if (path === undefined) throw usageError(LS);
     const watch = wantsWatch('ls', '[-w] path', context, flags);
     if (flags.has('R')) {
-      showAll(context, await listSubtree(context.client, path, watch));
+      printLines(context, await listSubtree(context.client, path, watch));
       return;
     }
     const { children, stat } = await context.client.getChildren2(path, watch);
     context.out(`[${[...children].sort().join(', ')}]`);
     const warning = longListWarning(children);
     if (warning !== null) context.err(warning);
-    if (flags.has('s')) showAll(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -61,7 +61,7 @@ const STAT: Command = {
     const [path = ''] = flags.operands;
     const stat = await context.client.exists(path, wantsWatch('stat', '[-w] path', context, flags));
     if (stat === null) throw new ZooKeeperError(ErrorCode.noNode, path);
-    showAll(context, statLines(stat));
+    printLines(context, statLines(stat));
   },
 };
 
@@ -73,8 +73,8 @@ const GET_ACL: Command = {
   async run(context, flags) {
     const [path = ''] = flags.operands;
     const { acl, stat } = await context.client.getAcl(path);
-    showAll(context, aclLines(acl));
-    if (flags.has('s')) showAll(context, statLines(stat));
+    printLines(context, aclLines(acl));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -133,8 +133,4 @@ export function longListWarning(children: readonly string[]): string | null {
     `their limit is ${JAVA_REPLY_BYTES_MAX}. Start them with -Djute.maxbuffer=${2 * bytes}, ` +
     `and zkCli.sh with CLIENT_JVMFLAGS=-Djute.maxbuffer=${2 * bytes}.`
   );
-}
-
-function showAll(context: CommandContext, lines: readonly string[]): void {
-  for (const line of lines) context.out(line);
 }

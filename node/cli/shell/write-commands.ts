@@ -7,7 +7,7 @@ import { CreateMode } from '../../core/request/requests.ts';
 import type { AclList } from '../../core/tree/acl/acl.ts';
 import { parseAcl } from './acl-text.ts';
 import { CliError } from './cli-error.ts';
-import type { Command, CommandContext } from './command.ts';
+import { type Command, type CommandContext, printLines } from './command.ts';
 import type { Flags } from './flags.ts';
 import { statLines } from './stat-text.ts';
 import { listSubtree } from './subtree.ts';
@@ -53,7 +53,7 @@ const SET: Command = {
     }
     const bytes = flags.has('b') ? decodeBase64(data) : data;
     const stat = await context.client.setData(path, bytes, flags.int('v') ?? -1);
-    if (flags.has('s')) showStat(context, stat);
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -107,7 +107,7 @@ const SET_ACL: Command = {
       return;
     }
     const stat = await context.client.setAcl(path, acl, version);
-    if (flags.has('s')) showStat(context, stat);
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -222,8 +222,4 @@ async function deleteBottomUp(
     );
   }
   return ok;
-}
-
-function showStat(context: CommandContext, stat: Parameters<typeof statLines>[0]): void {
-  for (const line of statLines(stat)) context.out(line);
 }

@@ -17,9 +17,7 @@ import { type Answer, askServer } from './ask-server.ts';
 export interface BoardStatus extends Omit<BoardView, 'sinceMs' | 'rejoinsAtMs'> {
   /** Time since its health last changed. */
   readonly forMs: number | null;
-  /**
-   * Present if a waiting server responded. Null if it will not rejoin until its readings improve.
-   */
+  /** Present if a waiting server responded. Null if it cannot rejoin until its board recovers. */
   readonly rejoinsInMs?: number | null;
 }
 
@@ -180,10 +178,7 @@ function isWell({ role, health }: BoardStatus): boolean {
   return WORKING.has(role) && (health === 'sound' || health === null);
 }
 
-/**
- * Computes the fault tolerance if the leader (ZooKeeper or an older Picket) does not report it.
- * Null for a hierarchical quorum.
- */
+/** For leaders that do not report it (ZooKeeper, older Picket). Null for a hierarchical quorum. */
 function countSpares(boards: readonly BoardStatus[], hasGroups: boolean): number | null {
   const voters = boards.filter(({ isObserver }) => !isObserver);
   if (hasGroups || voters.length === 0) return null;

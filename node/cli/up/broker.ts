@@ -3,6 +3,7 @@
  * watch events without installing anything. A real cluster uses an external broker.
  */
 
+import { once } from 'node:events';
 import net from 'node:net';
 import type { Aedes } from 'aedes';
 import { errorMessage } from '../../core/system-error.ts';
@@ -19,7 +20,7 @@ export class EmbeddedBroker {
     const aedes = await Aedes.createBroker();
     const server = net.createServer();
     try {
-      await listen(server, port);
+      await once(server.listen(port, '127.0.0.1'), 'listening');
     } catch (error) {
       aedes.close();
       throw UpError.usage(
@@ -47,14 +48,4 @@ export class EmbeddedBroker {
     for (const socket of this.sockets) socket.destroy();
     await closed;
   }
-}
-
-function listen(server: net.Server, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', () => {
-      server.removeListener('error', reject);
-      resolve();
-    });
-  });
 }

@@ -1,7 +1,4 @@
-/**
- * Checks the external broker of `--mqtt` up front. Otherwise, problems would appear only in the
- * server logs.
- */
+/** Checks the broker of `--mqtt` up front, so that problems do not show only in server logs. */
 import { ZooKeeperError } from '../../client/client-error.ts';
 import { BASE_RULE, isUsableBase } from '../../config/keys/mqtt-base.ts';
 import { SecretFileError } from '../../config/secret-file.ts';

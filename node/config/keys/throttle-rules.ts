@@ -11,9 +11,7 @@ export interface ThrottleRules {
   readonly checksLatency: boolean;
   /** request_stale_connection_check: a request whose connection is closed is stale. */
   readonly checksConnection: boolean;
-  /**
-   * throttled_op_wait_time: a request that waited longer fails with ThrottledOp; 0 for no limit.
-   */
+  /** throttled_op_wait_time: requests that waited longer get ThrottledOp; 0 for no limit. */
   readonly throttledOpWaitMs: number;
 }
 

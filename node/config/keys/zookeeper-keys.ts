@@ -1,7 +1,4 @@
-/**
- * ZooKeeper's scalar keys: timeouts, the client listener and its limits, and election. The defaults
- * are ZooKeeper's.
- */
+/** ZooKeeper's keys for timeouts, the client listener and election, with ZooKeeper's defaults. */
 import { isIP } from 'node:net';
 import type { PeerConfig, ServerSpec } from '../peer-config.ts';
 import { isHost } from '../server-line.ts';
@@ -68,9 +65,7 @@ export function readTimes(settings: Settings, isReplicated: boolean): Times {
   };
 }
 
-/**
- * As in ZooKeeper, a standalone server has no local sessions, since it has no quorum to offload.
- */
+/** As in ZooKeeper, a standalone server has no local sessions: it has no quorum to offload. */
 export function readLocalSessions(
   settings: Settings,
   isReplicated: boolean,
@@ -100,9 +95,7 @@ type ClientListener = Pick<
   'clientPort' | 'clientPortAddress' | 'clientPortListenBacklog'
 >;
 
-/**
- * The client address in this server's `server.N` line takes precedence. clientPort must match it.
- */
+/** The client address in this server's `server.N` line takes precedence. clientPort must match. */
 export function readClientListener(
   settings: Settings,
   self: ServerSpec | undefined,
