@@ -1,7 +1,4 @@
-/**
- * The directory from which dpkg-deb packs a package. Every mode is set explicitly, so that the
- * umask of the person who builds does not reach the boards.
- */
+/** The staging directory for dpkg-deb. Modes are explicit, so the builder's umask has no effect. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -11,7 +8,7 @@ export const EXECUTABLE = 0o755;
 
 export class Staging {
   readonly root: string;
-  /** The regular files so far, relative to `root`. */
+  /** The regular files staged so far, relative to `root`. */
   readonly files: string[] = [];
 
   constructor(root: string) {
@@ -38,7 +35,7 @@ export class Staging {
     this.write(name, fs.readFileSync(from), mode);
   }
 
-  /** Makes `name` a relative link to `target`, another name in the package. */
+  /** Creates `name` as a relative symlink to `target`, another path in the package. */
   link(name: string, target: string): void {
     this.makeDirectory(path.dirname(name));
     fs.symlinkSync(path.relative(path.dirname(name), target), this.pathOf(name));

@@ -1,7 +1,4 @@
-/**
- * The names under which other machines may know this one: what a `server.N` host is compared with
- * when there is no myid file.
- */
+/** This machine's names and addresses, for finding its `server.N` line without a myid file. */
 import os from 'node:os';
 
 /** Host name, with and without its domain, with `.local` (mDNS), and every interface address. */

@@ -247,7 +247,7 @@ test('an unreadable myid is not reported as missing', async () => {
   const file = path.join(home.dataDir, 'myid');
   fs.chmodSync(home.dir, 0o755);
   fs.chmodSync(file, 0);
-  assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*let .* read`));
+  assertEnd(await endAsNobody(), ExitCode.invalidInvocation, new RegExp(`${file}: .*give .* read`));
 });
 
 test('a dataDir on a read-only file system', { skip: mountMissing() }, async () => {

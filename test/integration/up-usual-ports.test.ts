@@ -1,4 +1,4 @@
-/** `picket up` where the usual ports are taken, in a network namespace of the test's own. */
+/** `picket up` when the default ports are in use. Runs in a private network namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -12,7 +12,7 @@ import { Program } from '../helpers/system/processes.ts';
 const hasNamespaces = spawnSync('unshare', ['-n', 'ip', 'link']).status === 0;
 const skip = mosquittoMissing() || (!hasNamespaces && 'needs root and iproute2');
 
-test('beside a mosquitto and another ensemble', { skip }, async (context) => {
+test('starts next to a running mosquitto and another ensemble', { skip }, async (context) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-up-'));
   const broker = new Program('unshare', [
     '-n',
@@ -48,17 +48,17 @@ test('beside a mosquitto and another ensemble', { skip }, async (context) => {
   assert.match(first.output, /port 1883 is in use, so the MQTT broker is on 1893\.\n.*--mqtt /);
   assert.match(first.output, /connect to {2}127\.0\.0\.1:2181\n.*:8080\/.*:2058\/ISoS.* -p 1893 /s);
   const second = await up('b');
-  assert.match(second.output, /client port of peer 1 is on 2191\.\n.*another Picket peer/);
+  assert.match(second.output, /client port of server 1 is on 2191\.\n.*another Picket server/);
   assert.match(second.output, /127\.0\.0\.1:8090\/.* -p 1903 /s);
   await second.stop('SIGTERM');
   const asked = await endOf(start('b', '--base-port', '2181'));
   assert.equal(asked.code, 2);
-  assert.match(asked.output, /port 2181 \(client port of peer 1\) is in use/);
+  assert.match(asked.output, /port 2181 \(client port of server 1\) is in use/);
   await first.stop('SIGTERM');
-  assert.doesNotMatch(broker.output, /New connection/, 'never unasked');
+  assert.doesNotMatch(broker.output, /New connection/, 'no connection without --mqtt');
 
   const again = await up('b', '--mqtt', 'mqtt://127.0.0.1', '--mqtt-topic', 'trial');
-  assert.match(again.output, /is on 2191, as last time\.\n.*finds nothing there/);
+  assert.match(again.output, /is on 2191, as last time\.\n.*find nothing there/);
   assert.match(again.output, /-p 1883 -t 'trial\/#'/);
   await broker.waitFor(/ as trial-1 /);
   const login = /password \w+/;

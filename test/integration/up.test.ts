@@ -1,4 +1,4 @@
-/** `picket up`, with its real peers on loopback. */
+/** `picket up` with real servers on loopback. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
@@ -21,7 +21,7 @@ let directories = 0;
 
 after(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** A plan whose ports are all free at this moment. */
+/** A plan whose ports are all currently free. */
 async function freePlan(peers: number): Promise<UpPlan & { basePort: number }> {
   directories += 1;
   const dir = path.join(root, String(directories));
@@ -41,7 +41,7 @@ async function cli(plan: UpPlan, ...words: string[]): Promise<string> {
   return await new Program(process.execPath, args).succeeded();
 }
 
-/** Runs it in this process where it must refuse to start; what it printed. */
+/** Runs `picket up` in-process, expecting it to fail. Returns its exit code and output. */
 async function refused(
   options: UpArguments,
   command?: readonly string[],
@@ -56,11 +56,11 @@ async function refused(
 }
 
 describe('picket up', () => {
-  test('three peers: banner, events, a killed leader, back by hand, Ctrl-C, data stays', async (context) => {
+  test('three servers: banner, events, leader kill, manual restart, Ctrl-C, persistent data', async (context) => {
     const plan = await freePlan(3);
     const first = up(plan);
     context.after(() => first.stop());
-    const [, , pidText = ''] = await first.waitFor(/peer (\d) {2}leads .* pid (\d+)/, WAIT_MS);
+    const [, , pidText = ''] = await first.waitFor(/server (\d) {2}leader .* pid (\d+)/, WAIT_MS);
     await first.waitFor(/Ctrl-C/);
     assert.ok(first.output.includes(`Clients connect to  ${plan.connectString}`));
     assert.ok(first.output.includes(`mosquitto_sub -v -h 127.0.0.1 -p ${plan.mqttPort} -t '#'`));
@@ -72,23 +72,23 @@ describe('picket up', () => {
 
     process.kill(Number(pidText), 'SIGKILL');
     const died = await first.waitFor(
-      /peer (\d) \(pid (\d+)\) was killed by SIGKILL; peers (\d), (\d) go on/,
+      /server (\d) \(pid (\d+)\) was killed by SIGKILL; servers (\d), (\d) keep running/,
     );
     assert.equal(died[2], pidText);
     const dead = plan.peers.find(({ sid }) => String(sid) === died[1]);
     assert.ok(dead !== undefined);
-    await first.waitFor(/restart it, in another terminal: .* server .*zoo\.cfg/);
-    await first.waitFor(/peer \d leads now/, WAIT_MS);
+    await first.waitFor(/restart it in another terminal: .* server .*zoo\.cfg/);
+    await first.waitFor(/server \d is now the leader/, WAIT_MS);
     await cli(plan, 'set', '/osgi', 'again');
     await ears.until('the event', () => ears.events().some((e) => e.data === 'again'));
 
     const byHand = new Program(process.execPath, [MAIN, 'server', dead.configFile]);
     context.after(() => byHand.stop());
-    await first.waitFor(new RegExp(`peer ${dead.sid} is back`), WAIT_MS);
+    await first.waitFor(new RegExp(`server ${dead.sid} is back`), WAIT_MS);
     assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null });
     assert.match(
       first.output,
-      new RegExp(`peer ${dead.sid} was started by hand and is left running: kill ${byHand.pid}`),
+      new RegExp(`server ${dead.sid} was started manually and is left running: kill ${byHand.pid}`),
     );
     for (const peer of plan.peers) {
       if (peer !== dead) assert.equal(await serverReport(peer.clientPort), undefined);
@@ -97,7 +97,7 @@ describe('picket up', () => {
     assert.equal(inTheWay.code, 2);
     assert.match(
       inTheWay.text,
-      new RegExp(`peer ${dead.sid} \\(pid ${byHand.pid}\\) .*kill ${byHand.pid}$`, 's'),
+      new RegExp(`server ${dead.sid} \\(pid ${byHand.pid}\\) .*kill ${byHand.pid}$`, 's'),
     );
     assert.deepEqual(await byHand.stop('SIGTERM'), { code: 0, signal: null });
 
@@ -109,18 +109,18 @@ describe('picket up', () => {
     assert.ok(!fs.existsSync(path.join(plan.dir, 'up.json')));
   });
 
-  test('one peer alone', async (context) => {
+  test('a standalone server', async (context) => {
     const plan = await freePlan(1);
     const running = up(plan);
     context.after(() => running.stop());
-    await running.waitFor(/peer 1 {2}leads/, WAIT_MS);
+    await running.waitFor(/server 1 {2}leader/, WAIT_MS);
     await running.waitFor(/Ctrl-C/);
     const ears = await Listener.start(plan.mqtt.url);
     context.after(() => ears.stop());
     await cli(plan, 'create', '/a', 'x');
     await ears.until('the event', () => ears.events().some((e) => e.path === '/a'));
 
-    const [, password = ''] = /as {5}super, password (\w{20})$/m.exec(running.output) ?? [];
+    const [, password = ''] = /login {8}super, password (\w{20})$/m.exec(running.output) ?? [];
     const client = new ZooKeeperClient({ connectString: plan.connectString });
     context.after(() => client.close());
     await client.connect();
@@ -134,7 +134,7 @@ describe('picket up', () => {
     assert.deepEqual(await running.stop('SIGINT'), { code: 0, signal: null });
   });
 
-  test('peers left behind by a killed `picket up` are all found', async (context) => {
+  test('finds all servers left behind by a killed `picket up`', async (context) => {
     const plan = await freePlan(3);
     const running = up(plan);
     await running.waitFor(/Ctrl-C/, WAIT_MS);
@@ -150,28 +150,28 @@ describe('picket up', () => {
       basePort: (await freePlan(3)).basePort,
     });
     assert.equal(again.code, 2);
-    const each = pids.map((pid, i) => `peer ${i + 1} \\(pid ${pid}\\)`).join(', ');
+    const each = pids.map((pid, i) => `server ${i + 1} \\(pid ${pid}\\)`).join(', ');
     assert.match(again.text, new RegExp(`${each} .*kill ${pids.join(' ')}$`, 's'));
   });
 
-  test('nobody reads on: up stops its peers, cli ends, both without a word', async () => {
+  test('when the output is closed, up stops its servers and cli exits, both silently', async () => {
     const plan = await freePlan(3);
     const { peers, dir, basePort } = plan;
     const args = `--peers ${peers.length} --dir ${dir} --base-port ${basePort}`;
     const run = (command: string) => {
       const program = `'${process.execPath}' '${MAIN}' ${command} 2>&1`;
-      // The exit code is held back, for the program may end before head has printed.
+      // Print the exit code last, because the program may exit before head prints.
       const piped = `{ ${program}; echo $? >&3; } | head -n 1 >&4`;
       const line = `exec 4>&1; echo "end $({ ${piped}; } 3>&1)"`;
       return new Program('sh', ['-c', line]).succeeded(WAIT_MS);
     };
-    assert.equal(await run(`up ${args}`), 'Starting 3 peers ...\nend 0\n');
+    assert.equal(await run(`up ${args}`), 'Starting 3 servers ...\nend 0\n');
     for (const { clientPort } of peers) assert.equal(await serverReport(clientPort), undefined);
     const said = await run(`cli -server 127.0.0.1:${basePort} -timeout 1000 nosuch`);
     assert.match(said, /^Connecting to .*\nend \d+\n$/);
   });
 
-  test('taken ports are named, and nothing is started', async (context) => {
+  test('lists the ports that are in use and starts nothing', async (context) => {
     const plan = await freePlan(3);
     const server = net.createServer();
     context.after(() => server.close());
@@ -179,18 +179,18 @@ describe('picket up', () => {
     await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
     const { code, text } = await refused({ peers: 3, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
-    assert.match(text, new RegExp(`port ${port} \\(election port of peer 2\\) is in use`));
+    assert.match(text, new RegExp(`port ${port} \\(election port of server 2\\) is in use`));
     assert.match(text, /--base-port/);
     assert.ok(!fs.existsSync(plan.dir));
   });
 
-  test('options for a broker that cannot work are named, without their secrets', async () => {
+  test('reports invalid broker options without printing secrets', async () => {
     const { dir, basePort, mqtt } = await freePlan(1);
     const login = { mqtt: mqtt.url, mqttUsername: 'u' };
     for (const [options, message] of [
-      [{ mqtt: 'mqtt://u:sesame@127.0.0.1' }, /--mqtt must be a broker like/],
+      [{ mqtt: 'mqtt://u:sesame@127.0.0.1' }, /--mqtt must be a broker URL like/],
       [{ mqttTopic: 'a//b' }, /--mqtt-topic must be/],
-      [{ mqttUsername: 'u' }, /needs --mqtt /],
+      [{ mqttUsername: 'u' }, /--mqtt-username requires --mqtt$/],
       [{ ...login, mqttPasswordFile: path.join(root, 'none') }, /none/],
     ] as const) {
       const { code, text } = await refused({ dir, basePort, ...options });
@@ -200,7 +200,7 @@ describe('picket up', () => {
     }
   });
 
-  test('fewer peers over old data are refused, with what to do', async () => {
+  test('refuses to shrink an existing ensemble, and suggests alternatives', async () => {
     const plan = await freePlan(3);
     for (const { dataDir, sid } of plan.peers) {
       fs.mkdirSync(dataDir, { recursive: true });
@@ -208,12 +208,12 @@ describe('picket up', () => {
     }
     const { code, text } = await refused({ peers: 2, dir: plan.dir, basePort: plan.basePort });
     assert.equal(code, 2);
-    assert.match(text, /holds the data of 3 peers/);
-    assert.match(text, /Go on with 3: .* up --dir \S+ --base-port \d+$/m);
-    assert.match(text, /Begin anew with 2: .* up --peers 2 --dir \S+-2 --base-port \d+$/m);
+    assert.match(text, /holds the data of 3 servers/);
+    assert.match(text, /Continue with 3: .* up --dir \S+ --base-port \d+$/m);
+    assert.match(text, /Start fresh with 2: .* up --peers 2 --dir \S+-2 --base-port \d+$/m);
   });
 
-  test('a peer that ends at once: its log is shown, the others are stopped', async () => {
+  test('prints the log of a server that exits immediately, and stops the others', async () => {
     const plan = await freePlan(2);
     const failing = [process.execPath, '-e', 'console.error("no such card"); process.exit(22)'];
     const { code, text } = await refused(
@@ -221,12 +221,12 @@ describe('picket up', () => {
       failing,
     );
     assert.equal(code, 1);
-    assert.match(text, /2 peers survive no more failures than 1/);
-    assert.match(text, /peer \d ended with exit code 22 \(another process is using/);
+    assert.match(text, /2 servers tolerate no more failures than 1/);
+    assert.match(text, /server \d exited with code 22 \(another process is using/);
     assert.match(text, /no such card/);
   });
 
-  test('stopped while starting, a peer that does not stop: the second Ctrl-C kills', async () => {
+  test('a second Ctrl-C kills a server that ignores the stop request during startup', async () => {
     const plan = await freePlan(1);
     const deaf = 'process.on("SIGTERM", () => {}); console.log("deaf"); setInterval(() => {}, 1e6)';
     const printed: string[] = [];
@@ -244,11 +244,11 @@ describe('picket up', () => {
     const [peer] = plan.peers;
     assert.ok(peer !== undefined);
     const isDeaf = () => fs.existsSync(peer.logFile) && fs.readFileSync(peer.logFile).length > 0;
-    await until('the peer to be deaf', WAIT_MS, isDeaf);
+    await until('the server to ignore SIGTERM', WAIT_MS, isDeaf);
     stop.abort();
     await until('the first attempt', WAIT_MS, () => printed.some((line) => /Stopping/.test(line)));
     kill.abort();
     assert.equal(await ended, 0);
-    assert.ok(printed.includes('peer 1 does not stop: SIGKILL'));
+    assert.ok(printed.includes('server 1 did not stop: sending SIGKILL'));
   });
 });

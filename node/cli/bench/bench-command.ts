@@ -1,17 +1,18 @@
 /**
- * `picket bench`: measures how fast a cluster is. Puts load on a running ensemble, Picket's or
- * ZooKeeper's, and prints how many operations a second it took and how long each lasted. It works
- * below a znode of its own, which it removes at the end, also after Ctrl-C.
+ * `picket bench`: puts load on a running Picket or ZooKeeper ensemble and prints throughput and
+ * latency. It works under a dedicated znode, which it removes on exit, including after Ctrl-C.
  */
 
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { systemTimers } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { ownCommand } from '../invocation.ts';
-import { answeringServers } from './answering-servers.ts';
+import { refusalReason } from '../refusal-reason.ts';
 import { HEADING, jsonOf, lineOf, type Measured, remarkOn } from './bench-report.ts';
 import { BenchTree } from './bench-tree.ts';
+import { LoadSession } from './load-session.ts';
 import { prepare, WORKLOADS, type Work, type Workload } from './workloads.ts';
 
 const PROGRESS_MS = 250;
@@ -24,23 +25,23 @@ export interface BenchOptions {
   readonly outstanding: number;
   readonly size: number;
   readonly duration: number;
-  /** Requests a second; without it, as many as the servers take. */
+  /** Requests per second; unlimited by default. */
   readonly rate?: number;
   readonly json: boolean;
 }
 
-/** Resolves to the exit code. `names` chooses among the workloads; none means all. */
+/** Resolves to the exit code. `names` selects the workloads; an empty list selects all. */
 export async function runBench(names: readonly string[], options: BenchOptions): Promise<number> {
   const unknown = names.find((name) => !isWorkload(name));
   if (unknown !== undefined) {
-    say(`there is no load '${unknown}'; choose among ${Object.keys(WORKLOADS).join(', ')}`);
+    say(`unknown workload '${unknown}'; choose from ${Object.keys(WORKLOADS).join(', ')}`);
     return ExitCode.invalidInvocation;
   }
   let hosts: readonly HostPort[];
   try {
     ({ hosts } = parseConnectString(options.server));
   } catch (error) {
-    say(messageOf(error));
+    say(errorMessage(error));
     return ExitCode.invalidInvocation;
   }
   const workloads = (names.length === 0 ? Object.keys(WORKLOADS) : names).filter(isWorkload);
@@ -50,7 +51,7 @@ export async function runBench(names: readonly string[], options: BenchOptions):
   try {
     return await measureAll(workloads, hosts, options, stopping.signal);
   } catch (error) {
-    say(messageOf(error));
+    say(errorMessage(error));
     return ExitCode.unexpected;
   } finally {
     for (const signal of SIGNALS) process.off(signal, stop);
@@ -63,15 +64,19 @@ async function measureAll(
   options: BenchOptions,
   stopping: AbortSignal,
 ): Promise<number> {
-  const { servers, problems } = await answeringServers(hosts);
-  for (const problem of problems) say(`without ${problem}`);
-  if (servers.length === 0) throw new Error(`no server of ${options.server} takes a session`);
+  // Load on a server that accepts no session would only measure timeouts.
+  const reasons = await Promise.all(hosts.map(whyNot));
+  const servers = hosts.filter((host, index) => {
+    if (reasons[index] !== null) say(`skipping ${formatHostPort(host)}: ${reasons[index]}`);
+    return reasons[index] === null;
+  });
+  if (servers.length === 0) throw new Error(`no server of ${options.server} accepts a session`);
   const work = workOf(options, servers);
   const print = options.json
     ? () => undefined
     : (line: string) => process.stdout.write(`${line}\n`);
   const names = servers.map(formatHostPort);
-  const rate = work.rate === null ? 'as many requests as there can be' : `${work.rate} requests/s`;
+  const rate = work.rate === null ? 'no rate limit' : `${work.rate} requests/s`;
   print(
     `${names.join(', ')}: ${work.connections} connections, up to ${work.outstanding} requests ` +
       `outstanding on each, ${work.dataBytes} bytes of data, ${rate}\n\n${HEADING}`,
@@ -88,7 +93,7 @@ async function measureAll(
   } finally {
     await tree.remove().catch((error: Error) => {
       const remove = `${ownCommand()} cli -server ${names.join(',')} deleteall ${tree.root}`;
-      say(`${error.message}; to remove what is left of the load: ${remove}`);
+      say(`${error.message}; to remove the remaining benchmark znodes, run: ${remove}`);
     });
   }
   for (const remark of all.map(remarkOn)) if (remark !== null) say(remark);
@@ -134,15 +139,25 @@ function isWorkload(name: string): name is Workload {
   return Object.hasOwn(WORKLOADS, name);
 }
 
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 function say(text: string): void {
   process.stderr.write(`picket bench: ${printableLines(text)}\n`);
 }
 
-/** Shows a line that the next one overwrites. */
+/** Prints a line that the next call overwrites. */
 function showProgress(text: string): void {
   process.stderr.write(`\r\u001b[K${text}`);
+}
+
+/** Resolves to null if the server accepts a session, otherwise to the reason. */
+function whyNot(host: HostPort): Promise<string | null> {
+  return new Promise((resolve) => {
+    const fail = (error: Error): void => resolve(refusalReason(host, error));
+    const session = new LoadSession(host, {
+      ready: () => session.close().then(() => resolve(null), fail),
+      replies: () => undefined,
+      event: () => undefined,
+      turnOver: () => undefined,
+      lost: fail,
+    });
+  });
 }

@@ -1,7 +1,7 @@
 /**
- * One ZooKeeper session under load. Requests are frames that were encoded before; only their xid is
- * set here. Of a reply only the header is read, in place: so a reply allocates no object, and
- * replies that came together are reported together.
+ * One ZooKeeper session under load. Requests are pre-encoded frames; only the xid is patched here.
+ * Only the header of a reply is read, in place, so replies allocate nothing. Replies that arrive
+ * together are reported together.
  */
 import { errorName } from '../../client/client-error.ts';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -14,7 +14,6 @@ import { encodeRequestFrame } from '../../jute/requests.ts';
 import { JuteWriter } from '../../jute/writer.ts';
 import { Xid } from '../../jute/xids.ts';
 import { LoadSocket } from './load-socket.ts';
-import { TagRing } from './tag-ring.ts';
 
 const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 const SESSION_TIMEOUT_MS = 30_000;
@@ -27,19 +26,16 @@ const ERR_AT = 12;
 
 export interface LoadSessionEvents {
   ready(): void;
-  /**
-   * `count` requests in a row with this tag were answered; `error` is the name of their error, null
-   * when they succeeded.
-   */
+  /** `count` consecutive requests with this tag completed. `error` is null on success. */
   replies(count: number, tag: number, error: string | null): void;
-  /** A watch has fired. The znode's path ends at `end` in `bytes`, which are valid until return. */
+  /** A watch fired. The path ends at offset `end`. `bytes` is valid only during the call. */
   event(bytes: Buffer, end: number): void;
-  /** Everything that had arrived is reported. */
+  /** All received frames have been reported. */
   turnOver(): void;
   lost(reason: Error): void;
 }
 
-/** A request as a frame that `LoadSession.send` takes any number of times. */
+/** Encodes a request as a reusable frame for `LoadSession.send`. */
 export function requestFrame(request: Request): Buffer {
   const writer = new JuteWriter();
   encodeRequestFrame(writer, 0, request);
@@ -48,19 +44,19 @@ export function requestFrame(request: Request): Buffer {
 
 const PING = requestFrame({ type: OpCode.ping });
 const CLOSE = requestFrame({ type: OpCode.closeSession });
-/** Makes sure that a follower has the znodes that were made for the load. */
+/** Ensures that a follower has the znodes that were created for the benchmark. */
 const SYNC = requestFrame({ type: OpCode.sync, path: '/' });
 
 export class LoadSession {
   private readonly socket: LoadSocket;
   private readonly events: LoadSessionEvents;
-  /** Gets the frames that span two chunks. */
+  /** Reassembles frames that span chunks. */
   private readonly parser = new FrameParser(REPLY_BYTES_MAX);
   private readonly tags = new TagRing();
   private state: 'greeting' | 'syncing' | 'ready' = 'greeting';
   private sentXid = 0;
   private answeredXid = 0;
-  /** The number of replies that are not reported yet; all have the same tag and error code. */
+  /** Number of replies not yet reported. They all have the same tag and error code. */
   private repliesInRow = 0;
   private tagInRow = 0;
   private errInRow = 0;
@@ -79,7 +75,7 @@ export class LoadSession {
     this.pings = setInterval(() => this.ping(), PING_INTERVAL_MS);
   }
 
-  /** Sends the frames that stand between `from` and `to`, and all of `frames` unless given. */
+  /** Sends the frames between offsets `from` and `to`; by default, all of them. */
   send(frames: Buffer, tag: number, from = 0, to = frames.length): void {
     let at = this.socket.write(frames, from, to);
     const { pending } = this.socket;
@@ -125,7 +121,7 @@ export class LoadSession {
     const at = this.parser.buffered === 0 ? this.walk(chunk) : 0;
     if (at < chunk.length) {
       this.parser.push(chunk.subarray(at));
-      // The parser copies the rest of the chunk when no whole frame is left.
+      // The parser copies the rest of the chunk when no complete frame is left.
       for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
         this.onFrame(frame, 0, frame.length);
       }
@@ -134,13 +130,13 @@ export class LoadSession {
     this.events.turnOver();
   }
 
-  /** Handles the whole frames in the chunk; returns the offset of the first incomplete one. */
+  /** Handles the complete frames in the chunk. Returns the offset of the first incomplete one. */
   private walk(chunk: Buffer): number {
     let at = 0;
     while (chunk.length - at >= LENGTH_BYTES + HEADER_BYTES) {
       const start = at + LENGTH_BYTES;
       const end = start + chunk.readInt32BE(at);
-      // The parser refuses a frame that is too short or has an impossible length.
+      // Leave frames with an invalid length to the parser, which rejects them.
       if (end < start + HEADER_BYTES || end > chunk.length) break;
       this.onFrame(chunk, start, end);
       at = end;
@@ -173,11 +169,11 @@ export class LoadSession {
   private answered(xid: number, err: number): void {
     this.answeredXid = following(this.answeredXid);
     if (xid !== this.answeredXid || this.tags.length === 0) {
-      throw new Error(`reply ${xid} came in place of ${this.answeredXid}`);
+      throw new Error(`received reply ${xid}, expected ${this.answeredXid}`);
     }
     const tag = this.tags.shift();
     if (this.state === 'syncing') {
-      if (err !== 0) throw new Error(`sync was answered with ${errorName(err)}`);
+      if (err !== 0) throw new Error(`sync failed with ${errorName(err)}`);
       this.state = 'ready';
       this.events.ready();
       return;
@@ -202,4 +198,40 @@ export class LoadSession {
 
 function following(xid: number): number {
   return xid === XID_MAX ? 1 : xid + 1;
+}
+
+const CAPACITY_MIN = 64;
+
+/** A queue of numbers in a growable ring buffer. */
+class TagRing {
+  /** The capacity is a power of two. */
+  private tags = new Float64Array(CAPACITY_MIN);
+  private head = 0;
+  private count = 0;
+
+  get length(): number {
+    return this.count;
+  }
+
+  push(tag: number): void {
+    if (this.count === this.tags.length) this.grow();
+    this.tags[(this.head + this.count) & (this.tags.length - 1)] = tag;
+    this.count += 1;
+  }
+
+  /** Removes and returns the oldest number. The queue must not be empty. */
+  shift(): number {
+    const tag = this.tags[this.head] ?? 0;
+    this.head = (this.head + 1) & (this.tags.length - 1);
+    this.count -= 1;
+    return tag;
+  }
+
+  private grow(): void {
+    const grown = new Float64Array(2 * this.tags.length);
+    grown.set(this.tags.subarray(this.head));
+    grown.set(this.tags.subarray(0, this.head), this.tags.length - this.head);
+    this.tags = grown;
+    this.head = 0;
+  }
 }

@@ -1,10 +1,10 @@
-/** The commands about the ensemble and the client's identity: config, reconfig, whoami. */
+/** The commands for the ensemble and the client's identity: config, reconfig, whoami. */
 
 import type { Reconfiguration } from '../../client/zookeeper-client.ts';
 import { parseProperties } from '../../config/properties.ts';
 import { readWrittenFile, WrittenFileError } from '../../config/written-text.ts';
 import { CliError } from './cli-error.ts';
-import { type Command, type CommandContext, usageError } from './command.ts';
+import { type Command, printLines, usageError } from './command.ts';
 import type { Flags } from './flags.ts';
 import { statLines } from './stat-text.ts';
 
@@ -17,7 +17,7 @@ const CONFIG: Command = {
     const { data, stat } = await context.client.getConfig(flags.has('w'));
     const text = data === null ? 'null' : data.toString('utf8');
     context.out(flags.has('c') ? clientConfig(text) : text);
-    if (flags.has('s')) showLines(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -32,7 +32,7 @@ const RECONFIG: Command = {
   async run(context, flags) {
     const { data, stat } = await context.client.reconfig(reconfiguration(flags));
     context.out(`Committed new configuration:\n${data?.toString('utf8') ?? ''}`);
-    if (flags.has('s')) showLines(context, statLines(stat));
+    if (flags.has('s')) printLines(context, statLines(stat));
   },
 };
 
@@ -50,7 +50,7 @@ const WHO_AM_I: Command = {
 
 export const ENSEMBLE_COMMANDS: readonly Command[] = [CONFIG, RECONFIG, WHO_AM_I];
 
-/** Version and client addresses of a configuration: the part that a client needs to connect. */
+/** Extracts the version and the client addresses from a configuration. */
 function clientConfig(text: string): string {
   let version = '';
   const addresses: string[] = [];
@@ -88,7 +88,7 @@ function reconfiguration(flags: Flags): Reconfiguration {
   };
 }
 
-/** Hexadecimal, as `config` shows it. */
+/** The version is hexadecimal, as `config` prints it. */
 function parseVersion(text: string | undefined): number {
   if (text === undefined) return -1;
   const value = /^-?[\da-f]+$/i.test(text) ? Number.parseInt(text, 16) : Number.NaN;
@@ -96,7 +96,7 @@ function parseVersion(text: string | undefined): number {
   throw new CliError('-v must be followed by a long (configuration version)');
 }
 
-/** The membership lines of a configuration file; the leader checks them. */
+/** The membership lines of a configuration file. The leader validates them. */
 function membersOf(file: string): string {
   let text: string;
   try {
@@ -111,8 +111,4 @@ function membersOf(file: string): string {
     .map(({ key, value }) => `${key}=${value}\n`);
   if (lines.length === 0) throw new CliError(`Error processing ${file}: it has no server lines`);
   return lines.join('');
-}
-
-function showLines(context: CommandContext, lines: readonly string[]): void {
-  for (const line of lines) context.out(line);
 }

@@ -1,16 +1,15 @@
 /**
- * The shell at a terminal: line editing, completion, and a history that is kept between sessions.
- * Watch events that arrive while a line is being typed are printed above it.
+ * The interactive shell: line editing, completion and persistent history. Watch events that arrive
+ * while the user is typing are printed above the input line.
  */
 import readline from 'node:readline';
 import { printableLines } from '../../core/printable.ts';
 import type { CliOutput } from './command.ts';
 import { completeLine } from './completion.ts';
 import { HISTORY_LINES_MAX, historyFile, loadHistory, saveHistory } from './history-file.ts';
-import { LineQueue } from './line-queue.ts';
 import type { Shell } from './shell.ts';
 
-/** The first prompt waits this long for the connection, so that it says CONNECTED. */
+/** How long the first prompt waits for the connection, so that it shows CONNECTED. */
 const CONNECT_WAIT_MS = 5_000;
 
 /** Prints above a line that is being edited. */
@@ -35,7 +34,7 @@ export class TerminalOutput implements CliOutput {
   }
 
   private write(stream: NodeJS.WriteStream, text: string): void {
-    // Any client may have written this text. A program behind a pipe needs it unchanged.
+    // Any client may have written this text: escape it for a terminal, but not for a pipe.
     const line = stream.isTTY ? printableLines(text) : text;
     if (!this.isEditing) {
       stream.write(`${line}\n`);
@@ -75,7 +74,7 @@ export async function runInteractive(shell: Shell, output: TerminalOutput): Prom
     while (!shell.isOver) {
       const line = await ask(editor, lines, output, shell.prompt);
       if (line === undefined) break;
-      // Ctrl-C ends the shell even while a command waits for a server.
+      // Ctrl-C exits the shell even while a command is waiting for a server.
       await Promise.race([shell.runLine(line), lines.closed]);
     }
   } finally {
@@ -98,4 +97,37 @@ async function ask(
   output.editing(false);
   if (line === undefined) output.out('');
   return line;
+}
+
+/** Queues the lines that are typed or pasted while a command is running. */
+class LineQueue {
+  /** Resolves when the input is closed by Ctrl-D or Ctrl-C. */
+  readonly closed: Promise<void>;
+  private readonly lines: string[] = [];
+  private isClosed = false;
+  private wake: () => void = () => undefined;
+
+  constructor(editor: readline.Interface) {
+    editor.on('line', (line) => {
+      this.lines.push(line);
+      this.wake();
+    });
+    this.closed = new Promise((resolve) => {
+      editor.once('close', () => {
+        this.isClosed = true;
+        this.wake();
+        resolve();
+      });
+    });
+  }
+
+  /** The next line, or undefined once the input is closed and the queue is empty. */
+  async next(): Promise<string | undefined> {
+    while (this.lines.length === 0 && !this.isClosed) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+    return this.lines.shift();
+  }
 }

@@ -1,9 +1,12 @@
 /**
- * The MQTT broker of `picket up`: aedes, on loopback only, in memory. With it, events can be
- * watched without installing anything; a real cluster uses a broker of its own.
+ * The embedded MQTT broker of `picket up`: aedes, in memory and on loopback only. It lets users
+ * watch events without installing anything. A real cluster uses an external broker.
  */
+
+import { once } from 'node:events';
 import net from 'node:net';
 import type { Aedes } from 'aedes';
+import { errorMessage } from '../../core/system-error.ts';
 import { UpError } from './up-error.ts';
 
 export class EmbeddedBroker {
@@ -17,12 +20,12 @@ export class EmbeddedBroker {
     const aedes = await Aedes.createBroker();
     const server = net.createServer();
     try {
-      await listen(server, port);
+      await once(server.listen(port, '127.0.0.1'), 'listening');
     } catch (error) {
       aedes.close();
-      const reason = error instanceof Error ? error.message : String(error);
       throw UpError.usage(
-        `the MQTT broker cannot listen on port ${port}: ${reason}; use another --base-port`,
+        `the MQTT broker cannot listen on port ${port}: ${errorMessage(error)}; ` +
+          'use another --base-port',
       );
     }
     return new EmbeddedBroker(aedes, server);
@@ -45,14 +48,4 @@ export class EmbeddedBroker {
     for (const socket of this.sockets) socket.destroy();
     await closed;
   }
-}
-
-function listen(server: net.Server, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', () => {
-      server.removeListener('error', reject);
-      resolve();
-    });
-  });
 }

@@ -1,6 +1,6 @@
 /**
- * `picket status`: what it reads from the network, and what it prints for people. How it asks is
- * tested in test/integration/status.test.ts.
+ * `picket status`: response decoding and text output. Querying servers is tested in
+ * test/integration/status.test.ts.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -35,37 +35,46 @@ function status(more: Partial<EnsembleStatus> = {}): EnsembleStatus {
 
 const DEAD = { health: null, celsius: null, card: null, behind: null } as const;
 
-describe('what picket status prints', () => {
-  it('warns of servers with another list, and says for whom a peer waits', () => {
+describe('picket status output', () => {
+  it('warns about different voter lists, and shows which voters a server waits for', () => {
     const others = [{ sid: 3, voters: '1:2' }];
     const voters = { own: '1:2:3', others, remembered: ['1:2:3:4:5'] };
     const serving = statusLines(status({ voters }), 1).join(' ');
     assert.match(
       serving,
-      /server 3 has other voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
+      /server 3 has different voters in its zoo.cfg: 1, 2, not 1, 2, 3 at server 1/,
     );
     assert.doesNotMatch(serving, /last served/);
     const boards = [told(1, { role: 'looking' }), told(2), told(3)];
     const looking = statusLines(status({ voters, boards, leaderSid: null }), 1).join(' ');
-    assert.match(looking, /^This server has no leader, and its zoo.cfg has other voters/);
+    assert.match(
+      looking,
+      /^Unhealthy\. This server has no leader, and the voters in its zoo.cfg differ/,
+    );
     assert.match(
       looking,
       /Server 1 last served with the voters 1, 2, 3, 4, 5, and it needs a majority/,
     );
   });
 
-  it('is a sentence and a table where all is well', () => {
+  it('is a headline and a table for a healthy ensemble', () => {
     assert.deepEqual(statusLines(status(), 1), [
-      'All is well: server 2 leads, and any one more board may fail.',
+      'Healthy. Leader: server 2. Tolerates 1 failure.',
       '',
-      'server  host          role       health  temp   behind  card',
-      '1       board1.local  following  sound   51 °C  0       mmcblk0, 3 % used',
-      '2       board2.local  leading    sound   52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  following  sound   53 °C  0       mmcblk0, 3 % used',
+      'server  host          role       health   temp   behind  card',
+      '1       board1.local  following  healthy  51 °C  0       mmcblk0, 3 % used',
+      '2       board2.local  leading    healthy  52 °C  0       mmcblk0, 3 % used',
+      '3       board3.local  following  healthy  53 °C  0       mmcblk0, 3 % used',
     ]);
   });
 
-  it('says on request what each board is', () => {
+  it('states the fault tolerance in the headline only if it is known', () => {
+    const headline = (mayFail: number | null) => statusLines(status({ mayFail }), 1)[0];
+    assert.equal(headline(null), 'Healthy. Leader: server 2.');
+    assert.equal(headline(2), 'Healthy. Leader: server 2. Tolerates 2 failures.');
+  });
+
+  it('includes hardware details on request', () => {
     const facts = { model: 'Raspberry Pi 5', disk: `/ 58 GB (29 free)${', /data'.repeat(12)}` };
     const boards = [told(1, { facts }), told(2, { role: 'leading' }), told(3, { ...DEAD })];
     const asked = status({
@@ -78,13 +87,13 @@ describe('what picket status prints', () => {
         '        Raspberry Pi 5',
         '        / 58 GB (29 free), /data, /data, /data, /data, /data, /data, /data,',
         '        /data, /data, /data, /data, /data',
-        '        no host runs there that could say what this board is',
+        '        no hardware details: no host agent is running on this board',
       ],
     );
     assert.equal(statusLines(asked, 1).length, lines.length - 4);
   });
 
-  it('tells why a board is not well and since when, and what else to know', () => {
+  it('shows why and for how long a board is unhealthy, followed by notes', () => {
     const reason =
       'the processor was at 86 °C, over its limit of 80 °C, and it is this board that…';
     const boards = [
@@ -101,23 +110,22 @@ describe('what picket status prints', () => {
       1,
     );
     assert.deepEqual(lines, [
-      'The ensemble works, but not all boards are well: server 2 leads, and no further',
-      'board may fail.',
+      'Degraded. Leader: server 2. Tolerates no failures.',
       '',
-      'server  host          role       health     temp   behind  card',
-      '1       board1.local  following  degraded   86 °C  7       mmcblk0, 3 % used',
+      'server  host          role       health    temp   behind  card',
+      '1       board1.local  following  degraded  86 °C  7       mmcblk0, 3 % used',
       '        the processor was at 86 °C, over its limit of 80 °C, and it is this',
       '        board that… (for 12 min)',
-      '2       board2.local  leading    sound      52 °C  0       mmcblk0, 3 % used',
-      '3       board3.local  offline    failed     –      –       –',
+      '2       board2.local  leading    healthy   52 °C  0       mmcblk0, 3 % used',
+      '3       board3.local  offline    failed    –      –       –',
       '        stopped 9 s ago: no power',
-      '4       board4.local  offline    –          –      –       –',
-      '        nothing was heard of it for 2 days',
-      '5       board5.local  observing  not known  –      –       –',
+      '4       board4.local  offline    –         –      –       –',
+      '        unreachable for 2 days',
+      '5       board5.local  observing  unknown   –      –       –',
       '',
-      'Server 1, which was asked, has no leader; server 2 has told this.',
-      'Nothing is known of the health of server 5: Apache ZooKeeper and earlier',
-      'versions of Picket do not say.',
+      'The queried server 1 has no leader; this view is from server 2.',
+      'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
+      'Picket do not report it.',
       'Warning: if power=a fails, the majority fails with it (servers 1 and 2): move',
       'server 2 to power=c.',
       'Note: every server that votes stands in site=x: if it fails, so does the',
@@ -125,7 +133,7 @@ describe('what picket status prints', () => {
     ]);
   });
 
-  it('fits into 80 columns, however long names are', () => {
+  it('fits in 80 columns, even with long names', () => {
     const host = 'a-board-with-a-long-name.in-some-domain.example.org';
     const boards = [1, 2, 3].map((sid) => told(sid, { host, role: null, reason: 'x'.repeat(200) }));
     const lines = statusLines(status({ boards: boards.map((it) => ({ ...it, health: null })) }), 1);
@@ -133,19 +141,16 @@ describe('what picket status prints', () => {
       lines.filter((line) => line.length > 80),
       [],
     );
-    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-… {2}not known {2}not known/m);
-    assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are whole');
+    assert.match(lines.join('\n'), /^1 {7}a-board-with-a-long… {2}unknown {2}unknown/m);
+    assert.equal(lines.join('').split('x').length - 1 >= 600, true, 'reasons are not truncated');
   });
 
   for (const [roles, outlook] of [
-    ['looking offline offline', '1 of 3 voting servers is there; 1 more must come back.'],
-    [
-      'looking offline offline offline waiting',
-      '1 of 5 voting servers is there; 2 more must come back.',
-    ],
-    ['looking looking offline', '2 of 3 voting servers are there and look for a leader.'],
+    ['looking offline offline', '1 of 3 voters is online; a quorum needs 1 more.'],
+    ['looking offline offline offline waiting', '1 of 5 voters is online; a quorum needs 2 more.'],
+    ['looking looking offline', '2 of 3 voters are online and electing a leader.'],
   ] as const) {
-    it(`says what has to happen where nobody leads: ${roles}`, () => {
+    it(`explains what an election needs when there is no leader: ${roles}`, () => {
       const boards = roles.split(' ').map((role, i) => {
         return told(i + 1, { role: role as BoardStatus['role'] });
       });
@@ -154,12 +159,12 @@ describe('what picket status prints', () => {
         const lines = statusLines(status({ ...none, boards, ...more }), 1);
         return lines.slice(0, lines.indexOf('')).join(' ');
       };
-      assert.equal(text(), `No server leads, so nothing can be written. ${outlook}`);
-      assert.match(text({ hasGroups: true }), /voting servers (?:is|are) there\.$/);
+      assert.equal(text(), `Unhealthy. No leader, so writes are unavailable. ${outlook}`);
+      assert.match(text({ hasGroups: true }), /voters (?:is|are) online\.$/);
     });
   }
 
-  it('has times that a person would say', () => {
+  it('formats durations in readable units', () => {
     const texts = [999, 59_999, 60_000, 3_599_999, 47 * 3_600_000, 48 * 3_600_000].map(
       durationText,
     );
@@ -167,15 +172,15 @@ describe('what picket status prints', () => {
   });
 });
 
-describe('what picket status reads', () => {
+describe('decodeBoards', () => {
   const encode = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
-  it('is what a peer answers', () => {
+  it("decodes a server's response", () => {
     const answer = { version: '1', ...boardsView(ensemble()) };
     assert.deepEqual(decodeBoards(encode(answer)), answer);
   });
 
-  it('may come from a later version: what is unknown is not known', () => {
+  it('maps unknown values from a later version to null', () => {
     const later = { ...board(1), role: 'dreaming', health: 'happy', celsius: 'warm', more: [1] };
     const view = { ...boardsView(ensemble()), boards: [later], hasGroups: undefined, domains: 5 };
     const decoded = decodeBoards(encode(view));
@@ -184,7 +189,7 @@ describe('what picket status reads', () => {
     assert.deepEqual(decoded?.domains, { lethal: [], shared: [] });
   });
 
-  it('cannot control a terminal, nor lead a connection astray', () => {
+  it('replaces control characters and discards invalid numbers', () => {
     const evil = 'a\u001b[2J\u009b1m\u202eb\u2028\n';
     const lies: Partial<Record<keyof BoardView, unknown>> = { clientPort: 2181.5, behind: -1 };
     const texts = { reason: evil, card: evil, host: evil, facts: { model: evil } };
@@ -203,33 +208,33 @@ describe('what picket status reads', () => {
 
   for (const [what, text] of [
     ['nothing', ''],
-    ['no JSON', 'This ZooKeeper instance is not currently serving requests\n'],
-    ['half an answer', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
+    ['not JSON', 'This ZooKeeper instance is not currently serving requests\n'],
+    ['a truncated response', encode({ version: '1', ...boardsView(ensemble()) }).slice(0, 200)],
     ['a list', '[]'],
     ['null', 'null'],
     ['no boards', encode({ ...boardsView(ensemble()), boards: [] })],
-    ['boards without the one asked', encode(boardsView(ensemble({ askedSid: 9 })))],
+    ['boards without the queried server', encode(boardsView(ensemble({ askedSid: 9 })))],
     ['a board without a host', encode(boardsView(ensemble({ boards: [board(1, { host: '' })] })))],
   ] as const) {
-    it(`is no answer: ${what}`, () => assert.equal(decodeBoards(text), null));
+    it(`rejects invalid input: ${what}`, () => assert.equal(decodeBoards(text), null));
   }
 });
 
-describe('a server that knows nothing of boards', () => {
+describe('a server without brds', () => {
   for (const [first, text] of [
     ['Zookeeper version: 3.9.5-picket-0.1.0, built on 2026', /^h:1 runs Picket 0\.1\.0\.$/],
     ['Zookeeper version: 3.8.0-abc, built', /^h:1 runs Apache ZooKeeper 3\.8\.0\.$/],
     ['This ZooKeeper instance is not currently serving requests', /runs Apache.* or an earlier P/],
-    ['srvr is not executed because it is not in the whitelist.', /put srvr into its 4lw\.comm/],
+    ['srvr is not executed because it is not in the whitelist.', /add srvr to its 4lw\.comm/],
   ] as const) {
-    it(`is named by what it says: ${first.slice(0, 40)}`, () => {
+    it(`is identified by its srvr response: ${first.slice(0, 40)}`, () => {
       const lines = [first, 'Mode: follower'];
       assert.equal(isPlainAnswer(lines), true);
       assert.match(plainLines('h:1', lines)[0] ?? '', text);
     });
   }
 
-  it('is told from other programs', () => {
+  it('is distinguished from other programs', () => {
     assert.equal(isPlainAnswer(['HTTP/1.1 400 Bad Request']), false);
     assert.equal(isPlainAnswer(['']), false);
   });

@@ -1,6 +1,6 @@
 /**
- * Who may do what by a zoo.cfg: the same as in ZooKeeper, or less, or the peer does not start.
- * Hashes were made by the main method of ZooKeeper's DigestAuthenticationProvider.
+ * Access control in zoo.cfg: the server grants the same rights as ZooKeeper or fewer, or does not
+ * start. The hashes come from the main method of ZooKeeper's DigestAuthenticationProvider.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -18,7 +18,7 @@ function load(lines: string, base = STANDALONE): LoadedConfig {
   return loadConfig(`${base}${lines}\n`, { file: 'zoo.cfg', readText, hostNames: [] });
 }
 
-/** What is said of `lines`; the peer starts. */
+/** The warnings for `lines`, which must be accepted. */
 function said(lines: string, base = STANDALONE): string {
   return load(lines, base).warnings.join('\n');
 }
@@ -32,39 +32,43 @@ function refused(lines: string, message: RegExp, base = STANDALONE): void {
 }
 
 describe('skipACL', () => {
-  it('turns ACLs off with yes alone', () => {
+  it('disables ACLs only with the value yes', () => {
     const { config, warnings } = load('skipACL=yes');
     assert.equal(config.skipAcl, true);
     assert.match(warnings.join(), /skipACL: every client may read and change everything/);
     for (const value of ['true', 'YES', 'Yes', 'on', '1', 'false', '']) {
       const { config, warnings } = load(`skipACL=${value}`);
       assert.equal(config.skipAcl, false, value);
-      const message = `skipACL: ${value} has no effect: only yes has, so ACLs are checked`;
+      const why = 'only yes is recognized, so ACLs are checked';
+      const message = `skipACL: ${value} has no effect: ${why}`;
       assert.ok(warnings.join().includes(message), `${warnings}`);
     }
     assert.deepEqual(load('skipACL=no').warnings, []);
   });
 
-  it('has no effect behind the prefix that ZooKeeper adds by itself', () => {
+  it('has no effect with the zookeeper. prefix', () => {
     const { config, warnings } = load('zookeeper.skipACL=yes');
     assert.equal(config.skipAcl, false);
     assert.match(warnings.join(), /zookeeper\.skipACL: .*ACLs are checked; write skipACL$/);
   });
 });
 
-describe('values that ZooKeeper compares with one word', () => {
-  it('have no effect when they are another one', () => {
+describe('values that ZooKeeper compares with a single word', () => {
+  it('have no effect if they differ from it', () => {
     assert.equal(load('leaderServes=no').config.leaderServes, false);
     assert.deepEqual(load('leaderServes=yes\nforceSync=yes').warnings, []);
     for (const value of ['false', 'No', 'maybe']) {
       const { config, warnings } = load(`leaderServes=${value}\nforceSync=${value}`);
       assert.equal(config.leaderServes, true, value);
-      assert.match(warnings.join(), /leaderServes: \w+ has no effect: only no has, so the leader/);
-      assert.match(warnings.join(), /forceSync: has no effect: Picket acknowledges nothing/);
+      assert.match(
+        warnings.join(),
+        /leaderServes: \w+ has no effect: only no is recognized, so the leader/,
+      );
+      assert.match(warnings.join(), /forceSync: has no effect: Picket always flushes/);
     }
   });
 
-  it('are true in any case, and otherwise false', () => {
+  it('are true only for a case-insensitive true', () => {
     const { config, warnings } = load('enforceQuota=TRUE\nextendedTypesEnabled=yes');
     assert.deepEqual(
       [config.enforceQuota, config.extendedTypesEnabled, warnings],
@@ -76,8 +80,8 @@ describe('values that ZooKeeper compares with one word', () => {
       [false, false],
     );
     assert.equal(other.config.readOnlyMode, false);
-    assert.match(other.warnings.join('\n'), /enforceQuota: is taken for false, as in ZooKeeper/);
-    assert.match(other.warnings.join('\n'), /readonlymode\.enabled: is taken for false/);
+    assert.match(other.warnings.join('\n'), /enforceQuota: is treated as false, as in ZooKeeper/);
+    assert.match(other.warnings.join('\n'), /readonlymode\.enabled: is treated as false/);
     assert.equal(other.warnings.length, 2);
   });
 });
@@ -101,7 +105,7 @@ const SUPER = 'DigestAuthenticationProvider.superDigest';
 describe('digest ids', () => {
   const password = { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('super:geheim') };
 
-  it('are made with the hash that the file names, and so is the super user', () => {
+  it('use the configured hash, as does the super user', () => {
     for (const [algorithm, hash] of HASHES) {
       for (const prefix of ['', 'zookeeper.']) {
         const lines = `${prefix}${ALG}=${algorithm}\n${prefix}${SUPER}=super:${hash}`;
@@ -113,27 +117,27 @@ describe('digest ids', () => {
     }
   });
 
-  it('need a hash that Java and Node both have', () => {
-    refused(`${ALG}=MD2`, /digestAlg=MD2: must be the hash of the digest ids .*SHA1, .*SHA-256/);
+  it('require a hash that both Java and Node.js support', () => {
+    refused(
+      `${ALG}=MD2`,
+      /digestAlg=MD2: must be the hash algorithm of the digest ids .*SHA1, .*SHA-256/,
+    );
     refused(`${ALG}=SHA3_256`, /digestAlg=SHA3_256: must be/);
   });
 
-  it('of another hash make nobody the super user, as in ZooKeeper', () => {
+  it('with a different hash do not grant super user rights, as in ZooKeeper', () => {
     const sha1 = `super:${HASHES[0]?.[1]}`;
     const { config, warnings } = load(`${ALG}=SHA-256\n${SUPER}=${sha1}`);
-    assert.match(
-      warnings.join(),
-      /superDigest: is no hash by SHA-256, so nobody is the super user/,
-    );
+    assert.match(warnings.join(), /superDigest: is not a SHA-256 hash, so there is no super user/);
     assert.doesNotMatch(warnings.join(), /4CwTK/);
     assert.equal(idsAfter([], password, config)?.length, 1);
   });
 
-  it('can be switched off, unless the provider is named again', () => {
+  it('can be disabled, unless the provider is listed explicitly', () => {
     const off = 'DigestAuthenticationProvider.enabled=false';
     for (const line of [off, 'DigestAuthenticationProvider.enabled=yes']) {
       const { config, warnings } = load(line);
-      assert.match(warnings.join(), /enabled: is not true, so nobody can prove a digest id/);
+      assert.match(warnings.join(), /enabled: is not true, so digest authentication is off/);
       assert.equal(idsAfter([], password, config), null);
     }
     assert.deepEqual(load('DigestAuthenticationProvider.enabled=TRUE').warnings, []);
@@ -144,32 +148,45 @@ describe('digest ids', () => {
   });
 });
 
-describe('protection that Picket cannot give', () => {
-  it('ends the start where ZooKeeper would keep somebody out', () => {
+describe('unsupported protection', () => {
+  it('prevents startup if ZooKeeper would reject some clients', () => {
     for (const key of ['sessionRequireClientSASLAuth', 'zookeeper.sessionRequireClientSASLAuth']) {
-      refused(`${key}=True`, /SASLAuth=True: Picket has no SASL yet, so this protection would be/);
+      refused(
+        `${key}=True`,
+        /SASLAuth=True: Picket does not support SASL yet, so this protection would be/,
+      );
     }
     const enforced = 'enforce.auth.enabled=true\nenforce.auth.schemes=';
-    refused(`${enforced}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot demand/);
-    refused('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot demand/);
-    refused('sslQuorum=true', /sslQuorum=true: Picket has no TLS yet.*set it to false/, ENSEMBLE);
+    refused(`${enforced}digest, sasl`, /enforce\.auth\.enabled=true: Picket cannot require/);
+    refused('enforce.auth.enabled=true', /enforce\.auth\.enabled=true: Picket cannot require/);
+    refused(
+      'sslQuorum=true',
+      /sslQuorum=true: Picket does not support TLS yet.*set it to false/,
+      ENSEMBLE,
+    );
     const quorum = 'quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true';
-    refused(quorum, /learnerRequireSasl=true: Picket has no SASL yet/, ENSEMBLE);
+    refused(quorum, /learnerRequireSasl=true: Picket does not support SASL yet/, ENSEMBLE);
   });
 
-  it('cannot be taken back by a key with the prefix, wherever that stands', () => {
+  it('cannot be overridden by a prefixed key, in either order', () => {
     const key = 'sessionRequireClientSASLAuth';
-    refused(`${key}=true\nzookeeper.${key}=false`, /SASLAuth=true: Picket has no SASL yet/);
-    refused(`zookeeper.${key}=false\n${key}=true`, /SASLAuth=true: Picket has no SASL yet/);
+    refused(
+      `${key}=true\nzookeeper.${key}=false`,
+      /SASLAuth=true: Picket does not support SASL yet/,
+    );
+    refused(
+      `zookeeper.${key}=false\n${key}=true`,
+      /SASLAuth=true: Picket does not support SASL yet/,
+    );
     const { config, warnings } = load('skipACL=no\nzookeeper.skipACL=yes');
     assert.equal(config.skipAcl, false);
     assert.match(
       warnings.join(),
-      /:3: skipACL: counts; zookeeper\.skipACL on line 4 has no effect/,
+      /:3: skipACL: takes precedence; zookeeper\.skipACL on line 4 has no effect/,
     );
   });
 
-  it('is not missed where ZooKeeper serves everybody', () => {
+  it('does not prevent startup if ZooKeeper would serve all clients', () => {
     const open = [
       'sessionRequireClientSASLAuth=false',
       'sessionRequireClientSASLAuth=yes',
@@ -184,7 +201,7 @@ describe('protection that Picket cannot give', () => {
       'ensembleAuthName=prod',
     ];
     for (const lines of open) for (const base of [STANDALONE, ENSEMBLE]) load(lines, base);
-    // Alone, it talks to no other server.
+    // A standalone server has no server-to-server traffic.
     for (const key of ['sslQuorum', 'quorum.auth.learnerRequireSasl']) {
       assert.match(said(`${key}=true`), /has no effect on a standalone server/);
     }
@@ -193,10 +210,13 @@ describe('protection that Picket cannot give', () => {
   it('is explained for each provider', () => {
     const own = 'authProvider.1=org.apache.zookeeper.server.auth.';
     assert.equal(said(`${own}IPAuthenticationProvider`), '');
-    assert.match(said(`${own}SASLAuthenticationProvider`), /ACLs for sasl let nobody in/);
-    assert.match(said(`${own}X509AuthenticationProvider`), /ACLs for x509 let nobody in/);
-    assert.match(said(`${own}EnsembleAuthenticationProvider`), /name their ensemble are refused/);
-    assert.match(said('authProvider.ldap=org.example.Ldap'), /no providers of your own/);
+    assert.match(said(`${own}SASLAuthenticationProvider`), /sasl ACLs match no client/);
+    assert.match(said(`${own}X509AuthenticationProvider`), /x509 ACLs match no client/);
+    assert.match(
+      said(`${own}EnsembleAuthenticationProvider`),
+      /specify an ensemble name are rejected/,
+    );
+    assert.match(said('authProvider.ldap=org.example.Ldap'), /does not support custom providers/);
     assert.match(
       said('enforce.auth.schemes=sasl'),
       /no effect without enforce\.auth\.enabled=true/,
