@@ -1,13 +1,13 @@
 ---
 namespace: picket
 name: cluster
-# That of package.json.
+# Must match package.json.
 version: 0.3.0
 readme: README.md
 authors:
   - The Picket project
-description: Ensembles of Picket, the coordination service for clusters of Raspberry Pi-class boards
-# ansible-lint insists on this key, and Picket has no public repository yet.
+description: Deploy and operate Picket, a coordination service for Raspberry Pi-class boards
+# ansible-lint requires this key. Picket has no public repository yet.
 repository: ""
 license:
   - Apache-2.0

@@ -1,8 +1,8 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
-- name: Move in from ZooKeeper, or back, while the ensemble serves
+- name: Migrate from or back to ZooKeeper without downtime
   hosts: picket
   become: true
   gather_facts: false
@@ -11,10 +11,10 @@
   vars:
     peer_goal: "{{ 'give_back' if picket_to == 'zookeeper' else 'migrate' }}"
   tasks:
-    - name: Make sure that picket_to is understood
+    - name: Validate picket_to
       ansible.builtin.assert:
         that: picket_to in ['picket', 'zookeeper']
-        fail_msg: "picket_to is {{ picket_to }}: it can be picket or zookeeper."
+        fail_msg: "picket_to is {{ picket_to }}: it must be picket or zookeeper."
         quiet: true
       run_once: true
 
@@ -23,20 +23,20 @@
         name: picket.cluster.peer
         tasks_from: plan
 
-    - name: Set the board up, so that its data partition is there before the data
+    - name: Set up the board and its data partition before migrating
       ansible.builtin.include_role:
         name: picket.cluster.base
       vars:
         picket_addresses: "{{ peer_plan.addresses }}"
       when: picket_to == 'picket' and picket_base_partition | default('', true) != ''
 
-    - name: Move in
+    - name: Migrate to Picket
       ansible.builtin.include_role:
         name: picket.cluster.peer
         tasks_from: converge
       when: picket_to == 'picket'
 
-    - name: Move back
+    - name: Migrate back to ZooKeeper
       ansible.builtin.include_role:
         name: picket.cluster.peer
         tasks_from: give_back

@@ -1,8 +1,8 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
-- name: Reboot the boards while the ensemble serves
+- name: Reboot the boards without downtime
   hosts: picket
   become: true
   gather_facts: false

@@ -1,8 +1,8 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
-- name: Make the members those of the inventory
+- name: Change the membership to match the inventory
   hosts: picket
   become: true
   gather_facts: false
@@ -16,7 +16,7 @@
         name: picket.cluster.peer
         tasks_from: plan
 
-    - name: Set the board up
+    - name: Set up the board
       ansible.builtin.include_role:
         name: picket.cluster.base
       vars:
@@ -28,7 +28,7 @@
         name: picket.cluster.peer
         tasks_from: reconfigure
 
-    - name: Run the host
+    - name: Set up the host agent
       ansible.builtin.include_role:
         name: picket.cluster.host
       when: picket_role | default('voter') != 'gone'

@@ -1,5 +1,5 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
 - name: Remove Picket and its data

@@ -1,5 +1,5 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
 - name: Restore a backup into an empty ensemble
@@ -16,7 +16,7 @@
         name: picket.cluster.peer
         tasks_from: plan
 
-    - name: Set the board up
+    - name: Set up the board
       ansible.builtin.include_role:
         name: picket.cluster.base
       vars:
@@ -28,12 +28,12 @@
         name: picket.cluster.peer
         tasks_from: restore
 
-    - name: Run the host
+    - name: Set up the host agent
       ansible.builtin.include_role:
         name: picket.cluster.host
       when: picket_role | default('voter') != 'gone'
 
-    - name: Note that the restore is over
+    - name: Mark the restore as complete
       picket.cluster.picket_files:
         files:
           - { path: /etc/picket/restoring.json, state: absent }

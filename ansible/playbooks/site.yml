@@ -1,5 +1,5 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
 - name: Prepare the boards
@@ -16,21 +16,21 @@
         name: picket.cluster.peer
         tasks_from: plan
 
-    - name: Set the board up
+    - name: Set up the board
       ansible.builtin.include_role:
         name: picket.cluster.base
       vars:
         picket_addresses: "{{ peer_plan.addresses }}"
       when: picket_role | default('voter') != 'gone'
 
-- name: Set the broker up
+- name: Set up the MQTT broker
   hosts: "{{ groups.picket_broker | default([]) or '!all' }}"
   become: true
   gather_facts: false
   strategy: linear
   any_errors_fatal: true
   tasks:
-    - name: Run mosquitto
+    - name: Set up Mosquitto
       ansible.builtin.import_role:
         name: picket.cluster.mosquitto
 
@@ -39,7 +39,7 @@
         name: picket.cluster.peer
         tasks_from: flush
 
-- name: Make the ensemble serve
+- name: Deploy the ensemble
   hosts: picket
   become: true
   gather_facts: false
@@ -48,12 +48,12 @@
   vars:
     peer_goal: site
   tasks:
-    - name: Give every board its peer
+    - name: Deploy the server on every board
       ansible.builtin.import_role:
         name: picket.cluster.peer
         tasks_from: converge
 
-    - name: Run the host
+    - name: Set up the host agent
       ansible.builtin.include_role:
         name: picket.cluster.host
       when: picket_role | default('voter') != 'gone'

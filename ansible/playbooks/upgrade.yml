@@ -1,8 +1,8 @@
 ---
-- name: Make sure that there are boards
+- name: Check that the inventory has boards
   ansible.builtin.import_playbook: parts/has_boards.yml
 
-- name: Upgrade the ensemble while it serves
+- name: Upgrade the ensemble without downtime
   hosts: picket
   become: true
   gather_facts: false

@@ -36,19 +36,19 @@ def cluster_of(task_vars: Mapping, goal: str) -> Cluster:
     looks = {name: hosts[name].get('peer_found', {})
              for name in task_vars['ansible_play_hosts_all'] if name in hosts}
     if not looks:
-        raise Refusal('The inventory has none of these boards in the group picket: put them there.')
+        raise Refusal('None of these boards is in the inventory group picket: add them to it.')
     silent = [name for name, look in looks.items() if 'board' not in look]
     if goal == 'backup' and len(silent) < len(looks):
         for name in silent:
-            Display().warning(f'{name} cannot be reached or examined: the backup does without it.')
+            Display().warning(f'{name} cannot be reached or inspected: the backup skips it.')
             del looks[name]
     elif silent:
-        remedy = 'Switch it on, and see that ssh and sudo work without a question.'
+        remedy = 'Power it on, and check that ssh and sudo work without a prompt.'
         if goal == 'reconfigure':
-            remedy += ' If it is lost for good, take its line out of the inventory.'
+            remedy += ' If it is permanently lost, remove it from the inventory.'
         elif goal in ('site', 'upgrade', 'reboot', 'reset'):
             limit = ','.join(f'!{name}' for name in silent)
-            remedy += f" An ensemble that serves can be looked after without it: --limit '{limit}'"
+            remedy += f" If the ensemble is serving, you can skip it with --limit '{limit}'"
         raise Refusal(f'{listed(silent)} cannot be reached. {remedy}')
     return Cluster(boards_of(hosts, {name: look['board'] for name, look in looks.items()}))
 
@@ -68,9 +68,9 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
             'digits and hyphens in the inventory, like picket_name=kitchen.'
         )
     if not HOST_NAME.fullmatch(text('domain')):
-        raise Refusal(f'picket_domain is {text("domain")!r}: write it like home.arpa.')
+        raise Refusal(f'picket_domain is {text("domain")!r}: use a domain such as home.arpa.')
     if not re.fullmatch('[1-9][0-9]*', text('timeout')):
-        raise Refusal(f'picket_timeout is {text("timeout")!r}: give a number of seconds.')
+        raise Refusal(f'picket_timeout is {text("timeout")!r}: it must be a number of seconds.')
     mqtt = {'url': text('mqtt_url') or broker_of(task_vars, cluster)}
     if boolean(args['has_mqtt_password']):
         mqtt.update(username=text('mqtt_username'), passwordFile=places.MQTT_PASSWORD)
@@ -91,7 +91,7 @@ def wish_of(args: Mapping, task_vars: Mapping, cluster: Cluster) -> Wish:
 def broker_of(task_vars: Mapping, cluster: Cluster) -> Optional[str]:
     names = task_vars['groups'].get('picket_broker', [])
     if len(names) > 1:
-        raise Refusal('Peers publish to one broker: leave one board in the group picket_broker.')
+        raise Refusal('Only one broker is supported: keep one board in the group picket_broker.')
     for name in names:
         variables = task_vars['hostvars'][name]
         is_peer = any(board.name == name and board.role != 'gone' for board in cluster.boards)

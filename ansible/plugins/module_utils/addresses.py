@@ -36,7 +36,7 @@ def parse_address(text):
     if text.startswith('['):
         host, bracket, rest = text[1:].partition(']')
         if not bracket or (rest and not rest.startswith(':')):
-            raise BadAddress(f'"{text}" is no address: write an IPv6 address as [::1]:2181')
+            raise BadAddress(f'"{text}" is not a valid address: write IPv6 addresses as [::1]:2181')
         port = rest[1:] if rest else str(DEFAULT_PORT)
     elif text.count(':') > 1:
         host, port = text, str(DEFAULT_PORT)
@@ -44,7 +44,7 @@ def parse_address(text):
         host, colon, port = text.partition(':')
         port = port if colon else str(DEFAULT_PORT)
     if not host:
-        raise BadAddress(f'"{text}" names no host: write it as board1:2181')
+        raise BadAddress(f'"{text}" has no host name: write it as board1:2181')
     if not (port.isascii() and port.isdigit() and 0 < int(port) < 65536):
         raise BadAddress(f'"{text}" has no port between 1 and 65535: write it as board1:2181')
     return host, int(port)
@@ -55,9 +55,9 @@ def parse_connect_string(text):
     addresses, slash, chroot = text.partition('/')
     hosts = [parse_address(address) for address in addresses.split(',') if address.strip()]
     if not hosts:
-        raise BadAddress(f'"{text}" names no server: write hosts as board1:2181,board2:2181')
+        raise BadAddress(f'"{text}" lists no servers: write hosts as board1:2181,board2:2181')
     if ',' in chroot:
-        raise BadAddress(f'"{text}": the path stands once, behind the last server')
+        raise BadAddress(f'"{text}": give the chroot path only once, after the last server')
     return hosts, f'/{chroot}'.rstrip('/') if slash else ''
 
 
@@ -100,16 +100,16 @@ def resolve(host, port, deadline):
         answer = answers.get(timeout=deadline.left())
     except queue.Empty:
         raise Unreachable(
-            f'has no address yet: no name server answered within {deadline.seconds:g} s'
+            f'cannot be resolved: the DNS lookup timed out after {deadline.seconds:g} s'
         ) from None
     if isinstance(answer, Exception):
-        raise Unreachable('has no address: its name stands neither in /etc/hosts nor in DNS')
+        raise Unreachable('cannot be resolved: its name is neither in /etc/hosts nor in DNS')
     return answer
 
 
 def _reason(problem, port, deadline):
     if isinstance(problem, ConnectionRefusedError):
-        return f'refuses connections: no server listens on port {port} there'
+        return f'refused the connection: no server listens on port {port}'
     if problem is None or isinstance(problem, socket.timeout):
-        return f'does not answer within {deadline.seconds:g} s: is the board on, and its cable in?'
+        return f'did not respond within {deadline.seconds:g} s: is the board on and connected?'
     return f'cannot be reached: {problem.strerror or problem}'

@@ -164,7 +164,7 @@ def _ask_server(server, seconds):
         return with_answer(server, None, str(error))
     server = with_answer(server, text)
     if server.is_picket and server.mode == 'follower' and _lacks_vote(server, seconds):
-        return replace(server, has_vote=False, problem='follows, but has no vote yet')
+        return replace(server, has_vote=False, problem='is a follower, but cannot vote yet')
     return server
 
 
@@ -191,19 +191,19 @@ def with_answer(server, text, problem=''):
             problem=_problem_of_mode(server, fields['Mode']),
         )
     elif NOT_SERVING in text:
-        said['problem'] = 'runs, but follows no leader yet'
+        said['problem'] = 'is running, but has no leader yet'
     elif NOT_ALLOWED in text:
-        said['problem'] = 'does not say how it is: 4lw.commands.whitelist of its zoo.cfg lacks srvr'
+        said['problem'] = 'does not report its status: add srvr to 4lw.commands.whitelist'
     else:
-        said.update(answers=False, problem=f'is no ZooKeeper server: it answers {_quoted(text)}')
+        said.update(answers=False, problem=f'is not a ZooKeeper server: it sent {_quoted(text)}')
     return replace(server, **said)
 
 
 def _problem_of_mode(server, mode):
     if mode == 'read-only':
-        return 'has no contact to a majority, and lets clients only read'
+        return 'cannot reach a quorum and is in read-only mode'
     if mode == 'observer' and not server.is_observer:
-        return 'only observes, though it is to vote: its server line ends in :observer'
+        return 'is an observer, but should be a voter: its server line ends in :observer'
     return ''
 
 

@@ -13,8 +13,8 @@ def why(ensemble):
     told = ensemble.told.voters
     if told is not None and told != len(ensemble.voters):
         sentences.append(
-            f'The ensemble has {_voters(told)}, and the list of servers here '
-            f'{len(ensemble.voters)}: bring the list in line with the zoo.cfg that is in use.'
+            f'The ensemble has {_voters(told)}, but the given server list has '
+            f'{len(ensemble.voters)}: update the list to match the zoo.cfg that is in use.'
         )
     return ' '.join(sentences)
 
@@ -23,16 +23,16 @@ def spare_text(ensemble, board):
     """Why the ensemble can do without `board` (None: without any one), or why it cannot."""
     who = 'any one server' if board is None else f'server {board}'
     if ensemble.can_spare(board):
-        return f'The ensemble can spare {who}.'
+        return f'It is safe to take down {who}.'
     if not ensemble.serving:
-        return f'The ensemble cannot spare {who}, because it does not serve.'
+        return f'It is not safe to take down {who}, because the ensemble is not serving.'
     others = [
         server for server in ensemble.voters if server.id != board and ensemble.has_all(server)
     ]
     left = len(others) - (1 if board is None else 0)
     return (
-        f'The ensemble cannot spare {who}: {_voters(left)} in sync would be left of '
-        f'{ensemble.voter_count}, and {ensemble.majority} are needed.'
+        f'It is not safe to take down {who}: {left} of {_voters(ensemble.voter_count)} would '
+        f'remain in sync, and a quorum needs {ensemble.majority}.'
     )
 
 
@@ -44,37 +44,38 @@ def _state(ensemble):
     synced = sum(1 for server in ensemble.servers if ensemble.has_all(server))
     total = len(ensemble.servers)
     if total == 1:
-        return f'Server {ensemble.leader} serves.'
+        return f'Server {ensemble.leader} is serving.'
     if synced == total:
-        return f'Server {ensemble.leader} leads, and all {total} servers are in sync.'
-    return f'Server {ensemble.leader} leads, and {synced} of {total} servers are in sync.'
+        return f'Server {ensemble.leader} is the leader, and all {total} servers are in sync.'
+    return f'Server {ensemble.leader} is the leader, and {synced} of {total} servers are in sync.'
 
 
 def _split(ensemble):
     names = listed(ensemble.leaders)
     return (
-        f'Servers {names} lead at the same time. If they still do after half a minute, the '
-        'ensemble is split, and each side acknowledges writes that the other one lacks: stop the '
-        'servers whose zoo.cfg does not have the same server lines as that of the majority.'
+        f'Servers {names} each claim to be the leader. If this lasts more than 30 seconds, the '
+        'ensemble has a split brain, and each side acknowledges writes that the other lacks: stop '
+        'the servers whose server lines in zoo.cfg differ from those of the majority.'
     )
 
 
 def _leaderless(ensemble):
     if any(server.mode in ('follower', 'observer') for server in ensemble.servers):
         return (
-            'The servers follow one that does not answer here: list every server of the ensemble, '
-            'and see that all can be reached.'
+            'The leader is not among the servers that responded: list every server of the '
+            'ensemble, and check that all are reachable.'
         )
     present = sum(1 for server in ensemble.voters if server.answers)
     lacking = ensemble.majority - present
     state = (
-        f'No server leads, so nothing can be written: {present} of {_voters(ensemble.voter_count)}'
+        f'There is no leader, so writes fail: {present} of {_voters(ensemble.voter_count)}'
     )
     if lacking > 0:
-        return f'{state} answer, and {ensemble.majority} are needed.'
+        return f'{state} responded, and a quorum needs {ensemble.majority}.'
     return (
-        f'{state} answer. They look for a leader; a new ensemble waits for all, and servers with '
-        'new cards wait for a majority that has the data: see docs/failures.md, "Replacing a disk".'
+        f'{state} responded. They are electing a leader. A new ensemble waits for all voters, and '
+        'servers with empty disks wait for a majority that has the data: '
+        'see docs/failures.md, "Replacing a disk".'
     )
 
 
@@ -82,11 +83,11 @@ def _problem(ensemble, server):
     if server.problem:
         return server.problem
     if server.mode == 'standalone' and len(ensemble.servers) > 1:
-        return 'runs alone, without the others: its zoo.cfg has no server lines'
+        return 'is running standalone: its zoo.cfg has no server lines'
     if server.works and ensemble.leader is not None and not ensemble.has_all(server):
-        return f'lacks transactions: it has {server.zxid:#x}, others {ensemble.committed:#x}'
+        return f'is behind: it is at zxid {server.zxid:#x}, others at {ensemble.committed:#x}'
     if server.mode not in VOTING and not server.works:
-        return f'is in the mode {server.mode}'
+        return f'is in {server.mode} mode'
     return ''
 
 

@@ -18,10 +18,11 @@ def ask(host, port, word, deadline):
         return _read_to_end(connection, deadline).decode('utf-8', 'replace')
     except socket.timeout:
         raise Unreachable(
-            f'is connected, but says nothing within {deadline.seconds:g} s: does its server hang?'
+            f'accepted the connection, but did not respond within {deadline.seconds:g} s: '
+            'is the server hung?'
         ) from None
     except OSError as error:
-        raise Unreachable(f'broke the connection off: {error.strerror or error}') from None
+        raise Unreachable(f'dropped the connection: {error.strerror or error}') from None
     finally:
         connection.close()
 
@@ -37,7 +38,7 @@ def _read_to_end(connection, deadline):
         if not piece:
             return bytes(answer)
         answer += piece
-    raise Unreachable('sends more than any ZooKeeper server would: is the port right?')
+    raise Unreachable('sent a response too large for a ZooKeeper server: is the port correct?')
 
 
 def fields_of(text):

@@ -99,7 +99,7 @@ class Reader:
     def _take(self, length):
         end = self._offset + length
         if length < 0 or end > len(self._data):
-            raise Malformed('sends a message that ends too early')
+            raise Malformed('sent a truncated message')
         taken = bytes(self._data[self._offset : end])
         self._offset = end
         return taken

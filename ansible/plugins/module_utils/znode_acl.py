@@ -29,11 +29,11 @@ def parse_acl(text, credentials):
     permissions = sum(PERMISSIONS[letter] for letter in set(letters))
     if scheme == 'auth':
         if credentials is None:
-            raise BadAcl(f'acl "{text}" means the user who has logged in: set auth, too')
+            raise BadAcl(f'acl "{text}" refers to the authenticated user: set auth as well')
         return Acl('digest', _hashed(credentials), permissions)
     if scheme == 'digest' and not HASHED.fullmatch(name):
         raise BadAcl(
-            'acl: behind digest: stands user:hash, not the password itself. This prints both: '
+            'acl: digest: must be followed by user:hash, not by the password. To print user:hash: '
             'user=NAME; echo "$user:$(printf "$user:PASSWORD" | openssl sha1 -binary | base64)"'
         )
     return Acl(scheme, name, permissions)

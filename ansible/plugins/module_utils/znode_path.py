@@ -7,22 +7,22 @@ class BadPath(ValueError):
 
 def check_path(path):
     if not path.startswith('/'):
-        raise BadPath(f'path "{path}" has to begin with /')
+        raise BadPath(f'path "{path}" must start with /')
     if path != '/' and path.endswith('/'):
         raise BadPath(f'path "{path}" must not end with /')
     names = path[1:].split('/') if path != '/' else []
     if '' in names:
-        raise BadPath(f'path "{path}" has an empty name between two /')
+        raise BadPath(f'path "{path}" must not contain //')
     if '.' in names or '..' in names:
-        raise BadPath(f'path "{path}" has . or .. in it, and ZooKeeper knows no relative paths')
+        raise BadPath(f'path "{path}" contains . or .., but ZooKeeper has no relative paths')
     if any(ord(char) < 0x20 or 0x7F <= ord(char) < 0xA0 for char in path):
-        raise BadPath(f'path {path!r} has a control character in it')
+        raise BadPath(f'path {path!r} contains a control character')
 
 
 def check_deletable(path):
     """ZooKeeper itself lives in /zookeeper."""
     if path == '/' or path == '/zookeeper' or path.startswith('/zookeeper/'):
-        raise BadPath(f'path {path} belongs to ZooKeeper itself and cannot be deleted')
+        raise BadPath(f'path {path} is reserved by ZooKeeper and cannot be deleted')
 
 
 def parents_of(path):

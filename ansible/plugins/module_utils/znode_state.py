@@ -101,7 +101,7 @@ def make_absent(client, path, recursive=False, version=None, is_dry=False):
         paths = [*_below(client, path), path]
         if len(paths) > 1 and not recursive:
             raise ZooKeeperError(
-                f'{path} has {len(paths) - 1} znodes below it: recursive=true deletes them, too'
+                f'{path} has {len(paths) - 1} znodes below it: set recursive=true to delete them'
             )
         deleted.update(dict.fromkeys(paths))
         if is_dry:
@@ -125,8 +125,8 @@ def _look_again(client, path, is_doubtful):
         if not is_doubtful:
             raise
         raise ZooKeeperError(
-            f'{path}: the connection was lost while the task wrote, and it is not known whether '
-            f'that has happened. Run the task again: it looks first. {error}'
+            f'{path}: the connection was lost during a write, so its outcome is unknown. Run the '
+            f'task again: it checks the znode before writing. {error}'
         ) from None
 
 
@@ -138,13 +138,13 @@ def _check_version(wish, found, is_doubtful):
     if wish.data is not None and found.data == wish.data:
         return
     doubt = (
-        ' The connection was lost meanwhile, so this task may have written before that.'
+        ' The connection was lost during the write, so this task may have written first.'
         if is_doubtful
         else ''
     )
     raise ZooKeeperError(
-        f'{wish.path} has version {found.stat.version} by now, not {wish.version}: somebody has '
-        f'changed it. Read it again, and decide anew.{doubt}'
+        f'{wish.path} has version {found.stat.version}, not {wish.version}: another client has '
+        f'changed it. Read it again before you retry.{doubt}'
     )
 
 
@@ -167,7 +167,7 @@ def _creates(client, wish):
     acl = OPEN if wish.acl is None else sorted(wish.acl)
     missing = [path for path in parents_of(wish.path) if _is_missing(client, path)]
     if missing and not wish.parents:
-        raise ZooKeeperError(f'{missing[0]} does not exist: parents=true creates it, too')
+        raise ZooKeeperError(f'{missing[0]} does not exist: set parents=true to create it')
     # The same list for all: whoever may delete in a parent could delete the znode.
     parents = [Create(path, b'', acl) for path in missing]
     return [*parents, Create(wish.path, wish.data or b'', acl)]

@@ -37,7 +37,7 @@ def _shown(znode):
     if text is not None and all(char.isprintable() or char in '\n\t' for char in text):
         return text
     digest = hashlib.sha256(znode.data).hexdigest()
-    return f'({len(znode.data)} bytes that are no text, SHA-256 {digest})\n'
+    return f'({len(znode.data)} bytes of binary data, SHA-256 {digest})\n'
 
 
 def _lines(znode):

@@ -33,21 +33,21 @@ SESSION_EXPIRED, SESSION_MOVED, AUTH_FAILED = -112, -118, -115
 NOT_TRIED = -2
 
 REFUSALS = {
-    -1: 'the server has no room left for it, or has failed: its log says which',
-    -5: 'the server could not read the request',
-    -6: 'the server does not know this operation',
-    -8: 'the server does not accept the arguments',
-    NO_NODE: 'there is no such znode',
-    NO_AUTH: 'its access control list, or that of its parent, does not allow it: set auth to a '
-    'user who may',
-    BAD_VERSION: 'it has another version by now',
-    -108: 'its parent is ephemeral, and such a znode has no children',
-    NODE_EXISTS: 'it exists already',
-    NOT_EMPTY: 'it has children',
-    -114: 'the server does not accept the access control list',
-    AUTH_FAILED: 'the server does not accept the credentials in auth',
-    -125: 'the quota of a znode above it is used up',
-    -127: 'the server is overloaded and has put the request off',
+    -1: 'the server is out of space or had an internal error: see its log',
+    -5: 'the server could not parse the request',
+    -6: 'the server does not support this operation',
+    -8: 'the server rejected the arguments',
+    NO_NODE: 'the znode does not exist',
+    NO_AUTH: 'the ACL of the znode or its parent denies access: set auth to a user who has '
+    'permission',
+    BAD_VERSION: 'the version of the znode has changed',
+    -108: 'the parent is ephemeral and cannot have children',
+    NODE_EXISTS: 'the znode already exists',
+    NOT_EMPTY: 'the znode has children',
+    -114: 'the server rejected the ACL',
+    AUTH_FAILED: 'the server rejected the credentials in auth',
+    -125: 'the quota of an ancestor znode is exceeded',
+    -127: 'the server is overloaded and throttled the request',
 }
 
 Create = namedtuple('Create', 'path data acl')
@@ -63,7 +63,7 @@ class Refused(ZooKeeperError):
     """The server's answer is an error code."""
 
     def __init__(self, code, path=''):
-        reason = REFUSALS.get(code, f'the server answers with the error {code}')
+        reason = REFUSALS.get(code, f'the server returned error {code}')
         super().__init__(f'{path}: {reason}' if path else reason)
         self.code = code
 
@@ -176,8 +176,8 @@ class Client:
             if size <= REQUEST_BYTES_MAX:
                 raise
             raise ZooKeeperError(
-                f'{path}: the server has ended the connection instead of taking {size} bytes: it '
-                f'takes {REQUEST_BYTES_MAX}, unless its jute.maxbuffer says more'
+                f'{path}: the server closed the connection on a request of {size} bytes: the '
+                f'limit is {REQUEST_BYTES_MAX} unless jute.maxbuffer is raised on the server'
             ) from None
         except Refused as error:
             raise Refused(error.code, path) from None
@@ -194,7 +194,7 @@ class Client:
             return self._reply(self._xid)
         except (OSError, Malformed):
             self._drop()
-            raise ConnectionLost('the connection was lost, and no time is left for more') from None
+            raise ConnectionLost('the connection was lost, with no time left to retry') from None
 
     def _connect(self):
         """By the first server that has a leader, again and again until the deadline."""
@@ -210,7 +210,7 @@ class Client:
             if self.deadline.is_over():
                 reasons = '; '.join(f'{address} {reason}' for address, reason in problems.items())
                 raise ZooKeeperError(
-                    f'no server could be used within {self.deadline.seconds:g} s: {reasons}'
+                    f'no server was available within {self.deadline.seconds:g} s: {reasons}'
                 )
             if self._next == 0:
                 time.sleep(min(PAUSE_SECONDS, self.deadline.left()))
@@ -232,7 +232,7 @@ class Client:
             self._drop()
             if error.code == AUTH_FAILED:
                 raise
-            raise Unreachable(f'refuses clients: {error}') from None
+            raise Unreachable(f'rejected the client: {error}') from None
 
     def _shake_hands(self):
         hello = Writer().int32(0).int64(self._zxid).int32(SESSION_MS).int64(self._session)
@@ -242,7 +242,7 @@ class Client:
         if timeout_ms <= 0:
             # What the old session had asked for is refused from now on, too.
             self._session, self._password = 0, bytes(16)
-            raise Malformed('has ended the old session')
+            raise Malformed('expired the previous session')
         self._session, self._password = reply.int64(), reply.buffer()
 
     def _log_in(self):
@@ -258,7 +258,7 @@ class Client:
                 break
         self._zxid = max(self._zxid, zxid)
         if code in (SESSION_EXPIRED, SESSION_MOVED):
-            raise Malformed('has given the session away')
+            raise Malformed('reported that the session has expired or moved')
         if code != 0:
             raise Refused(code)
         return reply
@@ -271,7 +271,7 @@ class Client:
     def _receive(self):
         length = struct.unpack('>i', self._receive_bytes(4))[0]
         if not 0 <= length <= REPLY_BYTES_MAX:
-            raise Malformed('sends what no ZooKeeper server would')
+            raise Malformed('sent an invalid ZooKeeper message')
         return self._receive_bytes(length)
 
     def _receive_bytes(self, length):
@@ -280,14 +280,14 @@ class Client:
             self._socket.settimeout(self._seconds_left())
             piece = self._socket.recv(length - len(received))
             if not piece:
-                raise ConnectionResetError('has ended the connection')
+                raise ConnectionResetError('closed the connection')
             received += piece
         return received
 
     def _seconds_left(self):
         seconds = self._patience.left()
         if seconds == 0.0:
-            raise socket.timeout('no answer in time')
+            raise socket.timeout('timed out')
         return seconds
 
     def _drop(self):
@@ -297,7 +297,7 @@ class Client:
 
 def _silence(error):
     if isinstance(error, socket.timeout):
-        return 'is connected, but opens no session: it may have lost its contact to the others'
+        return 'accepted the connection, but did not open a session: it may have lost quorum'
     if isinstance(error, ConnectionError):
-        return 'ends the connection at once: it follows no leader yet, or has too many clients'
+        return 'closed the connection immediately: it has no leader yet, or has too many clients'
     return str(error)

@@ -4,33 +4,33 @@
 
 DOCUMENTATION = r'''
 module: picket_backup
-short_description: Make a backup on a board, or restore one
+short_description: Create or restore a backup on a board
 description:
-  - Part of the role C(picket.cluster.peer), which sees to it that the board is in sync,
-    or the ensemble empty. This module does not.
+  - Used by the role C(picket.cluster.peer), which first checks that the board is in sync or
+    that the ensemble is empty. This module does not check that.
 author: The Picket project
 options:
   step:
     description:
-      - C(export) copies the data of the running server, verifies the copy, and packs it.
-      - C(begin_restore) notes that the board was empty, for a run that goes on after this one.
-      - C(import) gives the stopped peer the data of the backup.
+      - C(export) copies the data of the running server, verifies the copy, and archives it.
+      - C(begin_restore) records that the board was empty, so that an interrupted run can resume.
+      - C(import) imports the backup into the stopped server.
     type: str
     required: true
     choices: [export, begin_restore, import]
   reader:
-    description: The number of the user who fetches the backup.
+    description: The UID of the user who fetches the backup.
     type: int
   sid:
-    description: The id of the server.
+    description: The server ID.
     type: int
   checksum:
-    description: That of the backup that is restored.
+    description: The checksum of the backup to restore.
     type: str
 '''
 
 EXAMPLES = r'''
-- name: Pack the data
+- name: Export the data
   picket.cluster.picket_backup:
     step: export
     reader: 1000
@@ -38,7 +38,7 @@ EXAMPLES = r'''
 
 RETURN = r'''
 holds:
-  description: Znodes, zxid and digest of the backup.
+  description: The znode count, zxid and digest of the backup.
   returned: with C(export)
   type: str
 '''

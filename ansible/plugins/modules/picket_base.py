@@ -4,52 +4,52 @@
 
 DOCUMENTATION = r'''
 module: picket_base
-short_description: Prepare the system of a board for Picket
+short_description: Prepare a board's operating system for Picket
 description:
-  - Does the work of the role C(picket.cluster.base). Errors name the variables of that role.
-  - Completes a run that was cut off. Never reboots the board, and never restarts the peer.
+  - Implements the role C(picket.cluster.base). Errors refer to that role's variables.
+  - Resumes an interrupted run. Never reboots the board or restarts the Picket server.
 author: The Picket project
 options:
   clock:
-    description: Run chrony, so that the boards agree on the time even without the Internet.
+    description: Run chrony to keep the boards' clocks in sync, even without Internet access.
     type: bool
     default: true
   other_boards:
-    description: The addresses of the boards that this one compares its clock with.
+    description: The addresses of the other boards, which are used as time sources.
     type: list
     elements: str
     default: []
   time_servers:
-    description: Time servers beside those that chrony.conf names.
+    description: Time servers in addition to those in chrony.conf.
     type: list
     elements: str
     default: []
   watchdog:
-    description: Let the hardware watchdog restart a board whose kernel hangs.
+    description: Enable the hardware watchdog, which reboots the board if the kernel hangs.
     type: bool
     default: true
   cgroups:
-    description: Switch on memory limits and pressure readings in the cmdline.txt of a Pi.
+    description: Enable memory cgroups and pressure stall information in a Pi's cmdline.txt.
     type: bool
     default: true
   journald:
-    description: Keep the system's log in memory. It is then lost at each boot.
+    description: Keep the system log in memory, where it is lost at each boot.
     type: bool
     default: true
   journald_size:
-    description: How much memory the log may take.
+    description: Maximum memory for the system log.
     type: str
     default: '32M'
   noatime:
-    description: Mount the root file system without access times.
+    description: Mount the root file system with noatime.
     type: bool
     default: true
   swap:
-    description: Keep swap off the card, by disabling the swap file of Raspberry Pi OS.
+    description: Disable the Raspberry Pi OS swap file to reduce SD card wear.
     type: bool
     default: true
   fstrim:
-    description: Tell the card once a week which blocks are free.
+    description: Run fstrim weekly to discard unused blocks.
     type: bool
     default: true
   partition:
@@ -59,14 +59,14 @@ options:
 '''
 
 EXAMPLES = r'''
-- name: Prepare the system of a board for Picket
+- name: Prepare a board's operating system for Picket
   picket.cluster.picket_base:
     partition: /dev/sda1
 '''
 
 RETURN = r'''
 changes:
-  description: What was done, or in check mode what would be done.
+  description: The changes that were made, or that would be made in check mode.
   returned: success
   type: list
   elements: str

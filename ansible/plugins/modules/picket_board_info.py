@@ -4,30 +4,30 @@
 
 DOCUMENTATION = r'''
 module: picket_board_info
-short_description: Find out what a board has of Picket
+short_description: Gather information about Picket on a board
 description:
-  - Part of the role C(picket.cluster.peer). Reads package, configuration and data of the board, and
-    asks the server that runs there, be it a packaged peer, one from a checkout, or Apache's.
+  - Used by the role C(picket.cluster.peer). Inspects the package, configuration and data, and
+    queries the running server (packaged Picket, Picket from a checkout, or Apache ZooKeeper).
 author: The Picket project
 options:
   checkout_config:
-    description: The C(zoo.cfg) of a peer from a checkout, for the case that it does not run.
+    description: The C(zoo.cfg) of a server from a checkout. Needed if that server is not running.
     type: path
   reads_tree:
-    description: Whether to find out if the tree holds data. That may open a session, which writes.
+    description: Whether to check if the tree holds data. This may open a session, which is a write.
     type: bool
     default: false
 '''
 
 EXAMPLES = r'''
-- name: Look at the board
+- name: Inspect the board
   picket.cluster.picket_board_info:
   register: found
 '''
 
 RETURN = r'''
 board:
-  description: What was found.
+  description: The state of the board.
   returned: success
   type: dict
 '''

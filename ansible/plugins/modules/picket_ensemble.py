@@ -4,76 +4,78 @@
 
 DOCUMENTATION = r'''
 module: picket_ensemble
-short_description: Look at an ensemble of Picket or ZooKeeper, or wait for it
+short_description: Query or wait for a Picket or ZooKeeper ensemble
 description:
-  - Asks every server how it is, and says whether the ensemble serves, who leads, who is missing.
-  - With I(until), waits until the ensemble is as the play needs it, and fails where it does not get
-    there.
-  - Changes nothing. Asks with the four-letter word C(srvr), which Picket and ZooKeeper always
-    answer, and learns more where the leader answers C(brds) or C(mntr).
-  - In check mode it does not wait, because what would bring the ensemble there has not been done.
-    Only C(until=spare) fails then, because a play asks for that before it changes anything.
+  - Queries every server and reports whether the ensemble is serving, which server is the leader,
+    and which servers are missing.
+  - With I(until), waits until the ensemble reaches that state, and fails on timeout.
+  - Makes no changes. Uses the four-letter word C(srvr), which Picket and ZooKeeper always allow,
+    and gets more detail if the leader allows C(brds) or C(mntr).
+  - Does not wait in check mode, because earlier tasks have not made their changes. Only
+    C(until=spare) can fail in check mode, because a play checks it before making changes.
 version_added: 0.2.0
 author: The Picket project
 options:
   servers:
     description:
       - All servers of the ensemble, voters and observers, as C(id=host:port).
-      - Without a port, 2181 is meant. An IPv6 address stands in brackets.
+      - The default port is 2181. Put IPv6 addresses in brackets.
     type: dict
     required: true
   observers:
-    description: The ids of those servers that have no vote.
+    description: The IDs of the observers (non-voting servers).
     type: list
     elements: int
     default: []
   until:
     description:
-      - What to wait for. Without it the module only looks.
-      - C(answers), the servers run, perhaps without a leader yet.
-      - C(serving), one server leads, and a majority of all voters follows it.
-      - C(in_sync), the servers have all that was committed when they were asked, and voters vote.
-      - C(spare), the voters that are in sync are still a majority of all voters without I(board).
+      - The state to wait for. If omitted, the module only reports the current state.
+      - C(answers) means that the servers are running, with or without a leader.
+      - C(serving) means that there is one leader with a quorum of voters.
+      - C(in_sync) means that the servers have every transaction that was committed at the time of
+        the query, and that the voters can vote.
+      - C(spare) means that the voters that are in sync still form a quorum without I(board).
     type: str
     choices: [answers, serving, in_sync, spare]
   board:
     description:
-      - The id of a server. C(answers) and C(in_sync) then look at this one alone, and C(spare) asks
-        whether the others can do without it.
-      - Without it, C(answers) and C(in_sync) mean all servers, and C(spare) any one of them.
+      - A server ID. C(answers) and C(in_sync) then check only this server, and C(spare) checks
+        whether it is safe to take down.
+      - If omitted, C(answers) and C(in_sync) check all servers, and C(spare) checks whether any one
+        server is safe to take down.
     type: int
   timeout:
-    description: How many seconds to wait at most.
+    description: The maximum time to wait, in seconds.
     type: int
     default: 120
 attributes:
   check_mode:
-    description: Works in check mode, and does not wait there.
+    description: Runs in check mode, but does not wait.
     support: full
   diff_mode:
-    description: There is nothing to compare, because nothing is changed.
+    description: The module makes no changes, so there is no diff.
     support: none
 seealso:
   - module: picket.cluster.picket_znode
 '''
 
 EXAMPLES = r'''
-- name: Look at the ensemble
+- name: Query the ensemble
   picket.cluster.picket_ensemble:
     servers: {1: "board1:2181", 2: "board2:2181", 3: "board3:2181"}
   register: seen
 
-- name: Say how it is
+- name: Show its status
   ansible.builtin.debug:
     msg: "{{ seen.why }}"
 
-- name: Wait until the others can do without this board
+- name: Wait until server 2 is safe to take down
   picket.cluster.picket_ensemble:
     servers: {1: "board1:2181", 2: "board2:2181", 3: "board3:2181"}
     until: spare
     board: 2
 
-- name: Wait until server 4, which has no vote, has caught up
+- name: Wait until server 4, an observer, has caught up
   picket.cluster.picket_ensemble:
     servers: {1: "board1", 2: "board2", 3: "board3", 4: "board4"}
     observers: [4]
@@ -84,22 +86,22 @@ EXAMPLES = r'''
 
 RETURN = r'''
 servers:
-  description: What each server says of itself, in the order of ids.
+  description: The status that each server reports, ordered by ID.
   returned: always
   type: list
   elements: dict
   contains:
-    id: {description: Its id., type: int}
-    address: {description: Where it was asked., type: str}
-    answers: {description: Whether a server runs there., type: bool}
+    id: {description: The server ID., type: int}
+    address: {description: The address that was queried., type: str}
+    answers: {description: Whether the server responded., type: bool}
     mode:
-      description: C(leader), C(follower), C(observer), C(standalone), C(read-only); null while it
-        serves nobody.
+      description: C(leader), C(follower), C(observer), C(standalone) or C(read-only); null if the
+        server is not serving.
       type: str
-    version: {description: Its version., type: str}
-    zxid: {description: The last transaction that it has., type: str}
-    in_sync: {description: Whether it has all that was committed., type: bool}
-    is_picket: {description: Whether it is a Picket., type: bool}
+    version: {description: The server version., type: str}
+    zxid: {description: The zxid of the server's last transaction., type: str}
+    in_sync: {description: Whether the server has all committed transactions., type: bool}
+    is_picket: {description: Whether the server runs Picket., type: bool}
   sample:
     - address: board1:2181
       answers: true
@@ -110,36 +112,37 @@ servers:
       version: 3.9.5-picket-0.3.0
       zxid: "0x100000007"
 leader:
-  description: The id of the server that leads; null where none does, or more than one.
+  description: The ID of the leader; null if there is no leader or more than one.
   returned: always
   type: int
 leaders:
-  description: The ids of all servers that say that they lead. More than one for long is a split.
+  description: The IDs of all servers that claim to be leader. If more than one persists, the
+    ensemble has a split brain.
   returned: always
   type: list
   elements: int
 serving:
-  description: Whether one server leads and a majority of all voters follows it.
+  description: Whether there is one leader with a quorum of voters.
   returned: always
   type: bool
 in_sync:
-  description: Whether all servers have all that was committed when they were asked.
+  description: Whether all servers have every transaction committed at the time of the query.
   returned: always
   type: bool
 missing:
-  description: The ids of the servers that do not work in the ensemble.
+  description: The IDs of the servers that are not participating in the ensemble.
   returned: always
   type: list
   elements: int
 reached:
-  description: Whether the ensemble is as I(until) asks.
+  description: Whether the ensemble reached the state given in I(until).
   returned: with I(until)
   type: bool
 why:
-  description: The state of the ensemble in sentences.
+  description: A human-readable description of the ensemble's state.
   returned: always
   type: str
-  sample: Server 1 leads, and all 3 servers are in sync.
+  sample: Server 1 is the leader, and all 3 servers are in sync.
 '''
 
 import time
@@ -173,7 +176,7 @@ def main():
     )
     until, board, timeout = (module.params[name] for name in ('until', 'board', 'timeout'))
     if timeout < 1:
-        module.fail_json(msg=f'timeout is {timeout}: it has to be at least 1 second')
+        module.fail_json(msg=f'timeout is {timeout}: it must be at least 1 second')
     try:
         servers = servers_of(module.params['servers'], module.params['observers'], board)
     except BadAddress as error:
@@ -192,7 +195,7 @@ def main():
         result['reached'] = is_reached
     if is_reached:
         module.exit_json(changed=False, **result)
-    wanted = f'Waited {timeout} s in vain for {wish(until, board)}.'
+    wanted = f'Timed out after {timeout} s waiting for {wish(until, board)}.'
     if not module.check_mode:
         module.fail_json(msg=f'{wanted} {result["why"]}', **result)
     if until == 'spare':
@@ -206,16 +209,16 @@ def servers_of(addresses, observers, board):
     servers = []
     for name, address in addresses.items():
         if not (str(name).isascii() and str(name).isdigit()):
-            raise BadAddress(f'servers: "{name}" is no id of a server: write {{1: "board1:2181"}}')
+            raise BadAddress(f'servers: "{name}" is not a server ID: write {{1: "board1:2181"}}')
         host, port = parse_address(str(address))
         servers.append(Server(int(name), host, port, int(name) in observers))
     if not servers:
-        raise BadAddress('servers is empty: name every server as {1: "board1:2181"}')
+        raise BadAddress('servers is empty: list every server, as in {1: "board1:2181"}')
     known = {server.id for server in servers}
     for option, ids in (('observers', observers), ('board', [] if board is None else [board])):
         unknown = [str(sid) for sid in ids if sid not in known]
         if unknown:
-            raise BadAddress(f'{option}: servers has no server with the id {", ".join(unknown)}')
+            raise BadAddress(f'{option}: servers has no entry with the ID {", ".join(unknown)}')
     return sorted(servers, key=lambda server: server.id)
 
 
@@ -231,10 +234,10 @@ def reaches(ensemble, until, board):
 def wish(until, board):
     who = 'all servers' if board is None else f'server {board}'
     return {
-        'answers': f'{who} to answer',
+        'answers': f'{who} to respond',
         'serving': 'the ensemble to serve',
         'in_sync': f'{who} to be in sync',
-        'spare': f'the others to be able to do without {"any one" if board is None else who}',
+        'spare': f'{"any one server" if board is None else who} to be safe to take down',
     }[until]
 
 

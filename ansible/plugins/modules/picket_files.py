@@ -6,8 +6,8 @@ DOCUMENTATION = r'''
 module: picket_files
 short_description: Write files so that they survive a power cut
 description:
-  - Each file is on the medium before it gets its name, which C(copy) and C(template) do not see to.
-  - Missing parent directories are made.
+  - Flushes each file to disk before renaming it into place, unlike C(copy) and C(template).
+  - Creates missing parent directories.
 author: The Picket project
 options:
   files:
@@ -16,18 +16,18 @@ options:
     elements: dict
     required: true
     suboptions:
-      path: {description: Where it is., type: path, required: true}
-      content: {description: The text of a file., type: str}
+      path: {description: The path of the file., type: path, required: true}
+      content: {description: The content of the file., type: str}
       state:
-        description: What is to be there.
+        description: The desired state of the path.
         type: str
         choices: [file, directory, absent]
         default: file
-      owner: {description: Its owner. Stays as it is unless given., type: str}
-      group: {description: Its group. Stays as it is unless given., type: str}
-      mode: {description: 'Its mode, as "0644". Stays as it is unless given.', type: str}
+      owner: {description: The owner. Unchanged if omitted., type: str}
+      group: {description: The group. Unchanged if omitted., type: str}
+      mode: {description: 'The mode, such as "0644". Unchanged if omitted.', type: str}
       secret:
-        description: Whether C(--diff) leaves the text out. Give the task C(no_log), too.
+        description: Whether to hide the content from C(--diff). Also set C(no_log) on the task.
         type: bool
         default: false
 '''
@@ -42,7 +42,7 @@ EXAMPLES = r'''
 
 RETURN = r'''
 changed_paths:
-  description: The paths that were not as they should be.
+  description: The paths that differed from the desired state.
   returned: always
   type: list
   elements: str

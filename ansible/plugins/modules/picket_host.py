@@ -4,39 +4,39 @@
 
 DOCUMENTATION = r'''
 module: picket_host
-short_description: Run the service that watches the peer and the power of a board
+short_description: Run the host agent, which monitors a board's server and power
 description:
-  - Does the work of the role C(picket.cluster.host). Errors name the variables of that role.
-  - Completes a run that was cut off. Never reboots the board, and never restarts the peer.
+  - Implements the role C(picket.cluster.host). Errors refer to that role's variables.
+  - Resumes an interrupted run. Never reboots the board or restarts the Picket server.
 author: The Picket project
 options:
   enabled:
-    description: Whether the service runs, now and after a boot.
+    description: Whether the service is running and enabled at boot.
     type: bool
     default: true
   powers_off:
-    description: Install polkit, through which the host shuts its board down.
+    description: Install polkit, which the host agent uses to shut down its board.
     type: bool
     default: false
   reads_gpio:
-    description: Install gpiod, and let the host read GPIO lines.
+    description: Install gpiod and let the host agent read GPIO lines.
     type: bool
     default: false
   supervisor_port:
-    description: The serial port to free for the power supervisor.
+    description: The serial port to reserve for the power supervisor.
     type: str
     default: ''
 '''
 
 EXAMPLES = r'''
-- name: Run the service that watches the peer and the power of a board
+- name: Run the host agent, which monitors a board's server and power
   picket.cluster.picket_host:
     supervisor_port: /dev/ttyAMA0
 '''
 
 RETURN = r'''
 changes:
-  description: What was done, or in check mode what would be done.
+  description: The changes that were made, or that would be made in check mode.
   returned: success
   type: list
   elements: str

@@ -4,17 +4,17 @@
 
 DOCUMENTATION = r'''
 module: picket_leave
-short_description: Let a peer hand over, retire, make way for Apache's server, or be erased
+short_description: Transfer leadership, retire or erase a server, or switch back to ZooKeeper
 description:
-  - Part of the role C(picket.cluster.peer), which asks first whether the ensemble can spare the
-    board. This module does not.
+  - Used by the role C(picket.cluster.peer), which first checks that the server is safe to take
+    down. This module does not check that.
 author: The Picket project
 options:
   how:
     description:
-      - C(hand_over) lets another board lead, if this one does.
-      - C(retire) stops the peer for good, and sets its data aside.
-      - C(give_back) starts the ZooKeeper that the peer has replaced, with the peer's data.
+      - C(hand_over) transfers leadership if this server is the leader.
+      - C(retire) stops the server permanently and moves its data aside.
+      - C(give_back) starts the ZooKeeper server that Picket replaced, with Picket's data.
       - C(erase) removes package, configuration and data.
     type: str
     required: true
@@ -22,7 +22,7 @@ options:
 '''
 
 EXAMPLES = r'''
-- name: Let another board lead
+- name: Transfer leadership
   picket.cluster.picket_leave:
     how: hand_over
 '''

@@ -4,10 +4,10 @@
 
 DOCUMENTATION = r'''
 module: picket_mosquitto
-short_description: Run Mosquitto as the MQTT broker of the peers
+short_description: Run Mosquitto as the ensemble's MQTT broker
 description:
-  - Does the work of the role C(picket.cluster.mosquitto). Errors name the variables of that role.
-  - Completes a run that was cut off. Never reboots the board, and never restarts the peer.
+  - Implements the role C(picket.cluster.mosquitto). Errors refer to that role's variables.
+  - Resumes an interrupted run. Never reboots the board or restarts the Picket server.
 author: The Picket project
 options:
   port:
@@ -15,18 +15,18 @@ options:
     type: int
     default: 1883
   username:
-    description: The user as which the peers publish.
+    description: The user that the servers publish as.
     type: str
     default: 'picket'
   password:
-    description: The password of that user. The module refuses to work without one.
+    description: The password of that user. The module fails without one.
     type: raw
   readers:
     description: Users that may only subscribe, as a dictionary from name to password.
     type: raw
     default: {}
   plugs:
-    description: Logins of Tasmota and Shelly plugs, as a dictionary from topic to password.
+    description: Logins for Tasmota and Shelly plugs, as a dictionary from topic to password.
     type: raw
     default: {}
   anonymous:
@@ -34,20 +34,20 @@ options:
     type: bool
     default: false
   persistence:
-    description: Whether the broker saves retained messages and sessions on the card.
+    description: Whether the broker saves retained messages and sessions to disk.
     type: bool
     default: false
 '''
 
 EXAMPLES = r'''
-- name: Run Mosquitto as the MQTT broker of the peers
+- name: Run Mosquitto as the ensemble's MQTT broker
   picket.cluster.picket_mosquitto:
     password: "{{ password_from_vault }}"
 '''
 
 RETURN = r'''
 changes:
-  description: What was done, or in check mode what would be done.
+  description: The changes that were made, or that would be made in check mode.
   returned: success
   type: list
   elements: str

@@ -4,21 +4,21 @@
 
 DOCUMENTATION = r'''
 module: picket_names
-short_description: Let names lead to boards without a name server
+short_description: Resolve board names without DNS
 description:
-  - Keeps a block in C(/etc/hosts), and takes its names out of all other lines.
-  - Does the same in cloud-init's template, from which some images write that file at each boot.
+  - Manages a block in C(/etc/hosts) and removes the names in that block from all other lines.
+  - Also updates the cloud-init template from which some images regenerate that file at boot.
 author: The Picket project
 options:
   lines:
-    description: Each an address with its names. Without any, the files become what they were.
+    description: Lines of the form C(ADDRESS NAME...). An empty list restores the original files.
     type: list
     elements: str
     required: true
 '''
 
 EXAMPLES = r'''
-- name: Name two boards
+- name: Add two boards to /etc/hosts
   picket.cluster.picket_names:
     lines: ["192.168.1.11 board1", "192.168.1.12 board2"]
 '''

@@ -4,41 +4,41 @@
 
 DOCUMENTATION = r'''
 module: picket_peer
-short_description: Give a board the peer that is planned for it
+short_description: Install, configure and start the Picket server on a board
 description:
-  - Part of the role C(picket.cluster.peer), which asks first whether the ensemble can spare the
-    board. This module does not.
+  - Used by the role C(picket.cluster.peer), which first checks that the server is safe to take
+    down. This module does not check that.
 author: The Picket project
 options:
   state:
     description:
-      - C(checked) lets the planned version judge the planned configuration.
-      - C(installed) puts package and files in place, and leaves the peer stopped, also at boot.
-      - C(started) installs and starts the peer, but leaves a server alone that may be serving.
-      - C(restarted) installs and starts the peer in any case.
+      - C(checked) validates the planned configuration with the planned version.
+      - C(installed) installs the package and files, and leaves the server stopped and disabled.
+      - C(started) installs and starts the server, unless a running server may be serving.
+      - C(restarted) installs and starts the server unconditionally.
     type: str
     required: true
     choices: [checked, installed, started, restarted]
   plan:
-    description: The part of the plan that is for this board.
+    description: This board's part of the plan.
     type: dict
     required: true
   names:
-    description: The lines that C(/etc/hosts) is about to get. Their names count as known.
+    description: The lines to be added to C(/etc/hosts). Their names are treated as resolvable.
     type: list
     elements: str
     default: []
   cluster_key:
-    description: The file with the secret that all peers share, in base64.
+    description: The content of the key file that all servers share, in base64.
     type: str
     required: true
   mqtt_password:
-    description: The password at the broker.
+    description: The password for the MQTT broker.
     type: str
 '''
 
 EXAMPLES = r'''
-- name: Start the peer
+- name: Start the server
   picket.cluster.picket_peer:
     state: started
     plan: "{{ peer_plan.boards[inventory_hostname] }}"
@@ -47,7 +47,7 @@ EXAMPLES = r'''
 
 RETURN = r'''
 needs_restart:
-  description: Whether the server that was left alone is not the planned one.
+  description: Whether the server was left running and differs from the plan.
   returned: with C(started)
   type: bool
 '''
@@ -104,7 +104,7 @@ def work(module: AnsibleModule, state: str, plan: dict, names: list, cluster_key
 
 def check(module: AnsibleModule, wanted: installation.Installation, names: list) -> dict:
     if module.check_mode and wanted.package:
-        module.warn('Check mode copies no package, so the new version has not seen zoo.cfg yet.')
+        module.warn('Check mode does not copy the package, so zoo.cfg was not validated with it.')
     elif wanted.needs_restart():
         for warning in wanted.check(names):
             module.warn(warning)

@@ -4,118 +4,117 @@
 
 DOCUMENTATION = r'''
 module: picket_znode
-short_description: Create, change, delete and read znodes of Picket or ZooKeeper
+short_description: Create, update, delete and read znodes in Picket or ZooKeeper
 description:
-  - Keeps a znode as the task describes it, with its data and access control list. What is so
-    already is not written again.
-  - Needs nothing on the host but Python.
-  - Where a connection is lost while the module writes, it looks whether that has happened, and only
-    goes on with what is still to do.
-  - Takes the options of M(community.general.znode), by the same names.
+  - Manages a znode, its data and its ACL. Writes only if the znode differs from the desired state.
+  - Requires only Python on the host.
+  - If the connection is lost during a write, the module checks whether the write was applied and
+    performs only the remaining steps.
+  - Accepts the options of M(community.general.znode) under the same names.
 version_added: 0.2.0
 author: The Picket project
 options:
   path:
-    description: The path of the znode, below the chroot of I(hosts) if that has one.
+    description: The path of the znode, relative to the chroot in I(hosts), if any.
     type: str
     required: true
     aliases: [name]
   state:
     description:
-      - C(present), the znode exists, with I(value) and I(acl) where these are given.
-      - C(absent), it does not.
-      - The default is C(present), unless there is I(op).
+      - C(present) ensures that the znode exists, with I(value) and I(acl) if they are given.
+      - C(absent) ensures that the znode does not exist.
+      - The default is C(present), unless I(op) is set.
     type: str
     choices: [present, absent]
   op:
     description:
       - Reads instead of writing.
-      - C(get) returns data and properties, C(list) the names of the children, C(wait) waits until
+      - C(get) returns the data and stat, C(list) returns the child names, and C(wait) waits until
         the znode exists.
     type: str
     choices: [get, list, wait]
   value:
     description:
-      - The data as text. Without it, the data of a znode stays as it is, and a new one has none.
+      - The data as text. If omitted, an existing znode keeps its data and a new znode is empty.
       - Lists and dictionaries are written as JSON. Quote C("true") and C("1.10"), because YAML
-        would make something else of them.
+        would convert them to a boolean and a number.
     type: raw
   value_base64:
-    description: The data in base64, for bytes that are no text.
+    description: The data in base64, for binary data.
     type: str
   src:
-    description: A file with the data, on the host on which the module runs.
+    description: A file that contains the data, on the host where the module runs.
     type: path
   acl:
     description:
-      - Who may do what, as C(scheme:id:permissions), in any order.
+      - The ACL entries, as C(scheme:id:permissions), in any order.
       - The permissions are C(c) create, C(d) delete, C(r) read, C(w) write, C(a) administer.
-      - C(auth::cdrwa) means the user of I(auth).
-      - Without it, the list of a znode stays as it is, and a new one is open to everybody.
+      - C(auth::cdrwa) refers to the user in I(auth).
+      - If omitted, an existing znode keeps its ACL and a new znode is open to everyone.
     type: list
     elements: str
   version:
     description:
-      - Only write or delete if the znode has this version, which is the C(stat.version) that an
-        earlier task has read. Fails if somebody else has changed the data meanwhile.
+      - Write or delete only if the znode has this version (C(stat.version) from an earlier task).
+        Fails if another client has changed the data since then.
     type: int
   parents:
-    description: Create missing parents, too, with the same I(acl).
+    description: Also create missing parents, with the same I(acl).
     type: bool
     default: true
   recursive:
-    description: With I(state=absent), delete everything below the znode, too.
+    description: With I(state=absent), also delete all descendants of the znode.
     type: bool
     default: false
   hosts:
     description:
-      - Servers of the ensemble, as C(board1:2181,board2:2181). The first that serves is used.
-      - All paths are below what follows a C(/) at the end, as in C(board1:2181/app).
+      - The servers, such as C(board1:2181,board2:2181). The first one that is serving is used.
+      - An optional chroot suffix, as in C(board1:2181/app), applies to all paths.
     type: list
     elements: str
     default: ["localhost:2181"]
   auth:
-    description: Who the module logs in as, as C(user:password).
+    description: The credentials, as C(user:password).
     type: str
     aliases: [auth_credential]
   auth_scheme:
-    description: How it logs in.
+    description: The authentication scheme.
     type: str
     choices: [digest]
     default: digest
   timeout:
-    description: How many seconds the task may take, with I(op=wait) and until a server serves.
+    description: The task timeout in seconds, including I(op=wait) and waiting for a server.
     type: int
     default: 60
   ephemeral:
-    description: Refused, because such a znode goes with the session that has made it, and the
-      session of a module ends with the task.
+    description: Not supported. An ephemeral znode is deleted when its session ends, and the
+      module's session ends with the task.
     type: bool
     default: false
   sequential:
-    description: Refused, because every run would create one more znode.
+    description: Not supported, because every run would create another znode.
     type: bool
     default: false
     aliases: [sequence]
 attributes:
   check_mode:
-    description: Reads, and says what would change. With I(op=wait) it does not wait.
+    description: Reports what would change. Does not wait with I(op=wait).
     support: full
   diff_mode:
-    description: Shows data where it is text, access control lists, and what is deleted.
+    description: Shows changes to text data and ACLs, and the deleted znodes.
     support: full
 seealso:
   - module: picket.cluster.picket_ensemble
 '''
 
 EXAMPLES = r'''
-- name: Keep a setting
+- name: Store a setting
   picket.cluster.picket_znode:
     hosts: board1:2181,board2:2181,board3:2181
     path: /app/greeting
     value: hello
 
-- name: Keep a file that only its owner may read
+- name: Store a file that only its owner can read
   picket.cluster.picket_znode:
     path: /app/key
     src: /etc/app/key
@@ -129,13 +128,13 @@ EXAMPLES = r'''
     op: get
   register: greeting
 
-- name: Change it, unless somebody else has
+- name: Update it, unless another client has changed it
   picket.cluster.picket_znode:
     path: /app/greeting
     value: "{{ greeting.value }} world"
     version: "{{ greeting.stat.version }}"
 
-- name: Delete a znode with all that is below it
+- name: Delete a znode and its descendants
   picket.cluster.picket_znode:
     path: /app
     state: absent
@@ -144,26 +143,26 @@ EXAMPLES = r'''
 
 RETURN = r'''
 znode:
-  description: The path, with that of I(hosts) in front of it.
+  description: The full path, including the chroot in I(hosts).
   returned: success
   type: str
   sample: /app/greeting
 value:
-  description: The data as text; null where it is no text.
+  description: The data as text; null for binary data.
   returned: when the znode exists, but not with I(op=list)
   type: str
   sample: hello
 value_base64:
   description: The data in base64.
-  returned: when the data is no text
+  returned: when the data is binary
   type: str
 stat:
-  description: The properties of the znode by ZooKeeper's names, such as C(version), C(numChildren),
+  description: The znode's stat, with ZooKeeper's field names, such as C(version), C(numChildren),
     C(dataLength), C(mtime).
   returned: when the znode exists, but not with I(op=list)
   type: dict
 acl:
-  description: The access control list, without the hashes of passwords.
+  description: The ACL, without password hashes.
   returned: when the znode exists, but not with I(op=list)
   type: list
   elements: str
@@ -174,7 +173,7 @@ items:
   type: list
   elements: str
 count:
-  description: How many children there are, or how many znodes were deleted.
+  description: The number of children, or the number of deleted znodes.
   returned: with I(op=list) and I(state=absent)
   type: int
 '''
@@ -266,22 +265,22 @@ def check(path, params):
         check_deletable(path)
     if params['ephemeral']:
         raise BadOption(
-            'ephemeral: such a znode goes with the session that has made it, and the session of a '
-            'module ends with the task. Let the program that it stands for create it'
+            'ephemeral is not supported: the znode would be deleted when the session of the module '
+            'ends with the task. Create it from the application that it represents'
         )
     if params['sequential']:
-        raise BadOption('sequential: every run of the play would create one more znode')
+        raise BadOption('sequential is not supported: every run would create another znode')
     if params['timeout'] < 1:
-        raise BadOption(f'timeout is {params["timeout"]}: it has to be at least 1 second')
+        raise BadOption(f'timeout is {params["timeout"]}: it must be at least 1 second')
     if params['auth'] is not None and ':' not in params['auth']:
-        raise BadOption('auth: write user:password')
+        raise BadOption('auth must have the form user:password')
 
 
 def acl_of(params):
     if params['acl'] is None:
         return None
     if not params['acl']:
-        raise BadAcl('acl is empty, and then nobody could do anything: leave it out, or name who')
+        raise BadAcl('acl is empty, which would deny all access: omit it, or add an entry')
     return frozenset(parse_acl(entry, params['auth']) for entry in params['acl'])
 
 
@@ -291,7 +290,7 @@ def data_of(params):
         try:
             return base64.b64decode(''.join(params['value_base64'].split()), validate=True)
         except binascii.Error as error:
-            raise BadOption(f'value_base64 is no base64: {error}') from None
+            raise BadOption(f'value_base64 is not valid base64: {error}') from None
     if params['src'] is not None:
         try:
             with open(params['src'], 'rb') as file:
@@ -300,7 +299,7 @@ def data_of(params):
             raise BadOption(f'src: {params["src"]}: {error.strerror}') from None
     value = params['value']
     if isinstance(value, (bool, float)):
-        raise BadOption(f'value: YAML has made {value} of what is written there: put it in quotes')
+        raise BadOption(f'value: YAML converted the value to {value}: put it in quotes')
     if isinstance(value, (dict, list)):
         value = json.dumps(value, ensure_ascii=False)
     return None if value is None else str(value).encode('utf-8')
@@ -337,7 +336,7 @@ def read(client, path, module):
     is_waiting = module.params['op'] == 'wait' and not module.check_mode
     while found is None and is_waiting:
         if client.deadline.is_over():
-            raise ZooKeeperError(f'{path} has not appeared within {module.params["timeout"]} s')
+            raise ZooKeeperError(f'{path} was not created within {module.params["timeout"]} s')
         time.sleep(min(PAUSE_SECONDS, client.deadline.left()))
         found = find(client, path)
     if found is not None:

@@ -30,12 +30,12 @@ def checksum_of(path: str) -> str:
             members = archive.getmembers()
     except (OSError, EOFError, zlib.error, tarfile.TarError) as error:
         raise Refusal(
-            f'picket_backup is {path}, which cannot be read ({error}): name a whole file that '
-            'picket.cluster.backup has made.'
+            f'picket_backup is {path}, which cannot be read ({error}): use a complete file '
+            'created by picket.cluster.backup.'
         ) from None
     are_known = all(_MEMBER.fullmatch(it.name) and (it.isfile() or it.isdir()) for it in members)
     if not (are_known and any('snapshot' in it.name for it in members)):
-        raise Refusal(f'picket_backup is {path}: name a file that picket.cluster.backup has made.')
+        raise Refusal(f'picket_backup is {path}: use a file created by picket.cluster.backup.')
     return digest.hexdigest()
 
 
@@ -47,6 +47,6 @@ def _checksum_of_snapshot(path: str) -> str:
             digest.update(piece)
             adler = zlib.adler32(piece, adler)
         if file.read() != _SEAL.pack(adler, 1, b'/'):
-            raise Refusal(f'picket_backup is {path}, a snapshot that is cut off or damaged: name '
+            raise Refusal(f'picket_backup is {path}, a snapshot that is truncated or corrupt: use '
                           'another backup.')
     return digest.hexdigest()

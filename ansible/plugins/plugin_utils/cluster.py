@@ -53,7 +53,7 @@ class Cluster:
             if board.given_address not in (None, *own):
                 raise Refusal(
                     f'picket_address of {board} is {board.given_address}, but the board has '
-                    f'{listed(own) or "no address"}: correct it, or leave it out.'
+                    f'{listed(own) or "no address"}: correct or remove the variable.'
                 )
             candidates = [each for each in candidates if each in own] + own
         address = next(filter(None, [board.given_address, *candidates]), None)

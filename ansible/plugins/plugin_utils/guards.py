@@ -24,7 +24,7 @@ def same_ensemble(cluster: Cluster, name: str) -> None:
     for board in cluster.veterans:
         if board.found['ensemble'] not in (None, name):
             raise Refusal(
-                f'{board} belongs to the ensemble {board.found["ensemble"]}, and picket_name is '
+                f'{board} belongs to the ensemble {board.found["ensemble"]}, but picket_name is '
                 f'{name}: correct picket_name, or the address of the board.'
             )
 
@@ -41,26 +41,26 @@ def boards_fit(cluster: Cluster) -> None:
         found, settings = board.found, board.found['settings']
         if found['sid'] not in (None, board.sid):
             raise Refusal(
-                f'{board} has the data of server {found["sid"]}, and its picket_id is {board.sid}: '
-                f'write picket_id={found["sid"]}.'
+                f'{board} has the data of server {found["sid"]}, but its picket_id is {board.sid}: '
+                f'set picket_id={found["sid"]}.'
             )
         if 'dynamicConfigFile' in settings:
             raise Refusal(f'{board} has a dynamicConfigFile: put its lines into zoo.cfg instead.')
         if not board.lines and len(cluster.boards) > 1:
             raise Refusal(
-                f'{board} has the data of a server that ran alone. To keep them, begin with an '
-                'inventory of this board only. To delete them: picket.cluster.reset with --limit '
+                f'{board} has the data of a standalone server. To keep the data, start with an '
+                'inventory of only this board. To delete it, run picket.cluster.reset with --limit '
                 f'{board}.'
             )
         if zoo_cfg.client_place(settings, board.sid)[1] is None:
-            raise Refusal(f'The server of {board} cannot be asked: give its zoo.cfg a clientPort.')
+            raise Refusal(f'The server on {board} cannot be queried: set clientPort in zoo.cfg.')
         gets_new_data = (found['former'], found['stage']) == ('apache', 'noted')
         for key in FIXED_KEYS[2:] if gets_new_data else FIXED_KEYS:
             if board.settings.get(key, settings.get(key)) != settings.get(key):
                 raise Refusal(
                     f'picket_settings would change {key} of {board}, which is '
-                    f'{settings.get(key, "not set")}. That needs an empty board, so go one board '
-                    f'at a time: give the setting to {board} alone, in its line or its host_vars, '
+                    f'{settings.get(key, "not set")}. This requires an empty board, so change one '
+                    f'board at a time: set it only for {board} (inventory line or host_vars), '
                     f'run picket.cluster.reset with --limit {board}, then picket.cluster.site.'
                 )
     for board in cluster.seen:
@@ -68,19 +68,20 @@ def boards_fit(cluster: Cluster) -> None:
         if is_address(host) and host not in board.found['addresses']:
             raise Refusal(
                 f'The line server.{board.sid} has the address {host}, which {board} does not '
-                'have. Give the board that address. Or correct that line in /etc/picket/zoo.cfg on '
-                f'every board, and restart the peers one at a time, {board} first.'
+                'have. Assign that address to the board, or correct the line in '
+                '/etc/picket/zoo.cfg on every board and restart the servers one at a time, '
+                f'{board} first.'
             )
     if len(cluster.leaders) > 1:
         raise Refusal(
-            f'{listed(cluster.leaders)} each say that they lead. If they still do at a second '
-            'try, they are not one ensemble: compare the server lines of their zoo.cfg.'
+            f'{listed(cluster.leaders)} each claim to be the leader. If this persists on a second '
+            'run, they are separate ensembles: compare the server lines in their zoo.cfg files.'
         )
 
 
 def all_seen(cluster: Cluster) -> None:
     if cluster.unseen:
-        raise Refusal(f'This needs every board, {listed(cluster.unseen)} too: leave --limit out.')
+        raise Refusal(f'All boards are needed, including {listed(cluster.unseen)}: omit --limit.')
 
 
 def has_ensemble(cluster: Cluster) -> None:
@@ -91,22 +92,23 @@ def has_ensemble(cluster: Cluster) -> None:
 def has_leader(cluster: Cluster) -> None:
     if not cluster.leaders:
         raise Refusal(
-            'No board of the inventory leads, and this needs an ensemble that serves. '
-            'picket status on a board says who is missing, and journalctl -u picket why.'
+            'No board in the inventory is the leader, and this playbook needs a serving ensemble. '
+            'On a board, run picket status to see which servers are missing, and '
+            'journalctl -u picket to see why.'
         )
 
 
 def same_members(cluster: Cluster) -> None:
     if any(board.lines and board.members != cluster.members for board in cluster.serving):
         raise Refusal(
-            'The boards do not have the same server lines, as in the middle of a change of '
-            'members: run picket.cluster.reconfigure.'
+            'The boards do not have the same server lines, possibly because of an unfinished '
+            'membership change: run picket.cluster.reconfigure.'
         )
     if cluster.members != cluster.wanted:
         is_foreign = any(board.found['stage'] == 'noted' for board in cluster.seen)
         remedy = '' if is_foreign else ', or change the members with picket.cluster.reconfigure'
         raise Refusal(
-            f'The ensemble has the servers {members_text(cluster.members)}, and the inventory '
+            f'The ensemble has the servers {members_text(cluster.members)}, but the inventory has '
             f'{members_text(cluster.wanted)}. Correct the inventory{remedy}.'
         )
 
@@ -115,7 +117,7 @@ def no_checkout(cluster: Cluster) -> None:
     boards = [board for board in cluster.seen if board.found['former'] == 'checkout']
     if boards:
         raise Refusal(
-            f"On {listed(boards)} there is a Picket that the package's service does not run: take "
+            f'Picket on {listed(boards)} is not run by the packaged service: take '
             'it over with picket.cluster.upgrade.'
         )
 
@@ -124,17 +126,17 @@ def no_apache(cluster: Cluster) -> None:
     boards = [board for board in cluster.seen if board.found['former'] == 'apache']
     boards = [board for board in boards if board.found['stage'] != 'replaced']
     if boards:
-        raise Refusal(f'On {listed(boards)} there is a ZooKeeper: run picket.cluster.migrate.')
+        raise Refusal(f'ZooKeeper was found on {listed(boards)}: run picket.cluster.migrate.')
 
 
 def no_restore(cluster: Cluster) -> None:
     records = [board.found['restoring'] for board in cluster.seen if board.found['restoring']]
     if any(record['is_imported'] for record in records):
-        raise Refusal('A restore was cut off: run picket.cluster.restore again.')
+        raise Refusal('A restore was interrupted: run picket.cluster.restore again.')
     if records:
         raise Refusal(
-            'A restore was cut off before it changed any data: run picket.cluster.restore again, '
-            f'or give it up by deleting {places.RESTORING} on all boards.'
+            'A restore was interrupted before it changed any data: run picket.cluster.restore '
+            f'again, or cancel it by deleting {places.RESTORING} on all boards.'
         )
 
 
@@ -142,16 +144,16 @@ def all_have_peers(cluster: Cluster) -> None:
     bare = [each for each in cluster.seen if each.role != 'gone' and not each.found['settings']]
     if bare:
         raise Refusal(
-            f'No peer was found on {listed(bare)}. For a new board, run picket.cluster.site. A '
-            'peer from a checkout has to run, or picket_checkout_config has to name its zoo.cfg.'
+            f'No server was found on {listed(bare)}. For a new board, run picket.cluster.site. For '
+            'a server from a checkout, start it or set picket_checkout_config to its zoo.cfg.'
         )
 
 
 def no_groups(cluster: Cluster) -> None:
     if any(key.startswith('group.') for each in cluster.veterans for key in each.found['settings']):
         raise Refusal(
-            'With group lines in zoo.cfg, one voter a step does not keep the quorum: change the '
-            'members by hand, as docs/ensemble.md says.'
+            'With group lines in zoo.cfg, changing one voter at a time does not preserve the '
+            'quorum: change the membership manually, as described in docs/ensemble.md.'
         )
 
 
@@ -159,16 +161,16 @@ def can_spare_one(cluster: Cluster) -> None:
     count = len(voters_of(cluster.members))
     if count < 3 and cluster.serving:
         raise Refusal(
-            'With fewer than three voters the ensemble stops serving while one of them is away. '
-            'Accept that with -e picket_accept_pause=true.'
+            'With fewer than three voters, the ensemble stops serving while one of them is down. '
+            'To accept the downtime, pass -e picket_accept_pause=true.'
         )
 
 
 def no_mqtt_login(cluster: Cluster) -> None:
     if cluster.shared('settings').get('picket.mqtt.passwordFile') == places.MQTT_PASSWORD:
         raise Refusal(
-            'The peers log in at their broker, and picket_mqtt_password is not set. Set it, or set '
-            'it to "" to take the login away.'
+            'The servers log in to the MQTT broker, but picket_mqtt_password is not set. Set it, '
+            'or set it to "" to remove the login.'
         )
 
 
@@ -183,7 +185,7 @@ def are_empty(boards: Iterable) -> None:
             has_data = found['has_served'] and not record
         if has_data:
             raise Refusal(
-                f'{board} holds data, and a restore overwrites none. Delete them with '
+                f'{board} holds data, and a restore never overwrites data. Delete it with '
                 'picket.cluster.reset, then restore.'
             )
 
@@ -202,40 +204,40 @@ def can_be_given_back(cluster: Cluster) -> None:
     for board in cluster.seen:
         if board.found['former'] != 'apache':
             raise Refusal(
-                f'On {board} there is no ZooKeeper that runs, or that picket.cluster.migrate has '
-                'replaced. Start it, or go back by hand, as docs/migration.md says.'
+                f'{board} has no ZooKeeper server that is running or that picket.cluster.migrate '
+                'replaced. Start it, or migrate back manually, as described in docs/migration.md.'
             )
         theirs, ours = board.found['former_settings'], board.found['settings']
         if zoo_cfg.servers_of(theirs) != board.lines:
             raise Refusal(
-                f'The members have changed since {board} had a ZooKeeper: change them back with '
+                f'The members have changed since {board} ran ZooKeeper: change them back with '
                 'picket.cluster.reconfigure.'
             )
         key = 'extendedTypesEnabled'
         if ours.get(key, 'true') == 'true' and theirs.get(key) != 'true':
             raise Refusal(
-                f'The ZooKeeper of {board} ran without {key}, and would delete every TTL znode. '
-                f'If there is none, set {key} to false and run picket.cluster.site first.'
+                f'ZooKeeper on {board} ran without {key} and would delete every TTL znode. '
+                f'If you have none, set {key} to false and run picket.cluster.site first.'
             )
 
 
 def _obstacles(found: dict, servers: int) -> list:
     if found['former'] != 'apache':
-        return [] if found['has_served'] else ['no ZooKeeper runs there; start it.']
+        return [] if found['has_served'] else ['ZooKeeper is not running; start it.']
     if found['stage'] in ('returning', 'exported'):
-        return ['the way back was cut off; finish it with -e picket_to=zookeeper.']
+        return ['the migration back was interrupted; finish it with -e picket_to=zookeeper.']
     if found['stage'] == 'replaced':
         return []
     obstacles = [
-        f'Picket has no {feature}; take {key} out first.'
+        f'Picket does not support {feature}; remove {key} first.'
         for key, value in found['settings'].items()
         for feature, pattern in _LACKING.items()
         if re.fullmatch(pattern, f'{key}={value}', re.I)
     ]
     version = re.match(r'(\d+)\.(\d+)', found['server_version'] or '')
-    stopped = 'move in with all servers stopped, as docs/migration.md says.'
+    stopped = 'migrate with all servers stopped, as described in docs/migration.md.'
     if version and (int(version[1]), int(version[2])) < (3, 8):
         obstacles.append(f'ZooKeeper {version[0]} is older than 3.8; upgrade it, or {stopped}')
     if servers < 3 and not obstacles:
-        obstacles.append(f'fewer than three servers cannot spare one; {stopped}')
+        obstacles.append(f'a live migration needs at least three servers; {stopped}')
     return obstacles

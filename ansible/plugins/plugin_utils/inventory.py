@@ -64,11 +64,11 @@ def boards_of(hosts: Mapping[str, Mapping], reports: Mapping[str, dict]) -> list
         same = [each for each in boards if each.sid == board.sid]
         if len(same) > 1:
             raise Refusal(
-                f'{listed(same)} have the same picket_id, {board.sid}: give each board its own. '
-                'To replace a board, switch the old one off and take its line out.'
+                f'{listed(same)} have the same picket_id, {board.sid}: give each board a unique '
+                'ID. To replace a board, power off the old one and remove it from the inventory.'
             )
     if not any(board.role == 'voter' for board in boards):
-        raise Refusal('No board votes: leave picket_role out on three or five of them.')
+        raise Refusal('The inventory has no voters: omit picket_role on three or five boards.')
     return boards
 
 
@@ -87,7 +87,7 @@ def one_line(value: Any, what: str) -> str:
     if isinstance(value, list):
         return ','.join(one_line(each, what) for each in value)
     if isinstance(value, Mapping) or not str(value).isprintable():
-        raise Refusal(f'{what} has to be a number, or text on one line.')
+        raise Refusal(f'{what} must be a number, or text on one line.')
     return '' if value is None else str(value).strip()
 
 
@@ -97,19 +97,19 @@ def _board(name: str, variables: Mapping, found: Optional[dict]) -> Board:
 
     _refuse_typos(name, variables)
     if not (HOST_NAME.fullmatch(name) or is_address(name)):
-        raise Refusal(f'{name!r} cannot be the name of a host: use letters, digits and hyphens.')
+        raise Refusal(f'{name!r} is not a valid host name: use letters, digits and hyphens.')
     sid, role, address = text('picket_id'), text('picket_role') or 'voter', text('picket_address')
     if not (re.fullmatch('[0-9]+', sid) and int(sid) <= 254):
         raise Refusal(
             f'picket_id of {name} is {sid or "missing"}: give each board a number from 0 to 254.'
         )
     if role not in ROLES:
-        raise Refusal(f'picket_role of {name} is {role}: it can be voter, observer or gone.')
+        raise Refusal(f'picket_role of {name} is {role}: it must be voter, observer or gone.')
     if address and not is_address(address):
-        raise Refusal(f'picket_address of {name} is {address}: it has to be an IP address.')
+        raise Refusal(f'picket_address of {name} is {address}: it must be an IP address.')
     for variable in DOMAINS:
         if re.search('[,=]', text(variable)):
-            raise Refusal(f'{variable} of {name} is {text(variable)}: leave commas and = out.')
+            raise Refusal(f'{variable} of {name} is {text(variable)}: remove commas and = signs.')
     settings = _settings(name, variables.get('picket_settings') or {})
     if text('picket_supervisor_port'):
         settings['picket.supervisor.port'] = text('picket_supervisor_port')
@@ -133,9 +133,9 @@ def _http_settings(name: str, page: str, isos_port: str) -> dict:
     # YAML reads off as a boolean.
     page = 'off' if page == 'false' else page
     if page and page not in PAGES:
-        raise Refusal(f'picket_page of {name} is {page}: it can be off, local, read or write.')
+        raise Refusal(f'picket_page of {name} is {page}: it must be off, local, read or write.')
     if isos_port and not (re.fullmatch('[0-9]+', isos_port) and 1024 <= int(isos_port) <= 65535):
-        raise Refusal(f'picket_isos_port of {name} is {isos_port}: it has to be a port from 1024 '
+        raise Refusal(f'picket_isos_port of {name} is {isos_port}: it must be a port from 1024 '
                       'to 65535, usually 2058.')
     settings = {'picket.page': page, 'picket.isos.port': isos_port}
     return {key: value for key, value in settings.items() if value}
@@ -157,17 +157,17 @@ def _refuse_typos(name: str, variables: Mapping) -> None:
 def _settings(name: str, given: Any) -> dict:
     what = f'picket_settings of {name}'
     if not isinstance(given, Mapping):
-        raise Refusal(f'{what} has to map keys of zoo.cfg to values, like {{"tickTime": 2000}}.')
+        raise Refusal(f'{what} must map zoo.cfg keys to values, like {{"tickTime": 2000}}.')
     settings = {}
     for key, value in given.items():
         if not re.fullmatch(r'[\w.-]+', str(key)):
-            raise Refusal(f'{what} has {key!r}, which cannot be a key of zoo.cfg: correct it.')
+            raise Refusal(f'{what} has {key!r}, which is not a valid zoo.cfg key: correct it.')
         if _WRITTEN_BY_US.fullmatch(str(key)):
-            raise Refusal(f'{what} has {key}: take it out, the playbooks see to servers and key.')
+            raise Refusal(f'{what} has {key}: remove it, because the playbooks manage this key.')
         # YAML reads yes and no as booleans, and these keys take only those words.
         if isinstance(value, bool) and key in ('skipACL', 'leaderServes', 'forceSync'):
             value = 'yes' if value else 'no'
         settings[str(key)] = one_line(value, f'{key} in {what}')
         if key in ('dataDir', 'dataLogDir') and not re.fullmatch(r'(/[^/"]+){2,}/?', settings[key]):
-            raise Refusal(f'{key} in {what} has to be a directory of its own, like /srv/picket.')
+            raise Refusal(f'{key} in {what} must be a dedicated directory, like /srv/picket.')
     return settings

@@ -22,19 +22,19 @@ def package_for(board: Board, directory: str, version: Optional[str], is_upgrade
     pattern = rf'picket_([^_]+)_{re.escape(architecture)}\.deb'
     files = {found[1]: name for name in names if (found := re.fullmatch(pattern, name))}
     if not files or version not in (None, *files):
-        there = f' It has {listed(sorted(files, key=order_of))}.' if files else ''
+        there = f' Available: {listed(sorted(files, key=order_of))}.' if files else ''
         raise Refusal(
             f'{board} needs picket_{version or "VERSION"}_{architecture}.deb, which is not in '
             f'{directory}.{there} Build it with npm run package, or set picket_packages to the '
-            'directory in which it is.'
+            'directory that contains it.'
         )
     if version is not None:
         return files[version]
     newest = max(files, key=order_of)
     if installed is not None and order_of(newest) < order_of(installed):
         raise Refusal(
-            f'{board} has {installed}, and the newest package in {directory} is {newest}. To go '
-            f'back to that, say -e picket_version={newest}.'
+            f'{board} has {installed}, but the newest package in {directory} is {newest}. To '
+            f'downgrade, pass -e picket_version={newest}.'
         )
     if not is_upgrade and in_use in files:
         return files[in_use]

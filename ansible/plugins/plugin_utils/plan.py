@@ -134,13 +134,13 @@ def _warnings(cluster: Cluster, goal: str) -> list:
         return []
     if goal == 'backup':
         return [
-            f'The server of {board} does not serve: the backup does without it.'
+            f'The server on {board} is not serving: the backup skips it.'
             for board in cluster.seen if board.sid in cluster.members and not board.found['mode']
         ]
     if goal == 'migrate':
         return [
-            f'The peer of {board} keeps its data in {places.DATA}, not in '
-            f'{listed(board.found["directories"])}. For another medium, set dataDir or dataLogDir '
+            f'Picket on {board} will store its data in {places.DATA}, not in '
+            f'{listed(board.found["directories"])}. To use another disk, set dataDir or dataLogDir '
             'in picket_settings before the migration.'
             for board in cluster.seen
             if board.found['stage'] == 'noted' and 'dataDir' not in board.settings
@@ -151,8 +151,8 @@ def _warnings(cluster: Cluster, goal: str) -> list:
     if cluster.serving or not cluster.veterans or 2 * len(new) < len(voters):
         return []
     return [
-        f'{listed(new)} have no data, and the other voters are no majority. The peers will be '
-        'installed, but wait: see docs/failures.md, "Data loss on a majority".'
+        f'{listed(new)} have no data, and the other voters do not form a quorum. The servers will '
+        'be installed but will not serve: see docs/failures.md, "Data loss on a majority".'
     ]
 
 
@@ -221,15 +221,15 @@ def _reset(cluster: Cluster, wish: Wish) -> dict:
         return {'turns': []}
     if len(voters) > 1:
         raise Refusal(
-            f'{listed(staying)} may not be able to go on without {listed(voters)}. Reset one '
-            'voter at a time, or give the ensemble up with -e picket_give_up=true.'
+            f'{listed(staying)} may lose quorum without {listed(voters)}. Reset one '
+            'voter at a time, or abandon the ensemble with -e picket_give_up=true.'
         )
     return {**_plan(cluster, wish, voters, cluster.members), 'gate': 'spare', 'lost': {}}
 
 
 def _restore(cluster: Cluster, wish: Wish) -> dict:
     if not wish.backup:
-        raise Refusal('Say which backup to restore: -e picket_backup=FILE.')
+        raise Refusal('Specify the backup to restore with -e picket_backup=FILE.')
     checksum = archive.checksum_of(wish.backup)
     done = {'checksum': checksum, 'is_imported': True}
     filled = [board for board in cluster.seen if board.found['restoring'] == done]

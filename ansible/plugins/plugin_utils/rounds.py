@@ -74,22 +74,22 @@ def _next_round(state: State) -> Optional[Round]:
     if len(disputed) == 1 and disputed <= set(now):
         return _change_vote(state, min(disputed))
     if disputed:
-        return _restart(state, now, "give every board the leader's list")
+        return _restart(state, now, "apply the leader's server list to every board")
     # The data of a board that is no member may be those of another ensemble.
     if strangers := sorted(state.configured - set(now) - set(lists)):
-        return Round('retire', strangers, now, f'set the old data of {_servers(strangers)} aside')
+        return Round('retire', strangers, now, f'move the old data of {_servers(strangers)} aside')
     # Lost voters go first: the ensemble can stand more failures without them.
     if lost := voters - state.present:
         return _change_vote(state, min(lost))
     if new := [sid for sid in wanted if any(sid not in each for each in lists.values())]:
         return _restart(state, {**now, **dict.fromkeys(new, False)},
-                        f'list {_servers(new)} without a vote')
+                        f'add {_servers(new)} as non-voting')
     if changing := (voters_of(wanted) - voters) or (voters - voters_of(wanted)):
         return _change_vote(state, min(changing, key=lambda sid: (sid == state.leader, sid)))
     if leaving := sorted(state.configured - set(wanted)):
-        return Round('retire', leaving, now, f'stop {_servers(leaving)} for good')
+        return Round('retire', leaving, now, f'retire {_servers(leaving)}')
     if any(each != wanted for each in lists.values()):
-        return _restart(state, wanted, f'list only {members_text(wanted)}')
+        return _restart(state, wanted, f'set the members to {members_text(wanted)}')
     return None
 
 
@@ -97,12 +97,12 @@ def _change_vote(state: State, sid: int) -> Round:
     now = state.lists[state.leader]
     if sid not in state.present:
         rest = {each: votes for each, votes in now.items() if each != sid}
-        return _restart(state, rest, f'take the lost server {sid} off the list')
+        return _restart(state, rest, f'remove the lost server {sid}')
     if state.wanted.get(sid):
-        return _restart(state, {**now, sid: True}, f'give server {sid} a vote', first=sid)
+        return _restart(state, {**now, sid: True}, f'promote server {sid} to voter', first=sid)
     if sid == state.leader:
-        return Round('hand_over', [sid], now, f'let another server than {sid} lead')
-    return _restart(state, {**now, sid: False}, f'take the vote of server {sid}', last=sid)
+        return Round('hand_over', [sid], now, f'transfer leadership away from server {sid}')
+    return _restart(state, {**now, sid: False}, f'demote server {sid} to observer', last=sid)
 
 
 def _restart(state: State, members: dict, what: str, first: Optional[int] = None,
@@ -111,7 +111,7 @@ def _restart(state: State, members: dict, what: str, first: Optional[int] = None
     sids = [sid for sid, own in state.lists.items() if own != members and sid in members]
     if not sids:
         strays = sorted(set(state.lists) - set(members))
-        raise Refusal(f'The leader does not list {_servers(strays)}: stop the peer there.')
+        raise Refusal(f'The leader does not list {_servers(strays)}: stop Picket there.')
     sids.sort(key=lambda sid: (sid == state.leader, sid == last, sid != first, sid))
     return Round('restart', sids, members, what)
 
@@ -122,13 +122,13 @@ def _refuse_pause(state: State, step: Round) -> None:
             left = len(voters & set(state.lists) - {sid})
             if left * 2 > len(voters):
                 continue
-            remedy = 'A change without a pause needs at least three voters'
+            remedy = 'A change without downtime needs at least three voters'
             if lost := sorted(voters - state.present):
                 remedy = f'Give a new board the picket_id of the lost {_servers(lost)} instead'
             raise Refusal(
                 f'The ensemble would stop serving in order to {step.what}: while server {sid} '
                 f'restarts, {left} of {len(voters)} voters would be left. {remedy}. To accept '
-                'pauses, say -e picket_accept_pause=true.'
+                'the downtime, pass -e picket_accept_pause=true.'
             )
 
 

@@ -22,7 +22,7 @@ def leads(board: Board) -> bool:
 def hand_over(board: Board) -> None:
     os.kill(board.running[0].pid, signal.SIGUSR2)
     if not system.wait_for(lambda: board.mode() == 'follower', HAND_OVER_SECONDS):
-        raise system.Failure('No other board takes the lead: picket status says how they are')
+        raise system.Failure('Leadership transfer timed out: check the servers with picket status')
 
 
 def retire(board: Board) -> None:

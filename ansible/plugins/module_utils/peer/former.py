@@ -110,7 +110,7 @@ def find(running: list, named_config: Optional[str] = None) -> Optional[Former]:
     foreign = [each for each in running if not each.is_packaged]
     if len(foreign) > 1:
         files = ' and '.join(each.config for each in foreign)
-        raise system.Failure(f'Several servers run on this board, from {files}: leave only one')
+        raise system.Failure(f'Several servers are running on this board ({files}): keep only one')
     for each in foreign:
         kind = 'apache' if each.kind == 'apache' else 'checkout'
         text = read_config(each.config)
@@ -122,8 +122,8 @@ def find(running: list, named_config: Optional[str] = None) -> Optional[Former]:
     former = Former('checkout', named_config, read_config(named_config), '/')
     if not former.data.has_journal:
         raise system.Failure(
-            f'{named_config} leads to no journal in {former.data.log_dir}: start the peer as you '
-            'always have, so that its data can be found'
+            f'{named_config} points to {former.data.log_dir}, which has no journal: start the '
+            'server as usual so that its data can be located'
         )
     return former
 

@@ -62,7 +62,7 @@ def _read(action: str, file: str, argument: str) -> str:
         durable.remove(file)
         reason = done.stdout.strip().partition('\n')[0]
         raise system.Failure(
-            f'{os.path.basename(file)} cannot be unpacked, so no peer was touched: build it again, '
+            f'{os.path.basename(file)} cannot be unpacked, so no server was changed: rebuild it '
             f'and replace the file on the controller. {reason}'
         )
     return done.stdout

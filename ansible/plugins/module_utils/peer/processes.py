@@ -37,7 +37,7 @@ class Process:
         except ProcessLookupError:
             return
         if not system.wait_for(lambda: not _argv(self.pid), STOP_SECONDS):
-            raise system.Failure(f'Process {self.pid} does not end: stop it, and run this again')
+            raise system.Failure(f'Process {self.pid} did not exit: stop it and run this again')
 
 
 def servers() -> list:

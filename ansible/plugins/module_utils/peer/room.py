@@ -18,6 +18,6 @@ def shortage(board: str, free: int, needed: int, purpose: str) -> Optional[str]:
     if free >= needed + RESERVE_BYTES:
         return None
     return (
-        f'{board} has {free >> 20} MiB free, and needs {(needed + RESERVE_BYTES) >> 20} to '
-        f'{purpose} beside a running peer: make room on its card.'
+        f'{board} has {free >> 20} MiB free, but needs {(needed + RESERVE_BYTES) >> 20} MiB to '
+        f'{purpose} while the server is running: free up disk space.'
     )

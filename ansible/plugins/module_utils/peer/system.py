@@ -20,7 +20,7 @@ class Failure(Exception):
 def conclude(module: Any, work: Callable[[], dict]) -> None:
     """Ends the module with the result of `work`, once all changes are on the medium."""
     if os.geteuid() != 0:
-        module.fail_json(msg='This needs root on the board: switch become on')
+        module.fail_json(msg='This module needs root on the board: set become to true')
     # A controller that goes away must not leave the peer stopped.
     signal.signal(signal.SIGHUP, lambda *_: None)
     os.umask(0o022)
@@ -54,7 +54,8 @@ def attempt(*command: str) -> subprocess.CompletedProcess:
 def run(*command: str) -> str:
     done = attempt(*command)
     if done.returncode != 0:
-        raise Failure(f'{" ".join(command)} ended with {done.returncode}: {done.stdout.strip()}')
+        raise Failure(
+            f'{" ".join(command)} exited with code {done.returncode}: {done.stdout.strip()}')
     return done.stdout
 
 
@@ -68,7 +69,7 @@ def start(unit: str) -> None:
     attempt('systemctl', 'reset-failed', unit)
     if attempt('systemctl', 'start', unit).returncode != 0:
         log = attempt('journalctl', '--unit', unit, '--lines', '8', '--output', 'cat').stdout
-        raise Failure(f'{unit} does not start. Its log ends with: {log.strip()}')
+        raise Failure(f'{unit} failed to start. Last log lines: {log.strip()}')
 
 
 def switch_off(*units: str) -> None:
@@ -94,7 +95,7 @@ def read_record(path: str) -> Optional[dict]:
     try:
         return None if text is None else json.loads(text)
     except ValueError as error:
-        raise Failure(f'{path} is damaged ({error}): correct it or remove it') from None
+        raise Failure(f'{path} is corrupt ({error}): correct it or remove it') from None
 
 
 def write_record(path: str, record: dict) -> None:

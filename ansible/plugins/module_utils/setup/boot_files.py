@@ -25,8 +25,8 @@ def edit(changes: Changes, name: str, edited: Callable[[str], str]) -> None:
 def with_arguments(cmdline: str, add: tuple[str, ...] = (), drop: str = '') -> str:
     """`drop` is a regular expression for whole arguments. An unchanged text keeps its spacing."""
     if len(cmdline.strip().splitlines()) != 1:
-        raise Failure('cmdline.txt has to be exactly one line. Check that the boot partition is '
-                      'mounted, and put all arguments of the kernel on the first line.')
+        raise Failure('cmdline.txt must be exactly one line. Check that the boot partition is '
+                      'mounted, and put all kernel arguments on the first line.')
     words = re.findall(r'(?:"[^"]*"|\S)+', cmdline)
     # What follows "--" is for init, not for the kernel.
     end = words.index('--') if '--' in words else len(words)

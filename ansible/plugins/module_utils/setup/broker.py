@@ -49,6 +49,6 @@ def _refuse_foreign_broker() -> None:
     for path in ['/etc/mosquitto/mosquitto.conf', *glob.glob('/etc/mosquitto/conf.d/*.conf')]:
         found = ACCESS_KEY.search(durable.read_text(path) or '')
         if found and path != SETTINGS:
-            raise Failure(f'{path} sets {found[1]}, so this Mosquitto is set up already. Remove '
-                          'its lines on listeners and access, or take the host out of the group '
+            raise Failure(f'{path} sets {found[1]}, so Mosquitto is already configured. Remove its '
+                          'listener and access settings, or remove the host from the group '
                           'picket_broker and set picket_mqtt_url.')

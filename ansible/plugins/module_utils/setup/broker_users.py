@@ -24,11 +24,11 @@ def checked_users(username: str, password: Any, readers: Any, plugs: Any = None)
     groups = {'picket_mqtt_users': readers, 'picket_mqtt_plugs': {} if plugs is None else plugs}
     for field, group in groups.items():
         if not isinstance(group, dict):
-            raise Failure(f'{field} is no dictionary: write it as {{NAME: PASSWORD}}')
+            raise Failure(f'{field} is not a dictionary: write it as {{NAME: PASSWORD}}')
         for name, secret in group.items():
             if name in users:
-                owner = 'the user of the peers' if name == username else 'as picket_mqtt_users does'
-                raise Failure(f'{field} has "{name}", {owner}: rename it')
+                owner = 'picket_mqtt_username' if name == username else 'picket_mqtt_users'
+                raise Failure(f'{field} has "{name}", which {owner} already uses: rename it')
             _check_name(f'a name in {field}', name)
             _check_password(f'{field}.{name}', secret)
             users[name] = secret
@@ -86,6 +86,6 @@ def _check_name(field: str, name: str) -> None:
 def _check_password(field: str, password: Any) -> None:
     if password in (None, ''):
         raise Failure(f'{field} is not set: choose a password and put it into the inventory, '
-                      'best encrypted with "ansible-vault encrypt_string"')
+                      'preferably encrypted with "ansible-vault encrypt_string"')
     if not isinstance(password, str) or re.search(r'[\r\n\0]', password):
         raise Failure(f'{field} is not one line of text: put it in quotes, without a line break')

@@ -63,8 +63,8 @@ class Changes:
 
     def ask_for_reboot(self) -> None:
         """Call this before the change: afterwards, the next run could not tell that it is due."""
-        if not REBOOT_REQUIRED.exists() and 'ask for a reboot' not in self.listed:
-            self.make('ask for a reboot', REBOOT_REQUIRED.touch)
+        if not REBOOT_REQUIRED.exists() and 'request a reboot' not in self.listed:
+            self.make('request a reboot', REBOOT_REQUIRED.touch)
 
     def write_for_next_boot(self, file: WantedFile) -> None:
         if file.differs():

@@ -40,7 +40,7 @@ def settings_for(other_boards: list[str], servers: list[str]) -> list[str]:
     for field, hosts in (('picket_addresses', other_boards), ('picket_base_time_servers', servers)):
         for host in hosts:
             if not re.fullmatch(r'[\w.:-]+', host):
-                raise Failure(f'{field} holds "{host}": give only a host name or an IP address')
+                raise Failure(f'{field} contains "{host}": use a host name or an IP address')
     boards = sorted(set(other_boards))
     return [
         *(f'server {host} iburst' for host in [*servers, *boards]),

@@ -9,7 +9,7 @@ def set_up(changes: Changes, powers_off: bool, reads_gpio: bool, supervisor_port
     # In check mode, the role that comes before this one has not installed the package.
     if not changes.check_mode and system.unit_state(HOST_UNIT)['LoadState'] == 'not-found':
         raise system.Failure(f'picket_host is true, but this board has no {HOST_UNIT}: install '
-                             'the package picket first, as the playbook picket.cluster.site does')
+                             'the picket package first, for example with picket.cluster.site')
     if supervisor_port:
         serial_line.free(changes, supervisor_port)
     needs = {'polkitd': powers_off, 'gpiod': reads_gpio}

@@ -42,8 +42,8 @@ def _install(names: tuple[str, ...]) -> None:
         system.run(*APT, 'install', *names)
     except system.Failure as error:
         raise system.Failure(
-            f'{" and ".join(names)} cannot be installed. Check that the board reaches its apt '
-            f'mirror and knows the date, then run the playbook again. {error}') from None
+            f'{" and ".join(names)} cannot be installed. Check that the board can reach its apt '
+            f'mirror and has the correct date, then run the playbook again. {error}') from None
     finally:
         system.flush()
         durable.remove(INSTALLING)

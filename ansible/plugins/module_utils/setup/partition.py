@@ -21,7 +21,7 @@ BLKID_FOUND_NOTHING = 2
 
 def set_up(changes: Changes, device: str) -> None:
     if not Path(device).is_block_device():
-        raise _refusal(device, 'which is no block device. Plug it in, or name one that lsblk lists')
+        raise _refusal(device, 'which is not a block device. Plug it in, or choose one from lsblk')
     is_in_use = os.path.ismount(DATA) and os.stat(DATA).st_dev == os.stat(device).st_rdev
     if not is_in_use:
         _check_mountable(device)
@@ -37,7 +37,7 @@ def set_up(changes: Changes, device: str) -> None:
 
 def _check_mountable(device: str) -> None:
     if os.path.ismount(DATA) or os.path.islink(DATA):
-        raise _refusal(device, f'but {DATA} leads to another place already. Name the partition '
+        raise _refusal(device, f'but {DATA} is already a mount point or link. Use the partition '
                                f'that "findmnt -T {DATA}" shows, or unset the variable')
     if os.path.isdir(DATA) and os.listdir(DATA):
         raise _refusal(device, f'but mounting it would hide the files in {DATA}. Stop picket and '
@@ -49,15 +49,15 @@ def _check_mountable(device: str) -> None:
             file.read(1024 * 1024)
     except OSError as error:
         raise _refusal(device, f'which is in use or unreadable ({error.strerror}). Unmount it, '
-                               'or name another partition') from None
+                               'or choose another partition') from None
 
 
 def _ext4_uuid(device: str, is_in_use: bool) -> Optional[str]:
     """None for a blank partition. Refuses one that holds anything of somebody else."""
-    remedy = f'Name another partition, or erase this one with "wipefs --all {device}"'
+    remedy = f'Choose another partition, or erase this one with "wipefs --all {device}"'
     probe = system.attempt('blkid', '--probe', '--output', 'export', device)
     if probe.returncode not in (0, BLKID_FOUND_NOTHING):
-        raise _refusal(device, f'whose content is unclear ({probe.stdout.strip()}). {remedy}')
+        raise _refusal(device, f'whose content is unknown ({probe.stdout.strip()}). {remedy}')
     found = dict(line.split('=', 1) for line in probe.stdout.splitlines() if '=' in line)
     content = found.get('TYPE', 'a partition table' if 'PTTYPE' in found else None)
     if content is None:
@@ -66,7 +66,7 @@ def _ext4_uuid(device: str, is_in_use: bool) -> Optional[str]:
         raise _refusal(device, f'which holds {content}, not ext4. {remedy}')
     # systemd would hand such files to the user picket, and a purge would delete them.
     if not is_in_use and found.get('LABEL') != LABEL and _has_foreign_files(device):
-        raise _refusal(device, f'which holds files that are not those of a peer. {remedy}')
+        raise _refusal(device, f'which holds files that do not belong to Picket. {remedy}')
     return found['UUID']
 
 

@@ -40,8 +40,8 @@ def settings_for(model: str, port: str) -> tuple[str, ...]:
         return ()
     is_pi_5 = re.match(r'Raspberry Pi (Compute Module )?5', model) is not None
     if port == '/dev/ttyS0' or (is_pi_5 and port == '/dev/serial0'):
-        raise system.Failure(f'picket_supervisor_port is {port}, which is not the port for the '
-                             f'supervisor on the pins of a {model}: set it to /dev/ttyAMA0')
+        raise system.Failure(f'picket_supervisor_port is {port}, which is not the supervisor port '
+                             f'on the GPIO header of a {model}: set it to /dev/ttyAMA0')
     if is_pi_5:
         return ('dtparam=uart0=on',)
     return ('enable_uart=1', 'dtoverlay=uart0' if 'Compute Module 3' in model else NO_BLUETOOTH)

@@ -1,29 +1,29 @@
 ---
-# Run chrony, so that the boards agree on the time even without the Internet.
+# Run chrony to keep the boards' clocks in sync, even without Internet access.
 picket_base_clock: true
 
-# Time servers beside those that chrony.conf names.
+# Time servers in addition to those in chrony.conf.
 picket_base_time_servers: []
 
-# Let the hardware watchdog restart a board whose kernel hangs.
+# Enable the hardware watchdog, which reboots the board if the kernel hangs.
 picket_base_watchdog: true
 
-# Switch on memory limits and pressure readings in the cmdline.txt of a Pi.
+# Enable memory cgroups and pressure stall information in a Pi's cmdline.txt.
 picket_base_cgroups: true
 
-# Keep the system's log in memory. It is then lost at each boot. With false it is kept on the card.
+# Keep the system log in memory, where it is lost at each boot. If false, keep it on disk.
 picket_base_journald: true
 
-# How much memory the log may take.
+# Maximum memory for the system log.
 picket_base_journald_size: 32M
 
-# Mount the root file system without access times.
+# Mount the root file system with noatime.
 picket_base_noatime: true
 
-# Keep swap off the card, by disabling the swap file of Raspberry Pi OS.
+# Disable the Raspberry Pi OS swap file to reduce SD card wear.
 picket_base_swap: true
 
-# Tell the card once a week which blocks are free.
+# Run fstrim weekly to discard unused blocks.
 picket_base_fstrim: true
 
 # A partition to mount at /var/lib/picket. It is formatted only if it is blank.

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: The Picket project
-  description: Run the service that watches the peer and the power of a board
+  description: Run the host agent, which monitors a board's server and power
   license: Apache-2.0
   min_ansible_version: "2.14"
   platforms:

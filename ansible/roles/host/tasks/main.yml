@@ -1,5 +1,5 @@
 ---
-- name: Set up the service picket-host
+- name: Set up the picket-host service
   picket.cluster.picket_host:
     enabled: "{{ picket_host }}"
     powers_off: "{{ picket_host_powers_off }}"

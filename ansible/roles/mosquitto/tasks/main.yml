@@ -1,5 +1,5 @@
 ---
-- name: Set up the MQTT broker Mosquitto
+- name: Set up the Mosquitto MQTT broker
   picket.cluster.picket_mosquitto:
     port: "{{ picket_mqtt_port }}"
     username: "{{ picket_mqtt_username }}"

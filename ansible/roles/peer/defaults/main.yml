@@ -1,30 +1,30 @@
 ---
-# The variables of the ensemble as a whole. inventory-sample.ini shows those of a board.
+# Ensemble-wide variables. See inventory-sample.ini for the per-board variables.
 
-# Has to be set. It keeps the boards of two ensembles apart, and a reset asks for it.
+# Required. Prevents mixing up the boards of two ensembles. A reset prompts for this name.
 picket_name: ""
-# Each board is also NAME.DOMAIN, and those with a registry are isos.DOMAIN.
+# Each board gets the name NAME.DOMAIN. Boards that run the service registry also get isos.DOMAIN.
 picket_domain: home.arpa
 
-# Where `npm run package` has put the packages, and the version to take if not the newest.
+# The output directory of `npm run package`, and the version to install (default: the newest).
 picket_packages: "{{ inventory_dir }}/packages"
 picket_version: ""
 
-# A broker other than that of the group picket_broker.
+# The URL of an MQTT broker to use instead of the one in the group picket_broker.
 picket_mqtt_url: ""
 
-# Where backups are put, and the one to restore.
+# The directory for backups, and the backup file to restore.
 picket_backups: "{{ inventory_dir }}/backups"
 picket_backup: ""
 
-# Where a migration leads: picket or zookeeper.
+# The migration target: picket or zookeeper.
 picket_to: picket
-# Which boards are rebooted: all, or those on which it is required.
+# Which boards to reboot: all, or required (only boards with a pending reboot).
 picket_reboot: all
 
-# Seconds that a board may take to boot or catch up, and the ensemble until it can spare a board.
+# Seconds to wait for a board to boot, to catch up, or to become safe to take down.
 picket_timeout: 300
-# Lets an ensemble that can spare no voter stop serving while one restarts.
+# Accept downtime during a restart if the ensemble cannot tolerate the loss of a voter.
 picket_accept_pause: false
-# Lets a reset with --limit erase voters that the other boards cannot do without.
+# Allow a reset with --limit to erase voters that the remaining boards need for a quorum.
 picket_give_up: false

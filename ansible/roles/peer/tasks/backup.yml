@@ -1,12 +1,12 @@
 ---
-- name: Choose the name of the backup
+- name: Choose the backup file name
   ansible.builtin.set_fact:
     peer_backup: >-
       {{ [lookup('ansible.builtin.env', 'PWD'), picket_backups | expanduser,
           picket_name ~ now(utc=true, fmt='-%Y%m%d-%H%M%S.tar.gz')] | path_join }}
   run_once: true
 
-- name: Make the directory for backups, closed to others
+- name: Create the private backup directory
   ansible.builtin.file:
     path: "{{ peer_backup | dirname }}"
     state: directory
@@ -17,21 +17,21 @@
     ansible_become: false
   run_once: true
 
-- name: Copy from the first board that can
+- name: Try each board until a backup succeeds
   ansible.builtin.include_tasks: backup_from.yml
   loop: "{{ peer_plan.turns }}"
   loop_control:
     loop_var: peer_turn
 
-- name: Make sure that there is a backup
+- name: Check that the backup exists
   ansible.builtin.assert:
     that: peer_backup is file
-    fail_msg: No board could make a backup. The errors above say why.
+    fail_msg: No board could make a backup. See the errors above.
     quiet: true
   when: not ansible_check_mode
   run_once: true
 
-- name: Say what was saved
+- name: Show the backup summary
   ansible.builtin.debug:
     msg: "{{ peer_backup }}: {{ peer_exported.holds }}"
   when: peer_saved.rc | default(1) == 0

@@ -1,5 +1,5 @@
 ---
-# The board peer_turn copies its data while its server runs. If a step fails, the next board tries.
+# Copies the data of board peer_turn while its server runs. If a step fails, the next board is used.
 - name: Try {{ peer_turn }}
   when:
     - inventory_hostname == peer_turn
@@ -9,7 +9,7 @@
   ignore_unreachable: true
   any_errors_fatal: false
   block:
-    - name: Find out who fetches the backup
+    - name: Get the ID of the user who fetches the backup
       ansible.builtin.command: id -u
       vars:
         ansible_become: false
@@ -17,7 +17,7 @@
       changed_when: false
       check_mode: false
 
-    - name: Wait until the board has all that was acknowledged
+    - name: Wait until the server is in sync
       picket.cluster.picket_ensemble:
         servers: "{{ peer_plan.servers }}"
         observers: "{{ peer_plan.observers }}"
@@ -51,7 +51,7 @@
           - { path: /var/cache/picket, state: absent }
       when: peer_exported.holds is defined
 
-    - name: Give the whole backup its name
+    - name: Rename the completed backup
       ansible.builtin.command:
         argv:
           [

@@ -5,7 +5,7 @@
 - name: Start
   ansible.builtin.import_tasks: start.yml
 
-- name: Restart the peers that have to change, one at a time
+- name: Restart the servers with pending changes, one at a time
   ansible.builtin.include_tasks: turn/take.yml
   vars:
     peer_work: restart

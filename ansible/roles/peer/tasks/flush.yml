@@ -1,5 +1,5 @@
 ---
-# Linux keeps what was written in memory for half a minute, and a power cut then leaves empty files.
-- name: Put all files on the medium
+# Linux caches writes for about 30 seconds. A power cut in that time leaves empty files.
+- name: Flush all files to disk
   ansible.builtin.command: sync --file-system /etc /usr /var
   changed_when: false

@@ -2,5 +2,5 @@
 - name: Plan
   ansible.builtin.import_tasks: plan.yml
 
-- name: Give every board its peer
+- name: Deploy the server on every board
   ansible.builtin.import_tasks: converge.yml

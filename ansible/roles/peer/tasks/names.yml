@@ -1,4 +1,4 @@
 ---
-- name: Let the names of the boards lead to them
+- name: Add the board names to /etc/hosts
   picket.cluster.picket_names:
     lines: "{{ peer_plan.names[inventory_hostname] }}"

@@ -1,11 +1,11 @@
 ---
-# Changes nothing. Afterwards every board has peer_found and peer_plan.
-- name: Look at the board
+# Makes no changes. Sets peer_found and peer_plan on every board.
+- name: Inspect the board
   picket.cluster.picket_board_info:
     checkout_config: "{{ picket_checkout_config | default(omit) }}"
     reads_tree: "{{ peer_goal | default('site') == 'restore' }}"
   register: peer_found
-  # The plan names such boards, and says how to go on.
+  # The next task reports unreachable boards and explains how to proceed.
   ignore_unreachable: true
   ignore_errors: "{{ peer_goal | default('site') == 'backup' }}"
   any_errors_fatal: false
@@ -28,6 +28,6 @@
   register: peer_plan
   run_once: true
 
-- name: Make sure that lost boards are off
+- name: Check that lost boards are powered off
   ansible.builtin.include_tasks: lost.yml
   when: peer_plan.lost | default({}) | length > 0

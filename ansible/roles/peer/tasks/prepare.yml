@@ -1,5 +1,5 @@
 ---
-# All that can be done while every peer goes on serving.
+# The steps that do not interrupt any server.
 - name: Read the cluster key
   ansible.builtin.slurp:
     src: "{{ peer_plan.key.file }}"
@@ -9,7 +9,7 @@
   run_once: true
   no_log: true
 
-- name: Keep the cluster key, or make one
+- name: Reuse or generate the cluster key
   ansible.builtin.set_fact:
     peer_key: >-
       {{ peer_key_file.content if peer_key_file.content is defined
@@ -26,7 +26,7 @@
   when: peer_has_turn and peer_own.package is not none
   diff: false
 
-- name: Let the version that is to run check its configuration
+- name: Validate the configuration with the target version
   picket.cluster.picket_peer:
     state: checked
     names: "{{ peer_plan.names[inventory_hostname] }}"
@@ -35,5 +35,5 @@
     mqtt_password: "{{ picket_mqtt_password | default(omit) }}"
   when: peer_has_turn
 
-- name: Name the boards
+- name: Update the host names
   ansible.builtin.import_tasks: names.yml

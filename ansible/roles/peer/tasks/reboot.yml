@@ -1,18 +1,18 @@
 ---
-- name: Make sure that picket_reboot is understood
+- name: Validate picket_reboot
   ansible.builtin.assert:
     that: picket_reboot in ['all', 'required']
-    fail_msg: "picket_reboot is {{ picket_reboot }}: it can be all or required."
+    fail_msg: "picket_reboot is {{ picket_reboot }}: it must be all or required."
     quiet: true
   run_once: true
 
-- name: Let the installed version check its configuration
+- name: Validate the configuration with the installed version
   ansible.builtin.command: /usr/bin/picket check /etc/picket/zoo.cfg
   when: peer_has_turn
   changed_when: false
   check_mode: false
 
-- name: Let the peer start with its board
+- name: Enable the server at boot
   ansible.builtin.systemd:
     name: picket
     enabled: true

@@ -1,7 +1,7 @@
 ---
-- name: Change the members
+- name: Change the membership
   ansible.builtin.include_tasks: round.yml
   when: peer_plan.rounds | length > 0
 
-- name: Drop the names of boards that have gone
+- name: Remove the host names of former members
   ansible.builtin.import_tasks: names.yml

@@ -2,16 +2,16 @@
 - name: Prepare
   ansible.builtin.import_tasks: prepare.yml
 
-# Each task ends on all boards before the next begins, so no peer starts before all have the backup.
-- name: Give the backup to every board
+# Each task completes on all boards before the next, so no server starts until all have the backup.
+- name: Restore the backup on every board
   when: inventory_hostname in peer_plan.imports
   block:
-    - name: Note that the board is empty
+    - name: Record that the board is empty
       picket.cluster.picket_backup:
         step: begin_restore
         checksum: "{{ peer_plan.checksum }}"
 
-    - name: Install the peer, and keep it stopped
+    - name: Install the server without starting it
       picket.cluster.picket_peer:
         state: installed
         plan: "{{ peer_own }}"

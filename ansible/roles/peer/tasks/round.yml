@@ -1,22 +1,22 @@
 ---
-# Carries out the first round of the plan, plans anew, and includes itself while rounds are left.
-- name: Say what is left to do
+# Runs the first round of the plan, plans again, and includes itself until no rounds remain.
+- name: Show the remaining steps
   ansible.builtin.debug:
     msg: "{{ peer_plan.rounds }}"
   run_once: true
 
-- name: Give the boards their next list of servers
+- name: Apply the next server list
   ansible.builtin.include_tasks: converge.yml
   when: peer_plan.action in ['start', 'restart']
 
-- name: Hand over, or stop for good
+- name: Transfer leadership or retire the server
   picket.cluster.picket_leave:
     how: "{{ peer_plan.action }}"
   when: peer_has_turn and peer_plan.action in ['hand_over', 'retire']
 
-- name: Plan anew
+- name: Plan again
   ansible.builtin.import_tasks: plan.yml
 
-- name: Go on with the next round
+- name: Continue with the next round
   ansible.builtin.include_tasks: round.yml
   when: peer_plan.rounds | length > 0 and not ansible_check_mode

@@ -1,6 +1,6 @@
 ---
-# The ensemble already does without these boards, so they need not take turns.
-- name: Install and start the peers that do not serve
+# These servers are not serving, so they can all start in parallel.
+- name: Install and start the servers that are not serving
   picket.cluster.picket_peer:
     state: started
     plan: "{{ peer_own }}"
@@ -9,6 +9,6 @@
   register: peer_started
   when: peer_has_turn
 
-- name: Wait for them
+- name: Wait for those servers
   ansible.builtin.import_tasks: turn/wait_until_back.yml
   when: peer_has_turn and peer_own.is_idle

@@ -1,5 +1,5 @@
 ---
-# Ansible would write the arguments of each module into the board's log, settings included.
+# Otherwise Ansible writes module arguments, including settings, to the board's system log.
 ansible_no_target_syslog: true
 
 peer_has_turn: "{{ inventory_hostname in peer_plan.turns }}"

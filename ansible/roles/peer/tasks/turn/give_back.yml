@@ -1,8 +1,8 @@
 ---
-- name: Wait for the others
+- name: Wait for the other servers
   ansible.builtin.import_tasks: wait_until_spare.yml
 
-- name: Put ZooKeeper in the place of the peer of {{ peer_turn }}
+- name: Switch back to ZooKeeper on {{ peer_turn }}
   picket.cluster.picket_leave:
     how: give_back
 

@@ -1,8 +1,8 @@
 ---
-- name: Wait for the others
+- name: Wait for the other servers
   ansible.builtin.import_tasks: wait_until_spare.yml
 
-# systemd stops the peer while the network is still there, so a leader hands over.
+# systemd stops the server before the network, so a leader can transfer leadership.
 - name: Reboot {{ peer_turn }}
   ansible.builtin.reboot:
     reboot_timeout: "{{ picket_timeout }}"

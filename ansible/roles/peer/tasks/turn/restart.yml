@@ -1,9 +1,9 @@
 ---
-- name: Wait for the others
+- name: Wait for the other servers
   ansible.builtin.import_tasks: wait_until_spare.yml
 
-# A Picket that leads hands over when it is told to stop.
-- name: Stop, change and start the server of {{ peer_turn }}
+# A Picket leader transfers leadership when it is stopped.
+- name: Stop, update and start the server of {{ peer_turn }}
   picket.cluster.picket_peer:
     state: restarted
     plan: "{{ peer_own }}"

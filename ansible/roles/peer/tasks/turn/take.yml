@@ -1,15 +1,15 @@
 ---
-# One board, peer_turn, does peer_work while all others wait. The order comes from a loop, because
-# the keyword serial can neither follow the plan nor be used in a role.
-- name: Go on only if no board has failed
+# Runs peer_work on one board, peer_turn, while the others wait. A loop sets the order, because
+# the serial keyword cannot follow the plan and cannot be used in a role.
+- name: Check that no board has failed
   ansible.builtin.assert:
     that: ansible_play_batch | length == ansible_play_hosts_all | length
     fail_msg: >-
-      {{ ansible_play_hosts_all | difference(ansible_play_batch) | join(' and ') }} dropped out, so no
-      further board is touched. Mend that, and run the playbook again.
+      {{ ansible_play_hosts_all | difference(ansible_play_batch) | join(' and ') }} failed, so no
+      more boards will be changed. Fix the problem and run the playbook again.
     quiet: true
   run_once: true
 
-- name: Work on {{ peer_turn }}
+- name: Process {{ peer_turn }}
   ansible.builtin.include_tasks: turn/{{ peer_work }}.yml
   when: inventory_hostname == peer_turn

@@ -1,5 +1,5 @@
 ---
-- name: Wait until the server has caught up and votes
+- name: Wait until the server has rejoined and is in sync
   picket.cluster.picket_ensemble:
     servers: "{{ peer_plan.servers }}"
     observers: "{{ peer_plan.observers }}"
