@@ -36,7 +36,7 @@ interopTest('picket_ensemble: three peers and an observer', ['ansible'], () =>
       const leader = await awaitLeader(ensemble);
       const [away = 0, other = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       const well = await ask();
-      assert.equal(well.why, `Server ${leader} leads, and all 4 servers are in sync.`);
+      assert.equal(well.why, `Server ${leader} is the leader, and all 4 servers are in sync.`);
       assert.ok(well.servers.every(({ is_picket }) => is_picket));
       await ensemble.kill(away);
       assert.equal((await ask({ until: 'spare', board: away })).reached, true);
@@ -44,7 +44,7 @@ interopTest('picket_ensemble: three peers and an observer', ['ansible'], () =>
       assert.equal(needed.failed, true);
       assert.match(
         needed.msg ?? '',
-        /^Waited 1 s in vain for .*: 1 voter in sync would be left of 3/,
+        /^Timed out after 1 s waiting for .*: 1 of 3 voters would remain in sync/,
       );
       const predicted = await ask({ until: 'in_sync', board: away }, '--check');
       assert.deepEqual([predicted.failed, predicted.reached], [false, false]);
@@ -58,13 +58,16 @@ interopTest('picket_ensemble: three Apache servers', ['ansible', 'zookeeper'], (
     asking(ensemble, [], async (ask) => {
       const leader = await awaitLeader(ensemble);
       const well = await ask({ until: 'in_sync', timeout: 30 });
-      assert.equal(well.why, `Server ${leader} leads, and all 3 servers are in sync.`);
+      assert.equal(well.why, `Server ${leader} is the leader, and all 3 servers are in sync.`);
       assert.ok(well.servers.every(({ is_picket }) => !is_picket));
       const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
       await Promise.all([ensemble.kill(first), ensemble.kill(second)]);
       const gone = await ask({ until: 'serving', timeout: 1 });
       assert.deepEqual([gone.failed, gone.serving, gone.leader], [true, false, null]);
-      assert.match(gone.why, /^No server leads, .* 1 of 3 voters answer, and 2 are needed/);
+      assert.match(
+        gone.why,
+        /^There is no leader, .* 1 of 3 voters responded, and a quorum needs 2/,
+      );
     }),
   ),
 );

@@ -47,27 +47,27 @@ const EXPECTED: Readonly<Record<string, typeof CHANGED | typeof SAME | RegExp>> 
   change_predicted: CHANGED,
   changed_in_time: CHANGED,
   changed_already: SAME,
-  changed_too_late: /^\/team\/app\/text has version 1 by now, not 0: somebody has changed it/,
+  changed_too_late: /^\/team\/app\/text has version 1, not 0: another client has changed it/,
   left_alone: SAME,
   bytes: CHANGED,
   bytes_again: SAME,
   json: CHANGED,
-  too_big: /has ended the connection instead of taking 1\d{6} bytes: it takes 1048575/,
+  too_big: /closed the connection on a request of 1\d{6} bytes: the limit is 1048575/,
   guarded: CHANGED,
   guarded_again: SAME,
-  forbidden: /^\/team\/private\/key: its access control list, .* does not allow it: set auth/,
+  forbidden: /^\/team\/private\/key: the ACL of the znode .* denies access: set auth/,
   guard_changed: CHANGED,
   letter_box: CHANGED,
   letter: CHANGED,
   hidden: CHANGED,
-  no_parent: /^\/team\/none does not exist: parents=true creates it/,
+  no_parent: /^\/team\/none does not exist: set parents=true to create it/,
   listed: SAME,
-  not_empty: /^\/team\/app has 4 znodes below it: recursive=true deletes them/,
+  not_empty: /^\/team\/app has 4 znodes below it: set recursive=true to delete them/,
   deletion_predicted: CHANGED,
   deleted: CHANGED,
   deleted_again: SAME,
-  ephemeral: /the session of a module ends with the task/,
-  not_quoted: /YAML has made True of what is written there/,
+  ephemeral: /the session of the module ends with the task/,
+  not_quoted: /YAML converted the value to True/,
 };
 
 function assertAsExpected(results: Results): void {
@@ -206,7 +206,7 @@ function examples(ensemble: Ensemble): Promise<void> {
     const output = await runPlaybook(playbook, variables, dir);
     assert.match(
       output,
-      /The ensemble can spare server 2\. Server \d leads, and all 3 servers are/,
+      /It is safe to take down server 2\. Server \d is the leader, and all 3 servers are/,
     );
     assert.match(output, /ok=6 +changed=3 +unreachable=0 +failed=0/);
   });

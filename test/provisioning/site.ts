@@ -14,7 +14,7 @@ import { Rig, type RigOptions } from './rig/rig.ts';
 export const WAIT_MS = 120_000;
 export const LOWER_VERSION = '0.1.9';
 /** The task in which a playbook takes a board away. */
-const TURN = /^TASK .* : (?:Stop, .* of|Reboot|Put ZooKeeper .* of) board(\d)\]/;
+const TURN = /^TASK .* : (?:Stop, .* of|Reboot|Switch back to ZooKeeper on) board(\d)\]/;
 
 export class Site {
   readonly rig: Rig;

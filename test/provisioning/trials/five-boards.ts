@@ -63,7 +63,7 @@ test('no playbook fills a card', async () => {
   await site.refuses(/board2 has \d+ MiB free/, 'upgrade');
   await leave(100);
   const { output } = await site.begin('backup', ['--limit', 'board2']).done;
-  assert.match(output, /needs \d+ to make a backup/);
+  assert.match(output, /needs \d+ MiB to make a backup/);
   await board.sh('rm /filler');
 });
 
@@ -71,7 +71,7 @@ test('no board is taken away while the ensemble needs it', async () => {
   await Promise.all([4, 5].map((number) => site.rig.board(number).cutPower()));
   await site.refuses(/board4 and board5 cannot be reached/, 'reboot');
   const args = ['--limit', '!board4,!board5', '-e', 'picket_timeout=5'];
-  await site.refuses(/cannot spare server/, 'reboot', ...args);
+  await site.refuses(/not safe to take down server/, 'reboot', ...args);
   const reset = ['--limit', 'board1', '-e', 'picket_timeout=5', '-e', 'picket_confirm=kitchen'];
-  await site.refuses(/cannot spare server 1/, 'reset', ...reset);
+  await site.refuses(/not safe to take down server 1/, 'reset', ...reset);
 });

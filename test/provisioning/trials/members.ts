@@ -49,7 +49,7 @@ test('an observer comes, though two of five voters lose their power', async (t) 
 
 test('a lost voter, a living one and the observer go', async (t) => {
   site.list([1, 2, 3, 4, 6], { 4: 'picket_role=gone', 6: 'picket_role=gone' });
-  await site.refuses(/A member still runs at/, 'reconfigure');
+  await site.refuses(/A member is still running at/, 'reconfigure');
   await site.rig.board(5).cutPower();
   await site.leader(boards(1, 2, 3, 4));
   const shrink = async (): Promise<void> => void (await site.play('reconfigure'));

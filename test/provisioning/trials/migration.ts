@@ -19,7 +19,7 @@ async function pickets(): Promise<number> {
 test('what cannot be taken over is refused beforehand', async () => {
   const board = site.rig.board(2);
   await board.sh('echo secureClientPort=2281 >>/etc/zookeeper/conf/zoo.cfg');
-  await site.refuses(/board2: Picket has no TLS/, 'migrate');
+  await site.refuses(/board2: Picket does not support TLS/, 'migrate');
   await board.sh('sed -i /secureClientPort/d /etc/zookeeper/conf/zoo.cfg; sync -f /');
   await site.onAll('test ! -e /etc/picket');
 });

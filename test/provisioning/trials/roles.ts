@@ -103,7 +103,7 @@ test('base neither formats nor hides data', async () => {
   await pi.sh(`mkfs.ext2 -q ${STICK}`);
   await refuses('-l board1', /picket_base_partition .* holds ext2/);
   await pi.sh(`mkfs.ext4 -qF -d /etc/apt ${STICK}`);
-  await refuses('-l board1', /files that are not those of a peer/);
+  await refuses('-l board1', /files that do not belong to Picket/);
   await pi.sh(`wipefs --all ${STICK}; mkdir /var/lib/picket; touch /var/lib/picket/myid`);
   await refuses('-l board1', /would hide the files/);
   await pi.sh('rm -r /var/lib/picket');

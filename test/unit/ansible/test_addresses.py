@@ -62,7 +62,7 @@ class Addresses(unittest.TestCase):
             waiting.setblocking(False)
             waiting.connect_ex(('127.0.0.1', port))
         begin = time.monotonic()
-        with self.assertRaisesRegex(Unreachable, 'does not answer within 0.5 s: is the board on'):
+        with self.assertRaisesRegex(Unreachable, 'did not respond within 0.5 s: is the board on'):
             connect('127.0.0.1', port, Deadline(0.5))
         self.assertLess(time.monotonic() - begin, 2)
 

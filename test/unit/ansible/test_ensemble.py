@@ -32,7 +32,7 @@ class Ensembles(unittest.TestCase):
         self.assertEqual(
             (seen.leader, seen.serving, seen.in_sync, seen.missing), (1, True, True, [])
         )
-        self.assertEqual(why(seen), 'Server 1 leads, and all 3 servers are in sync.')
+        self.assertEqual(why(seen), 'Server 1 is the leader, and all 3 servers are in sync.')
         self.assertEqual(seen.servers[0].version, '3.8.0-abc')
         # Apache's server would write a warning into its log at a word that it does not know.
         self.assertEqual(self.servers[0].asked, ['srvr', 'mntr'])
@@ -44,18 +44,21 @@ class Ensembles(unittest.TestCase):
         self.assertLess(time.monotonic() - begin, 2)
         self.assertEqual((seen.serving, seen.in_sync, seen.missing), (True, False, [2, 4]))
         self.assertRegex(
-            why(seen), r'Server 2 \(127.*\) is connected, but says nothing within 0.5 s'
+            why(seen),
+            r'Server 2 \(127.*\) accepted the connection, but did not respond within 0.5 s',
         )
         self.assertTrue(seen.can_spare(2))
         self.assertFalse(seen.can_spare(3))
         self.assertFalse(seen.can_spare(None))
-        self.assertIn('2 voters in sync would be left of 5, and 3 are needed', spare_text(seen, 3))
+        self.assertIn(
+            '2 of 5 voters would remain in sync, and a quorum needs 3', spare_text(seen, 3)
+        )
 
     def test_a_follower_without_its_vote_does_not_count(self):
         new_card = PICKET.replace('leader', 'follower')
         seen = self.look(new_card, LEADER, FOLLOWER, leader={'brds': '{"hasVote": false}'})
         self.assertEqual((seen.in_sync, seen.can_spare(3)), (False, False))
-        self.assertIn('follows, but has no vote yet', why(seen))
+        self.assertIn('is a follower, but cannot vote yet', why(seen))
         seen = self.look(new_card, LEADER, FOLLOWER, leader={'brds': '{"hasVote": true}'})
         self.assertEqual((seen.in_sync, seen.can_spare(3)), (True, True))
 
@@ -66,22 +69,22 @@ class Ensembles(unittest.TestCase):
     def test_nobody_leads(self):
         seen = self.look(NOT_SERVING, NOT_SERVING, None)
         self.assertEqual((seen.leader, seen.serving, seen.missing), (None, False, [1, 2, 3]))
-        self.assertIn('2 of 3 voters answer. They look for a leader', why(seen))
+        self.assertIn('2 of 3 voters responded. They are electing a leader', why(seen))
         self.assertFalse(seen.can_spare(3))
         self.assertIn(
-            '1 of 3 voters answer, and 2 are needed', why(self.look(NOT_SERVING, None, None))
+            '1 of 3 voters responded, and a quorum needs 2', why(self.look(NOT_SERVING, None, None))
         )
 
     def test_a_split_names_both_leaders(self):
         seen = self.look(LEADER, FOLLOWER, LEADER, FOLLOWER, FOLLOWER)
         self.assertEqual((seen.leader, seen.leaders, seen.serving), (None, [1, 3], False))
-        self.assertIn('Servers 1 and 3 lead at the same time', why(seen))
+        self.assertIn('Servers 1 and 3 each claim to be the leader', why(seen))
         self.assertFalse(seen.can_spare(2))
 
     def test_a_server_that_runs_alone_is_a_second_leader(self):
         seen = self.look(LEADER, FOLLOWER, srvr('standalone', 5))
         self.assertEqual(seen.leaders, [1, 3])
-        self.assertIn('runs alone, without the others', why(seen))
+        self.assertIn('is running standalone', why(seen))
 
     def test_the_leader_is_not_in_the_list(self):
         self.assertIn('list every server of the ensemble', why(self.look(FOLLOWER)))
@@ -89,7 +92,7 @@ class Ensembles(unittest.TestCase):
     def test_a_follower_that_lacks_something(self):
         seen = self.look(LEADER, srvr('follower', 0x100000006), FOLLOWER)
         self.assertEqual((seen.serving, seen.in_sync, seen.missing), (True, False, []))
-        self.assertIn('lacks transactions: it has 0x100000006, others 0x100000007', why(seen))
+        self.assertIn('is behind: it is at zxid 0x100000006, others at 0x100000007', why(seen))
         self.assertFalse(seen.can_spare(3))
 
     def test_a_follower_that_catches_up_at_once(self):
@@ -120,7 +123,7 @@ class Ensembles(unittest.TestCase):
         self.assertFalse(seen.can_spare(2))
         seen = self.look(LEADER, FOLLOWER, observer)
         self.assertEqual(seen.missing, [3])
-        self.assertIn('only observes, though it is to vote', why(seen))
+        self.assertIn('is an observer, but should be a voter', why(seen))
 
     def test_the_leader_knows_more_voters_than_the_list(self):
         for told in [
@@ -135,7 +138,7 @@ class Ensembles(unittest.TestCase):
             self.assertEqual(seen.majority, 3)
             self.assertTrue(seen.serving)
             self.assertFalse(seen.can_spare(2))
-            self.assertIn('The ensemble has 5 voters, and the list of servers here 3', why(seen))
+            self.assertIn('The ensemble has 5 voters, but the given server list has 3', why(seen))
 
     def test_the_leader_needs_a_board(self):
         boards = [
@@ -158,10 +161,10 @@ class Ensembles(unittest.TestCase):
         )
         self.assertEqual([server.answers for server in seen.servers], [False, True, True, False])
         text = why(seen)
-        self.assertIn('is no ZooKeeper server: it answers "HTTP/1.1 400  [31mBad"', text)
-        self.assertIn('4lw.commands.whitelist of its zoo.cfg lacks srvr', text)
-        self.assertIn('lets clients only read', text)
-        self.assertIn('it answers nothing', text)
+        self.assertIn('is not a ZooKeeper server: it sent "HTTP/1.1 400  [31mBad"', text)
+        self.assertIn('add srvr to 4lw.commands.whitelist', text)
+        self.assertIn('is in read-only mode', text)
+        self.assertIn('it sent nothing', text)
         self.assertNotIn('\x1b', text)
 
     def test_ipv6(self):
@@ -170,7 +173,7 @@ class Ensembles(unittest.TestCase):
         server = PretendedServer({'srvr': srvr('standalone', 7)}, socket.AF_INET6)
         self.addCleanup(server.close)
         seen = look([Server(1, '::1', server.port)], 2)
-        self.assertEqual((seen.serving, why(seen)), (True, 'Server 1 serves.'))
+        self.assertEqual((seen.serving, why(seen)), (True, 'Server 1 is serving.'))
 
 
 if __name__ == '__main__':

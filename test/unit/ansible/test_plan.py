@@ -132,7 +132,7 @@ class Plans(unittest.TestCase):
         self.found = {'b3': fresh(3)}
         for sid in SIDS:
             self.hosts[f'b{sid}']['ansible_host'] = f'10.0.0.{sid}'
-        self.refuses('leave --limit out', 'site')
+        self.refuses('omit --limit', 'site')
 
     def test_mistakes_in_a_line(self):
         for message, variables in {
@@ -140,7 +140,7 @@ class Plans(unittest.TestCase):
             'from 0 to 254': {'picket_id': 255},
             'its picket_id is 0': {'picket_id': 0},
             'b2 and b3 have the same picket_id': {'picket_id': 2},
-            'write picket_id=3': {'picket_id': 4},
+            'set picket_id=3': {'picket_id': 4},
             'voter, observer or gone': {'picket_role': 'leader'},
             'did you mean picket_role': {'picket_rol': 'observer'},
             'picket_supervisor_host: check its name': {'picket_supervisor_host': 'b1'},
@@ -148,7 +148,7 @@ class Plans(unittest.TestCase):
             'picket.cluster.reconfigure': {'picket_role': 'observer'},
             'but the board has 10.0.0.3': {'picket_address': '10.0.0.7'},
             'text on one line': {'picket_rack': 'a\nskipACL=yes'},
-            'has server.4: take it out': {'picket_settings': {'server.4': 'x:1:2'}},
+            'has server.4: remove it': {'picket_settings': {'server.4': 'x:1:2'}},
             'would change dataDir': {'picket_settings': {'dataDir': '/srv/other'}},
         }.items():
             self.hosts['b3'] = {'picket_id': 3, **variables}
@@ -160,19 +160,20 @@ class Plans(unittest.TestCase):
 
         for goal, message, found in (
             ('reset', 'belongs to the ensemble garage', {'ensemble': 'garage'}),
-            ('site', 'each say that they lead', {'mode': 'leader'}),
-            ('site', 'a server that ran alone', {'settings': {'clientPort': '1'}}),
+            ('site', 'each claim to be the leader', {'mode': 'leader'}),
+            ('site', 'a standalone server', {'settings': {'clientPort': '1'}}),
             ('site', 'picket.cluster.upgrade', {'former': 'checkout', 'stage': 'noted'}),
             ('site', 'picket.cluster.migrate', APACHE),
-            ('site', 'restore was cut off', {'restoring': {'is_imported': False}}),
+            ('site', 'restore was interrupted', {'restoring': {'is_imported': False}}),
             ('upgrade', 'picket_version=0.10.0', {'version': '0.11.0'}),
             ('upgrade', 'picket_VERSION_armhf.deb', {'architecture': 'armhf'}),
             ('upgrade', 'b3 has 100 MiB free', {'free_bytes': 100 << 20}),
-            ('upgrade', 'No peer was found on b3', fresh(3)),
+            ('upgrade', 'No server was found on b3', fresh(3)),
             ('reconfigure', 'group lines', {'settings': {**SETTINGS, 'group.1': '1:2:3'}}),
             ('migrate', 'older than 3.8', {**APACHE, 'server_version': '3.4.13'}),
-            ('migrate', 'no dynamic.*no TLS', apache(reconfigEnabled='true', sslQuorum='true')),
-            ('migrate', 'no SASL', apache(**{'quorum.auth.enableSasl': 'true'})),
+            ('migrate', 'not support dynamic.*not support TLS',
+             apache(reconfigEnabled='true', sslQuorum='true')),
+            ('migrate', 'not support SASL', apache(**{'quorum.auth.enableSasl': 'true'})),
         ):
             self.found['b3'] = {**member(3), **found}
             self.refuses(message, goal)
@@ -231,7 +232,7 @@ class Plans(unittest.TestCase):
         self.found['b3']['mode'] = None
         plan = self.plan('backup')
         self.assertEqual(plan['turns'], ['b2', 'b1'])
-        self.assertRegex(plan['warnings'][0], 'b3 does not serve')
+        self.assertRegex(plan['warnings'][0], 'b3 is not serving')
 
     def test_a_backup_of_a_single_server_needs_no_pause(self):
         self.hosts, self.found = {'b1': self.hosts['b1']}, {'b1': member(1)}
@@ -250,10 +251,10 @@ class Plans(unittest.TestCase):
         self.assertEqual(self.plan('restore', backup=str(file))['imports'], ['b1', 'b2', 'b3'])
         for damaged in (whole[:4], whole[:-1], whole.replace(b'\0', b'\1', 1)):
             file.write_bytes(damaged)
-            self.refuses('cut off or damaged', 'restore', backup=str(file))
+            self.refuses('truncated or corrupt', 'restore', backup=str(file))
 
     def test_only_whole_backups_are_restored(self):
-        self.refuses('name a file', 'restore', backup=self.backup('../snapshot.1'))
+        self.refuses('use a file', 'restore', backup=self.backup('../snapshot.1'))
         cut = pathlib.Path(self.backup())
         cut.write_bytes(cut.read_bytes()[:-4])
         self.refuses('cannot be read', 'restore', backup=str(cut))

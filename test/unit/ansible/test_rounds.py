@@ -25,27 +25,27 @@ def steps(state, may_pause=False):
 class Rounds(unittest.TestCase):
     def test_a_server_comes(self):
         self.assertEqual(steps(state_of(voters(1, 2, 3), voters(1, 2, 3, 4), 2)), [
-            ('list server 4 without a vote', [1, 3, 2]),
+            ('add server 4 as non-voting', [1, 3, 2]),
             ('start server 4', [4]),
-            ('give server 4 a vote', [4, 1, 3, 2]),
+            ('promote server 4 to voter', [4, 1, 3, 2]),
         ])
 
     def test_server_0_takes_its_turn_like_any_other(self):
         self.assertEqual(steps(state_of(voters(1, 2, 3), voters(0, 1, 2, 3), 2))[-1],
-                         ('give server 0 a vote', [0, 1, 3, 2]))
+                         ('promote server 0 to voter', [0, 1, 3, 2]))
 
     def test_the_leader_goes(self):
         self.assertEqual(steps(state_of(voters(1, 2, 3, 4), voters(1, 3, 4), 2)), [
-            ('let another server than 2 lead', [2]),
-            ('take the vote of server 2', [3, 4, 2, 1]),
-            ('stop server 2 for good', [2]),
-            ('list only 1, 3 and 4', [3, 4, 1]),
+            ('transfer leadership away from server 2', [2]),
+            ('demote server 2 to observer', [3, 4, 2, 1]),
+            ('retire server 2', [2]),
+            ('set the members to 1, 3 and 4', [3, 4, 1]),
         ])
 
     def test_a_newcomer_brings_no_data(self):
         state = state_of(voters(1, 2, 3), voters(1, 2, 3, 4), 2)
         first = steps(replace(state, configured=state.present))[0]
-        self.assertEqual(first, ('set the old data of server 4 aside', [4]))
+        self.assertEqual(first, ('move the old data of server 4 aside', [4]))
 
     def test_no_ensemble_shrinks_to_one_voter(self):
         with self.assertRaisesRegex(Refusal, 'restore a backup'):

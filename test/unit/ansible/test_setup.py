@@ -60,7 +60,7 @@ class Clock(unittest.TestCase):
         self.assertEqual([it for it in lines if it.startswith('allow')], ['allow a', 'allow b'])
 
     def test_a_server_is_one_word(self) -> None:
-        with self.assertRaisesRegex(Failure, 'picket_base_time_servers holds "a b"'):
+        with self.assertRaisesRegex(Failure, 'picket_base_time_servers contains "a b"'):
             clock.settings_for([], ['a b'])
 
 
@@ -154,8 +154,8 @@ class BrokerUsers(unittest.TestCase):
             (('a', None, {}), 'picket_mqtt_password is not set'),
             (('a', 1234, {}), 'picket_mqtt_password .* quotes'),
             (('a:b', 'x', {}), 'picket_mqtt_username'),
-            (('a', 'x', ['b']), 'picket_mqtt_users is no dictionary'),
-            (('a', 'x', {'a': 'y'}), 'the user of the peers'),
+            (('a', 'x', ['b']), 'picket_mqtt_users is not a dictionary'),
+            (('a', 'x', {'a': 'y'}), 'which picket_mqtt_username already uses'),
             (('a', 'x', {'b': 'y'}, {'b': 'z'}), 'picket_mqtt_plugs has "b"'),
             (('a', 'x', {}, {'#': 'z'}), 'a name in picket_mqtt_plugs'),
             (('a', 'x', {'b': 'y\nz'}), 'picket_mqtt_users.b is not one line'),

@@ -70,7 +70,7 @@ class Diffs(unittest.TestCase):
         self.assertEqual(self.shown('é\tb\n'.encode()), ['é\tb\n'])
         self.assertEqual(self.shown(b''), ['(no data)\n'])
         for data in [b'\xff\0', b'\x1b[31mred']:
-            self.assertRegex(self.shown(data)[0], r'^\(\d bytes that are no text, SHA-256 \w{64}\)')
+            self.assertRegex(self.shown(data)[0], r'^\(\d bytes of binary data, SHA-256 \w{64}\)')
 
 
 if __name__ == '__main__':
