@@ -33,7 +33,7 @@ test('--check names the restarts that a run would make, and a wrong setting stop
   assert.equal((await site.play('site', '--check')).changed, 0);
   assert.equal((await site.play('site', '--check', ...SETTING)).changed, 5);
   const wrong = '{"picket_settings": {"tickTime": "soon"}}';
-  await site.refuses(/picket check refuses.*tickTime/, 'upgrade', '-e', wrong);
+  await site.refuses(/picket check rejected.*tickTime/, 'upgrade', '-e', wrong);
   assert.deepEqual(await site.onAll(STATE), before);
 });
 

@@ -47,7 +47,7 @@ async function registriesAreListed(): Promise<void> {
 
 test('site opens the page and the registry only on the boards that ask for them', async () => {
   const { output } = await site.play('site');
-  assert.ok(output.includes(`"The page is at http://${first.address}:8080/"`), output);
+  assert.ok(output.includes(`"The web UI is at http://${first.address}:8080/"`), output);
   assert.doesNotMatch(output, /WARNING\]: zoo\.cfg/);
   const page = `http://${first.address}:8080`;
   for (const name of [first.address, 'board1.home.arpa', 'isos.home.arpa']) {

@@ -43,7 +43,7 @@ def _export_live(board: Board) -> str:
     """The server may change a file while it is read. Such a copy is discarded and made again."""
     zxid = (board.ask() or {}).get('Zxid')
     if zxid is None:
-        raise system.Failure('The server of this board has stopped serving: see picket status')
+        raise system.Failure('The server on this board has stopped serving: see picket status')
     # In this order, because a snapshot must not be newer than the journal.
     folders = [f'{board.data.data_dir}/snapshots', f'{board.data.log_dir}/journal']
     for _ in range(COPY_ATTEMPTS):
@@ -74,8 +74,8 @@ def _has_reached(copied: int, served: int) -> bool:
 def begin_restore(board: Board, checksum: str) -> None:
     if board.has_znodes():
         raise system.Failure(
-            'A client has written znodes since this run began, and a restore overwrites none. '
-            'Stop the clients, and delete the data with picket.cluster.reset.'
+            'A client has written znodes since this run started, and a restore never overwrites '
+            'data. Stop the clients, and delete the data with picket.cluster.reset.'
         )
     durable.make_directory(places.TRANSIT)
     system.write_record(places.RESTORING, {'checksum': checksum, 'is_imported': False})

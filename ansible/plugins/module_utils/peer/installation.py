@@ -52,8 +52,8 @@ class Installation:
         for directory in self.data.directories:
             if not is_open_to_service(directory):
                 raise system.Failure(
-                    f'The service could not reach {directory}: choose a dataDir outside of homes '
-                    'and temporary directories, below directories that everybody may enter'
+                    f'The service cannot access {directory}: choose a dataDir outside home and '
+                    'temporary directories, with parent directories that all users can enter'
                 )
         unpacked = f'{places.TRANSIT}/unpacked'
         with tempfile.TemporaryDirectory(dir='/dev/shm') as trial:
@@ -75,8 +75,8 @@ class Installation:
         if done.returncode != 0:
             errors = re.sub('(?m)^(warning|note): .*\n', '', said).strip()
             raise system.Failure(
-                'picket check refuses the configuration that this board would get, so no peer was '
-                f'touched. Correct the inventory, or the zoo.cfg of the board. {errors}'
+                'picket check rejected the planned configuration, so no server was changed. '
+                f'Correct the inventory or the zoo.cfg on the board. {errors}'
             )
         return warnings_in(said, trial, bool(self.board.running), hosts_lines)
 
@@ -115,7 +115,7 @@ class Installation:
             if not (self.package and self.board.version):
                 raise
             back = f'picket.cluster.upgrade -e picket_version={self.board.version}'
-            raise system.Failure(f'{error} To go back, run {back}') from None
+            raise system.Failure(f'{error} To roll back, run {back}') from None
         system.run('systemctl', '--no-block', 'try-restart', places.HOST_UNIT)
 
     def _take_data(self) -> None:

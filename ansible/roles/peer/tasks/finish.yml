@@ -2,7 +2,7 @@
 - name: Flush
   ansible.builtin.import_tasks: flush.yml
 
-- name: Make sure that the ensemble serves
+- name: Check that the ensemble is serving
   picket.cluster.picket_ensemble:
     servers: "{{ peer_plan.servers }}"
     observers: "{{ peer_plan.observers }}"
@@ -12,22 +12,22 @@
   when: not ansible_check_mode
   run_once: true
 
-- name: Say how the ensemble is
+- name: Show the ensemble status
   ansible.builtin.debug:
     msg: "{{ peer_ensemble.why }} Clients connect to {{ peer_plan.servers.values() | join(',') }}"
   when: not ansible_check_mode
   run_once: true
 
-- name: Say where the page is
+- name: Show the web UI address
   ansible.builtin.debug:
     msg: >-
-      {{ 'The page is at ' ~ peer_plan.pages | join(' ') if peer_plan.pages
-         else 'The page is closed to the network: picket_page=read or write opens it.' }}
+      {{ 'The web UI is at ' ~ peer_plan.pages | join(' ') if peer_plan.pages
+         else 'The web UI is closed to the network. To open it, set picket_page=read or write.' }}
   when: not ansible_check_mode and peer_goal | default('site') == 'site'
   run_once: true
 
-# After a reset or a restore, the broker may still name the ensemble that was there before.
-- name: Ask the broker who has the topic
+# After a reset or a restore, the MQTT topic may still belong to the previous ensemble.
+- name: Check which ensemble owns the MQTT topic
   ansible.builtin.command:
     argv: [/usr/lib/picket/bin/picket, mqtt, status, /etc/picket/zoo.cfg]
   register: peer_topic
@@ -38,7 +38,7 @@
     - peer_own.sid | default('') | string == peer_plan.servers | first
     - "'picket.mqtt.url' in dict(peer_own.settings)"
 
-- name: Say how to get the topic
+- name: Show how to take over the MQTT topic
   ansible.builtin.debug:
     msg: "{{ peer_topic.stdout_lines + ['Run that as root on ' ~ inventory_hostname ~ '.'] }}"
   when: "'take-over' in peer_topic.stdout | default('')"
