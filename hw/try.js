@@ -1,7 +1,6 @@
 /**
- * The first test of a supervisor, without an ensemble: `node try.js PORT` shows what it measures,
- * and `node try.js PORT off 2` switches board 2 off for five seconds. protocol.md describes the
- * messages.
+ * Tests a supervisor without an ensemble: `node try.js PORT` shows its measurements, and `node
+ * try.js PORT off 2` switches board 2 off for five seconds. protocol.md describes the messages.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -17,23 +16,23 @@ const REFUSAL = 18;
 
 const OFF_MS = 5000;
 const VALID_MS = 2000;
-/** An Arduino begins anew when its USB port is opened. Its bootloader takes two seconds. */
+/** An Arduino resets when its USB port is opened, and its bootloader takes two seconds. */
 const SILENCE_MS = 6000;
-/** So many greetings or commands without an answer show that the way to the supervisor is cut. */
+/** After this many unanswered hellos or commands, the line to the supervisor counts as broken. */
 const UNANSWERED_MAX = 8;
-const STATES = ['no power yet', 'has power', 'has lost its power', 'switched off', 'not connected'];
+const STATES = ['no power yet', 'has power', 'has lost power', 'switched off', 'not connected'];
 const NOT_CONNECTED = 4;
 const REASONS = new Map([
-  [1, 'it was for another run'],
-  [2, 'it came too late'],
+  [1, 'the supervisor restarted after the command was sent'],
+  [2, 'the command arrived too late'],
   [3, 'there is no such board'],
-  [4, 'the time is too long'],
-  [5, 'the time is too short'],
+  [4, 'the off time is too long'],
+  [5, 'the off time is too short'],
 ]);
 const OPEN_ERRORS = new Map([
-  ['ENOENT', 'there is no such port; `ls /dev/ttyACM* /dev/ttyUSB*` shows those of USB'],
-  ['EACCES', 'your user may not; `sudo usermod -aG dialout $USER`, then log in again'],
-  ['EBUSY', 'another program has it'],
+  ['ENOENT', 'no such port; `ls /dev/ttyACM* /dev/ttyUSB*` lists the USB ports'],
+  ['EACCES', 'permission denied; run `sudo usermod -aG dialout $USER`, then log in again'],
+  ['EBUSY', 'another program is using it'],
 ]);
 const HELP = 'see docs/troubleshooting.md, "Supervisor"';
 
@@ -44,10 +43,10 @@ if (port === undefined || (order !== undefined && !isOff)) {
 }
 
 const file = opened();
-print('Ctrl-C ends this');
-const silence = setTimeout(() => fail(`the supervisor says nothing; ${HELP}`), SILENCE_MS);
+print('press Ctrl-C to exit');
+const silence = setTimeout(() => fail(`no messages from the supervisor; ${HELP}`), SILENCE_MS);
 const shown = [];
-/** Another program on the line has other numbers, so that each knows the answers to its own. */
+/** Random sequence numbers distinguish our responses from those to another program on the line. */
 const greeting = { seq: 1 + Math.floor(Math.random() * 0x7fff), unanswered: 0, isAnswered: false };
 const command = { seq: greeting.seq + 0x8000, unanswered: 0, isAnswered: !isOff, items: null };
 let isOtherVersionTold = false;
@@ -75,7 +74,7 @@ function opened() {
     const settings = ['-F', port, '115200', 'raw', '-echo', '-hupcl', 'clocal'];
     const { status, error, stderr } = spawnSync('stty', settings, { encoding: 'utf8' });
     if (status === 0) return descriptor;
-    return fail(`${port} is no serial port: ${error?.message ?? stderr.trim()}`);
+    return fail(`${port} is not a serial port: ${error?.message ?? stderr.trim()}`);
   } catch (error) {
     return fail(`cannot open ${port}: ${OPEN_ERRORS.get(error.code) ?? error.message}`);
   }
@@ -83,19 +82,19 @@ function opened() {
 
 function greet() {
   if (!greeting.isAnswered && greeting.unanswered === UNANSWERED_MAX) {
-    print(`the supervisor does not hear us; ${HELP}`);
+    print(`the supervisor does not receive our messages; ${HELP}`);
   }
   greeting.unanswered += 1;
   say([VERSION, HELLO, 0, greeting.seq]);
-  // At random, or two programs that spoke at once would do so for ever.
+  // Jitter keeps two programs from colliding forever.
   setTimeout(greet, 450 + Math.random() * 100);
 }
 
-/** Says the command until there is an answer to it. */
+/** Retransmits the command until the supervisor responds. */
 function repeatCommand() {
   if (command.isAnswered) return;
   if (command.unanswered === UNANSWERED_MAX) {
-    fail(`no answer: look whether board ${board} was switched; ${HELP}`);
+    fail(`no response: check whether board ${board} was switched; ${HELP}`);
   }
   command.unanswered += 1;
   say(command.items);
@@ -106,21 +105,21 @@ function take(items) {
   silence.refresh();
   const [version, kind, , seq, boot, now, ...rest] = items;
   if (version !== VERSION) {
-    if (!isOtherVersionTold) print('its firmware is of another version: flash the one beside this');
+    if (!isOtherVersionTold) print('its firmware is a different version: flash the one from this directory');
     isOtherVersionTold = true;
     return;
   }
-  // It comes three times, with a count from 0.
-  if (kind === FELL && items[3] === 0) print(`board ${items[4]}: its 5 V has just fallen`);
+  // The message is sent three times, with a count that starts at 0.
+  if (kind === FELL && items[3] === 0) print(`board ${items[4]}: its 5 V has just dropped`);
   if (kind !== STATUS && kind !== REFUSAL) return;
   if (seq === command.seq && !command.isAnswered) {
     command.isAnswered = true;
-    if (kind === REFUSAL) fail(`the supervisor refuses: ${REASONS.get(rest[0]) ?? rest[0]}`);
+    if (kind === REFUSAL) fail(`the supervisor rejected the command: ${REASONS.get(rest[0]) ?? rest[0]}`);
   }
   if (kind === REFUSAL) return;
   if (seq === greeting.seq && !greeting.isAnswered) {
     greeting.isAnswered = true;
-    print('the supervisor hears us');
+    print('the supervisor receives our messages');
   }
   show(rest.slice(1));
   if (command.isAnswered || command.items !== null) return;
@@ -130,7 +129,9 @@ function take(items) {
   repeatCommand();
 }
 
-/** Three numbers for each board: its state, its millivolts, and when its power returns. */
+/**
+ * Each board has three numbers: its state, its millivolts, and the time until its power returns.
+ */
 function show(numbers) {
   for (let index = 0; index < 6; index += 1) {
     const [state, millivolts = 0] = numbers.slice(3 * index);
@@ -141,7 +142,7 @@ function show(numbers) {
   }
 }
 
-/** The numbers of a message, or null where it is damaged or has anything else in it. */
+/** Decodes a message into numbers. Returns null if it is corrupt or contains anything else. */
 function itemsIn(frame) {
   const bytes = [];
   for (let next = 0; next < frame.length; next += frame[next]) {
@@ -162,7 +163,9 @@ function itemsIn(frame) {
   return items;
 }
 
-/** A number in its shortest form: below 24, or with 1, 2 or 4 bytes behind the first. */
+/**
+ * Encodes a number in its shortest CBOR form: one byte below 24, or else with 1, 2 or 4 more bytes.
+ */
 function encoded(item) {
   if (item < 24) return [item];
   const power = item > 0xffff ? 2 : item > 0xff ? 1 : 0;
@@ -186,7 +189,7 @@ function say(items) {
   try {
     fs.writeSync(file, Buffer.from([...frame, 0]));
   } catch (error) {
-    // A port that takes no more now may do so later, and what matters is said again.
+    // A full port may accept data later, and every important message is retransmitted.
     if (error.code !== 'EAGAIN') lose();
   }
 }
@@ -208,7 +211,7 @@ function print(line) {
 }
 
 function lose() {
-  fail(`${port} is gone: its cable is out, or the supervisor has no power`);
+  fail(`${port} disappeared: its cable is unplugged, or the supervisor has no power`);
 }
 
 function fail(message) {

@@ -1,8 +1,7 @@
 /**
- * Says last words for peers that cannot say them any more: a datagram to the election port of every
- * other peer, as a peer that stops sends them itself. Only the key of the cluster makes others
- * believe it. Names were resolved before, and nothing is waited for: each millisecond is one in
- * which nobody can write.
+ * Sends a dying gasp on behalf of a server that can no longer send one: a datagram to the election
+ * port of every other server, authenticated with the cluster key. Host names are resolved in
+ * advance and nothing blocks, because writes may be stalled until the gasp arrives.
  */
 
 import type { PeerConfig, ServerSpec } from '../../node/config/peer-config.ts';
@@ -15,14 +14,14 @@ import { LastWords, type Names, type Run } from './last-words.ts';
 
 export interface AnnouncerOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers'>;
-  /** Undefined: nobody can be told. */
+  /** Without a key, no gasp can be sent. */
   readonly clusterKey: ClusterKey | undefined;
   readonly network: Network;
   readonly timers: Timers;
   readonly log: Log;
 }
 
-/** A datagram may get lost; there is no time to ask for it again. */
+/** Datagrams can be lost, and there is no time for retransmission. */
 const COPIES = 3;
 const REMEDY =
   'set picket.cluster.keyFile on every board: see docs/failures.md, "Power failures"';
@@ -36,36 +35,36 @@ export class Announcer {
     this.options = options;
   }
 
-  /** Rejects when no datagram can be sent from here. */
+  /** Rejects if the UDP socket cannot be opened. */
   async start(): Promise<void> {
     const { config, clusterKey, network, log } = this.options;
     if (config.servers.length < 2) return;
     if (clusterKey === undefined) {
-      log.warn(`this host can tell nobody that a peer is dead: ${REMEDY}`);
+      log.warn(`the host agent cannot send dying gasps: ${REMEDY}`);
       return;
     }
     const peers = config.servers.map(addressOf);
-    // It only sends.
+    // The socket is only used for sending.
     this.port = await network.bindDatagrams({ host: '', port: 0 }, peers, () => undefined);
   }
 
-  /** The peer of this board, whose process is called `process`, has said these names. */
+  /** Records the incarnations reported by the local server, whose process name is `process`. */
   told(process: string, names: Names): void {
     this.words.told(this.options.timers.nowMs(), process, names);
   }
 
-  /** This process was the peer of this board, and it is gone for sure. */
+  /** Call only after the local server's process has definitely exited. */
   processDied(process: string, reason: string): void {
     this.announce(this.words.gone(process), reason);
   }
 
-  /** The board of peer `sid` has just lost its power. */
+  /** The board of server `sid` has just lost power. */
   boardDied(sid: number, reason: string): void {
     const { config, timers, log } = this.options;
     const run = this.words.fell(timers.nowMs(), sid);
     this.announce(run, reason);
     if (sid === config.sid) {
-      log.warn(`${reason}, says the supervisor, yet this host runs on it: see the wiring`, { sid });
+      log.warn(`the supervisor reports "${reason}", but this host agent runs on that board: check the ` + 'wiring', { sid });
     }
   }
 
@@ -78,7 +77,7 @@ export class Announcer {
     const { config, clusterKey, timers, log } = this.options;
     if (run === null || config.servers.length < 2) return;
     if (clusterKey === undefined || this.port === null) {
-      log.warn(`nobody was told that peer ${run.sid} is dead (${reason}): ${REMEDY}`);
+      log.warn(`no dying gasp was sent for server ${run.sid} (${reason}): ${REMEDY}`);
       return;
     }
     const others = config.servers.filter(({ sid }) => sid !== run.sid);
@@ -88,9 +87,9 @@ export class Announcer {
         for (const server of others) this.port.send(bytes, addressOf(server));
       }
     }
-    // Not before the datagrams have left: whoever reads the log may be slow.
+    // Log after the datagrams are sent, because a slow log reader can block the process.
     timers.afterTurn(() => {
-      log.warn(`the others were told that peer ${run.sid} is dead: ${reason}`, { run: run.boot });
+      log.warn(`sent a dying gasp for server ${run.sid}: ${reason}`, { run: run.boot });
     });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The peer of this board as its host has it: watched, asked every second, told what it cannot find
- * out, and killed when it hangs. Then it is announced to the others, but not before it is gone.
+ * The host agent's handle on the local server. It watches the process, pings it every second, sends
+ * it sensor readings, and kills it if it hangs. The dying gasp for a killed server is sent only
+ * after the process has exited.
  */
 import type { Cancel, Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -17,27 +18,28 @@ import { PeerLink } from './peer-link.ts';
 import type { WatchedProcess } from './watched-process.ts';
 
 export interface BoardPeerOptions {
-  /** The peer's dataDir. */
+  /** The server's dataDir. */
   readonly directory: string;
   readonly clock: Clock;
   readonly log: Log;
   readonly announcer: Pick<Announcer, 'told' | 'processDied'>;
   /**
-   * The process that uses the directory, or null where it cannot be seen. May block for a moment.
+   * Returns the process that has locked the directory, or null if it is not visible. May block
+   * briefly.
    */
   readonly findOwner: () => WatchedProcess | null;
   readonly onGone: (process: WatchedProcess) => void;
-  /** The peer is being stopped and has to stay so. */
+  /** The server is being stopped and must not be restarted. */
   readonly onStop: () => void;
-  /** It may run again after all. False: nobody here starts it. */
+  /** Allows restarts again. Returns false if this host agent does not start the server. */
   readonly onStartAgain: () => boolean;
 }
 
 const ASK_MS = 1000;
-/** While a process that was killed is going, each millisecond counts, but not for ever. */
+/** After a kill, poll rapidly for the exit, but only for a limited time. */
 const GOING_LOOK_MS = 1;
 const GOING_MS_MAX = 1000;
-/** The peer itself ends after ten seconds, whatever is still open then. */
+/** The server's own shutdown timeout is ten seconds. */
 const STOP_MS_MAX = 15_000;
 
 export class BoardPeer implements OwnPeer {
@@ -46,9 +48,12 @@ export class BoardPeer implements OwnPeer {
   private readonly link: PeerLink;
   private process: WatchedProcess | null = null;
   private judge = new PeerJudge();
-  /** Whether the process at the other end of the link is the one that is watched; null: no link. */
+  /** Whether the watched process is at the other end of the link; null while there is no link. */
   private isLinked: boolean | null = null;
-  /** Before that it may be starting, or be another program that uses the directory. */
+  /**
+   * Until its first message, the process may still be starting, or be another program that uses the
+   * directory.
+   */
   private hasSpoken = false;
   private isStopping = false;
   private killed: { readonly why: string; readonly atMs: number } | null = null;
@@ -81,10 +86,10 @@ export class BoardPeer implements OwnPeer {
     this.process?.release();
   }
 
-  /** This process is the peer, or is about to become it. */
+  /** Watches a process that is, or is about to become, the server. */
   watch(process: WatchedProcess): void {
     if (process.name === this.process?.name) return process.release();
-    // This host may have been held up while one peer ended and the next one began.
+    // The host agent may have been stalled while one server exited and the next one started.
     if (this.process?.state() === null) this.gone(this.process);
     this.process?.release();
     this.process = process;
@@ -101,7 +106,7 @@ export class BoardPeer implements OwnPeer {
   powerFails(reason: string): void {
     if (this.process === null) return;
     this.signal('SIGPWR');
-    this.options.log.error(`the peer was told that its power is going: ${reason}`);
+    this.options.log.error(`notified the server of a power failure: ${reason}`);
   }
 
   async stop(): Promise<void> {
@@ -112,7 +117,7 @@ export class BoardPeer implements OwnPeer {
     const ended = new Promise<void>((resolve) => this.awaitingEnd.add(resolve));
     this.signal('SIGTERM');
     const cancel = this.options.clock.after(STOP_MS_MAX, () => {
-      this.kill(`it was to stop, and has not for ${STOP_MS_MAX / 1000} s`);
+      this.kill(`it did not stop within ${STOP_MS_MAX / 1000} s`);
     });
     await ended;
     cancel();
@@ -131,13 +136,13 @@ export class BoardPeer implements OwnPeer {
   }
 
   /**
-   * Finds the process that speaks. The number that it has of itself would not do: in a container,
-   * that is the number of another process here.
+   * Finds the process at the other end of the link. A self-reported pid would not work: if the
+   * server runs in a container, that pid belongs to another process in this namespace.
    */
   private identify(): boolean {
     const owner = this.options.findOwner();
     if (owner === null) {
-      this.options.log.warn('the peer of this board cannot be seen from here, only spoken to');
+      this.options.log.warn('the local server is reachable, but its process is not visible to the host agent');
       return false;
     }
     this.watch(owner);
@@ -178,7 +183,7 @@ export class BoardPeer implements OwnPeer {
     this.killed = null;
     if (killed !== null) {
       announcer.processDied(process.name, killed.why);
-      clock.afterTurn(() => log.error(`the peer was killed: ${killed.why}`, { pid: process.pid }));
+      clock.afterTurn(() => log.error(`killed the server: ${killed.why}`, { pid: process.pid }));
     }
     for (const resolve of this.awaitingEnd) resolve();
     this.awaitingEnd.clear();
@@ -190,7 +195,7 @@ export class BoardPeer implements OwnPeer {
       this.process?.signal(signal);
     } catch (error) {
       const { log } = this.options;
-      log.error(`this host may not end its peer: run both as the same user (${String(error)})`);
+      log.error(`the host agent cannot signal the server: run both as the same user (${String(error)})`);
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Keeps a second host away from the peer of a board. The place is a name in the kernel's memory,
- * which nobody can leave behind, however a host ends.
+ * Ensures that only one host agent manages a server. The lock is an abstract Unix socket, so the
+ * kernel releases it however the host agent exits.
  */
 import fs from 'node:fs';
 import net from 'node:net';
@@ -12,13 +12,13 @@ export class PlaceTakenError extends Error {
   override readonly name = 'PlaceTakenError';
 
   constructor(directory: string) {
-    super(`another host looks after the peer in ${directory}; stop that one first`);
+    super(`another host agent manages the server in ${directory}; stop that one first`);
   }
 }
 
 /**
- * Resolves to a function that gives the place back. Rejects with a PlaceTakenError while another
- * host has it. Makes the directory, as a peer does at its first start.
+ * Resolves to a function that releases the lock. Rejects with a PlaceTakenError if another host
+ * agent holds it. Creates the directory, as a server does on its first start.
  */
 export async function takePlace(directory: string): Promise<() => void> {
   try {

@@ -1,9 +1,10 @@
 /**
- * Entry of the room `host`, a second process on each board that does what its peer cannot do for
- * itself. The configuration of the peer comes in. The peer is started and watched, and killed and
- * announced when it hangs; the other parts get what they need to work beside it.
+ * The host agent: a second process on each board that does what the server cannot do for itself. It
+ * starts and watches the server, and if the server hangs, kills it and sends its dying gasp. It
+ * also runs the other components (sensors, supervisor link, power control).
  *
- * Must never end a peer that works, announce one that lives, or take the peer along when it fails.
+ * It must never kill a working server, send a dying gasp for a live one, or take the server down
+ * when it fails itself.
  */
 
 import type { PeerConfig } from '../../node/config/peer-config.ts';
@@ -24,12 +25,12 @@ export interface HostOptions {
   readonly clusterKey: ClusterKey | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Runs the peer in the foreground; null: somebody else starts it. */
+  /** Command that runs the server in the foreground; null if the server is started externally. */
   readonly command: readonly string[] | null;
-  /** Exit codes of the peer after which it is not started again. */
+  /** Exit codes after which the server is not restarted. */
   readonly finalCodes: ReadonlySet<number>;
   readonly network?: Network;
-  /** Makes what else works here. `announcer` tells the others which board has lost its power. */
+  /** Creates the other components. They use `announcer` to report a board that has lost power. */
   readonly parts?: (context: HostContext, announcer: Announcer) => readonly HostPart[];
 }
 
@@ -69,21 +70,21 @@ export class Host {
     this.parts = options.parts?.(context, this.announcer) ?? [];
   }
 
-  /** Rejects with a PlaceTakenError when another host looks after this peer. */
+  /** Rejects with a PlaceTakenError if another host agent manages this server. */
   async start(): Promise<void> {
     const { config, log } = this.options;
     this.leavePlace = await takePlace(config.dataDir);
-    await this.tryTo('announce anything', () => this.announcer.start());
+    await this.tryTo('send dying gasps', () => this.announcer.start());
     this.peer.start();
     this.starter?.start();
-    for (const part of this.parts) await this.tryTo('do all that it should', () => part.start());
-    log.info('the host is up', { sid: config.sid, dataDir: config.dataDir });
+    for (const part of this.parts) await this.tryTo('start a component', () => part.start());
+    log.info('the host agent is up', { sid: config.sid, dataDir: config.dataDir });
   }
 
-  /** Ends the peer in good order if a host has started it. */
+  /** Also stops the server gracefully if a host agent started it. */
   async stop(): Promise<void> {
     for (const part of [...this.parts].reverse()) {
-      await this.tryTo('end in good order', () => part.stop());
+      await this.tryTo('stop a component', () => part.stop());
     }
     if (this.starter?.hasStarted === true) await this.peer.stop();
     this.starter?.stop();
@@ -92,18 +93,18 @@ export class Host {
     this.leavePlace();
   }
 
-  /** The power of this board is about to go. */
+  /** This board is about to lose power. */
   powerFails(reason: string): void {
     this.peer.powerFails(reason);
   }
 
-  /** One part that fails must not keep the others from their work. */
+  /** One failing component must not affect the others. */
   private async tryTo(what: string, act: () => Promise<void>): Promise<void> {
     try {
       await act();
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      this.options.log.error(`the host cannot ${what}: ${why}`);
+      this.options.log.error(`the host agent cannot ${what}: ${why}`);
     }
   }
 }

@@ -1,45 +1,45 @@
 /**
- * Knows which run of which peer a host may announce as dead. Others take a peer for dead that is
- * announced, so a run is named only when it cannot be alive: its process is gone, or its board lost
- * its power after the run had begun.
+ * Tracks the incarnations for which the host agent may send a dying gasp. The other servers trust a
+ * gasp, so it may only name an incarnation that cannot be alive: its process has exited, or its
+ * board lost power after it started.
  *
- * A name that is too old does no harm, because nobody listens to the end of an earlier run. One
- * that is too new could be that of a peer which has started again since.
+ * An outdated incarnation id is harmless, because gasps of earlier incarnations are ignored. An id
+ * that is too recent could belong to a server that has restarted since.
  */
 
-/** One run of one peer. */
+/** One incarnation of one server. */
 export interface Run {
   readonly sid: number;
   readonly boot: string;
 }
 
-/** What a peer says of itself and the others. */
+/** The incarnations that a server reports. */
 export interface Names {
   readonly sid: number;
-  /** The name of the last run of each peer. */
+  /** The id of each server's latest incarnation. */
   readonly runs: ReadonlyMap<number, string>;
 }
 
 /**
- * How long ago a board may have lost its power when the host hears of it. The supervisor's link
- * believes nothing that is older than one second, on a clock that may be a little off.
+ * Maximum age of a power loss when the host agent is notified. The supervisor link discards reports
+ * older than one second, measured on a clock that may be slightly off.
  */
 const FALL_AGE_MS_MAX = 1500;
 
 interface KnownRun {
   readonly boot: string;
-  /** When the host first heard of it; it had begun by then. */
+  /** When the host agent first saw it. The incarnation started no later than this. */
   readonly sinceMs: number;
 }
 
 export class LastWords {
   private readonly known = new Map<number, KnownRun>();
-  /** The peer of this board, with the process that said so. */
+  /** The local server's incarnation and the process that reported it. */
   private own: { readonly process: string; readonly run: Run } | null = null;
-  /** The last run of each peer that was announced. */
+  /** For each server, the last incarnation for which a gasp was sent. */
   private readonly announced = new Map<number, string>();
 
-  /** The peer of this board has spoken. `process` names its process, and never another one. */
+  /** Records a report from the local server. `process` uniquely identifies its process. */
   told(nowMs: number, process: string, { sid, runs }: Names): void {
     for (const [peer, boot] of runs) {
       if (this.known.get(peer)?.boot !== boot) this.known.set(peer, { boot, sinceMs: nowMs });
@@ -49,26 +49,26 @@ export class LastWords {
   }
 
   /**
-   * The process of this board's peer is gone for sure. Returns the run to announce; null when
-   * nobody has heard of it, or it was announced before.
+   * The local server's process has definitely exited. Returns the incarnation to announce, or null
+   * if it is unknown or was already announced.
    */
   gone(process: string): Run | null {
     return this.own?.process === process ? this.once(this.own.run) : null;
   }
 
   /**
-   * The host has just heard that the board of peer `sid` has lost its power. Returns the run to
-   * announce, or null when no run is known that must have ended by it.
+   * The board of server `sid` was just reported to have lost power. Returns the incarnation to
+   * announce, or null if no known incarnation must have died with it.
    */
   fell(nowMs: number, sid: number): Run | null {
-    // This host runs on its peer's board: whoever says that it has no power is mistaken.
+    // This host agent runs on that board, so the report is wrong.
     if (sid === this.own?.run.sid) return null;
     const run = this.known.get(sid);
     if (run === undefined || nowMs - run.sinceMs <= FALL_AGE_MS_MAX) return null;
     return this.once({ sid, boot: run.boot });
   }
 
-  /** Should an announcement be wrong after all, the peer comes back and is left alone. */
+  /** Announces each incarnation once, so that a server can rejoin after a false gasp. */
   private once(run: Run): Run | null {
     if (this.announced.get(run.sid) === run.boot) return null;
     this.announced.set(run.sid, run.boot);

@@ -1,20 +1,25 @@
-/** What the parts of a host are given, and what they have in common. */
+/** The interface of host agent components, and the context that they receive. */
 import type { PeerConfig } from '../../node/config/peer-config.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import type { FactsWord, PeerWord, ReadingsWord } from '../../node/net/local/host-messages.ts';
 
-/** The peer of this board, whoever has started it. */
+/** The local server, however it was started. */
 export interface OwnPeer {
-  /** What it has said last of itself and the others; null before it has said anything. */
+  /** Its latest status message; null before the first one. */
   readonly word: PeerWord | null;
-  /** Does nothing while the peer cannot be reached; it is told again when it can. */
+  /** If the server is unreachable, the message is sent when the link is up again. */
   tell(word: ReadingsWord | FactsWord): void;
-  /** The power of this board is about to go: the peer tells the others and stops. */
+  /** This board is about to lose power: the server sends its dying gasp and halts. */
   powerFails(reason: string): void;
-  /** Ends the peer in good order, so that a leader lets another lead first; it stays ended. */
+  /**
+   * Stops the server gracefully, so that a leader transfers leadership first. It is not restarted.
+   */
   stop(): Promise<void>;
-  /** After `stop`. False where somebody else has started the peer, and has to do it again. */
+  /**
+   * Undoes `stop`. Returns false if the server was started externally and must be restarted that
+   * way.
+   */
   startAgain(): boolean;
 }
 
@@ -22,14 +27,14 @@ export interface HostContext {
   readonly config: PeerConfig;
   readonly clock: Clock;
   readonly log: Log;
-  /** What lets hosts obey each other; undefined without `picket.cluster.keyFile`. */
+  /** Authenticates commands between host agents; undefined without `picket.cluster.keyFile`. */
   readonly clusterKey: Uint8Array | undefined;
   readonly peer: OwnPeer;
 }
 
-/** A part works from `start` to `stop`; the host goes on when one of them cannot start. */
+/** A component runs from `start` to `stop`. The host agent continues if one fails to start. */
 export interface HostPart {
-  /** Rejects with an error for people. */
+  /** Rejects with a user-facing error. */
   start(): Promise<void>;
   stop(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The host's end of the link to the peer of its board. It connects again for as long as there is
- * no link, and tells the peer anew what it has to know.
+ * The host agent's end of the link to the local server. It reconnects indefinitely and resends the
+ * latest readings and facts on each new connection.
  */
 import net from 'node:net';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
@@ -17,12 +17,12 @@ import {
 import { LocalLink, localAddress } from '../../node/net/local/local-link.ts';
 
 export interface PeerLinkOptions {
-  /** The peer's dataDir; it need not be there yet. */
+  /** The server's dataDir, which need not exist yet. */
   readonly directory: string;
   readonly timers: Timers;
   readonly log: Log;
   readonly onWord: (word: FromPeer) => void;
-  /** The link has ended. */
+  /** Called when the link closes. */
   readonly onEnd: () => void;
 }
 
@@ -46,7 +46,7 @@ export class PeerLink {
     if (this.isClosed) return;
     let socket: net.Socket;
     try {
-      // Kept: a long path costs an open file each time.
+      // Cached, because resolving a long path costs a file descriptor each time.
       this.address ??= localAddress(this.options.directory, PEER_SOCKET);
       socket = net.connect(this.address);
     } catch {
@@ -59,7 +59,7 @@ export class PeerLink {
     socket.once('error', (error) => {
       if (errorCode(error) !== 'EACCES' || this.isRefused) return;
       this.isRefused = true;
-      this.options.log.error('this host may not speak to its peer: run both as the same user');
+      this.options.log.error('the host agent is not permitted to connect to the server: run both as the same user');
     });
     socket.once('connect', () => {
       this.link = link;
@@ -73,7 +73,7 @@ export class PeerLink {
     });
   }
 
-  /** Whether there is a link over which an answer can come. */
+  /** Sends a ping. Returns false if the link is down. */
   ask(): boolean {
     this.pings += 1;
     this.link?.send(encodeWord({ type: 'ping', count: this.pings }));

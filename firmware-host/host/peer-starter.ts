@@ -1,7 +1,7 @@
 /**
- * Starts the peer of this board, and again when it has failed. One that runs already is left as it
- * is, whoever has started it. The peer goes on when this process ends, and writes its log itself,
- * to where the host writes its own.
+ * Starts the local server and restarts it after a failure. A server that is already running is left
+ * alone, however it was started. The server outlives this process and logs directly to the same
+ * destination.
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -13,38 +13,40 @@ import { KERNEL_LOCK_NAME, lockOwner } from '../../node/log/lock/lock-file.ts';
 import { WatchedProcess } from './watched-process.ts';
 
 export interface PeerStarterOptions {
-  /** The peer's dataDir. */
+  /** The server's dataDir. */
   readonly directory: string;
-  /** Runs the peer in the foreground. */
+  /** Command that runs the server in the foreground. */
   readonly command: readonly string[];
-  /** Exit codes after which another start would not help, or is not wanted. */
+  /** Exit codes after which a restart is useless or unwanted. */
   readonly finalCodes: ReadonlySet<number>;
   readonly timers: Timers;
   readonly log: Log;
-  /** This process is the peer, or is about to become it. */
+  /** Called with a process that is, or is about to become, the server. */
   readonly onPeer: (process: WatchedProcess) => void;
 }
 
 interface Found {
   readonly name: string;
-  /** An earlier run of the host has started it. */
+  /** An earlier incarnation of the host agent started it. */
   readonly isOurs: boolean;
-  /** Else it is a tool that works on the data, like `picket import`. */
+  /** False for a tool that works on the data, such as `picket import`. */
   readonly isPeer: boolean;
 }
 
-/** A peer that was started beside this host. */
+/** A server that was started externally. */
 const SOMEBODYS: Omit<Found, 'name'> = { isOurs: false, isPeer: true };
 
-/** In the environment of a peer that a host has started, for the next run of the host. */
+/**
+ * Set in the server's environment, so that a restarted host agent recognizes the server as its own.
+ */
 const MARK = 'PICKET_STARTED_BY=host';
-/** These are about the unit of the host; the peer would speak for it. */
+/** These belong to the host agent's systemd unit; the server must not send notifications for it. */
 const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
-/** Whoever sends one of these wants the peer to end. */
+/** These signals mean that the server was stopped on purpose. */
 const ASKED: ReadonlySet<string> = new Set(['SIGTERM', 'SIGINT', 'SIGHUP']);
 const PAUSE_MS_MIN = 1000;
 const PAUSE_MS_MAX = 60_000;
-/** A peer that has run for so long fails for another reason than the last time. */
+/** After this much uptime, a failure counts as unrelated to the last one and resets the backoff. */
 const SOUND_MS = 60_000;
 
 export class PeerStarter {
@@ -52,15 +54,15 @@ export class PeerStarter {
   private pauseMs = PAUSE_MS_MIN;
   private startedMs = 0;
   private childPid: number | undefined;
-  /** Of the last peer that was started here. */
+  /** Process name of the last server that this host agent started. */
   private childName = '';
-  /** The process that had the directory when a peer was to be started. */
+  /** The process that held the directory lock when the server was about to be started. */
   private found: Found | null = null;
   private cancel: Cancel = () => undefined;
-  /** The peer has ended, and its next start is due. */
+  /** The server has exited, and a restart is scheduled. */
   private isDue = false;
   private isStopped = false;
-  /** When it was stopped, the peer was this host's to start. */
+  /** This host agent was responsible for starting the server when `stop` was called. */
   private mayResume = false;
   private hasNamedStranger = false;
 
@@ -68,12 +70,12 @@ export class PeerStarter {
     this.options = options;
   }
 
-  /** Whether a host has started the peer that runs. */
+  /** Whether a host agent started the running server. */
   get hasStarted(): boolean {
     return this.childPid !== undefined || this.found?.isOurs === true;
   }
 
-  /** Starts the peer unless the directory is in use. Blocks for a moment. */
+  /** Starts the server unless the directory is in use. Blocks briefly. */
   start(): void {
     const { directory, log, onPeer } = this.options;
     if (this.isStopped || this.childPid !== undefined) return;
@@ -82,8 +84,8 @@ export class PeerStarter {
     if (pid === undefined) return this.spawn();
     const owner = pid === null ? null : WatchedProcess.of(pid);
     if (owner === null) {
-      const problem = `${directory} is in use by a process that cannot be seen from here`;
-      if (!this.hasNamedStranger) log.warn(`${problem}; the peer starts when that has ended`);
+      const problem = `${directory} is in use by a process that is not visible to the host agent`;
+      if (!this.hasNamedStranger) log.warn(`${problem}; the server will start when that process exits`);
       this.hasNamedStranger = true;
       return this.startLater();
     }
@@ -92,32 +94,35 @@ export class PeerStarter {
       isOurs: owner.startedWith('environ').includes(MARK),
       isPeer: owner.startedWith('cmdline').includes('server'),
     };
-    const what = this.found.isPeer ? 'the peer of this board runs' : `${directory} is in use`;
+    const what = this.found.isPeer ? 'the local server is running' : `${directory} is in use`;
     log.info(`${what} already`, { pid: owner.pid });
     onPeer(owner);
   }
 
-  /** A process that had the directory, or was to have it, is gone. */
+  /** Handles the exit of a process that held, or was about to take, the directory lock. */
   gone({ name, pid }: WatchedProcess): void {
     if (name === this.childName) return;
     const { isOurs, isPeer } = this.found?.name === name ? this.found : SOMEBODYS;
     this.found = null;
     if (!isPeer || (isOurs && !this.hasEndedInOrder())) return this.startLater();
-    this.options.log.info('the peer has ended; whoever has started it may start it again', { pid });
+    this.options.log.info('the server has exited; the host agent will not restart it', { pid });
   }
 
-  /** Does not start it again, unless `resume` is called. */
+  /** Disables restarts until `resume` is called. */
   stop(): void {
     this.mayResume = this.hasStarted || this.isDue;
     this.isStopped = true;
     this.cancel();
   }
 
-  /** After `stop`. False where somebody else has started the peer, and has to do it again. */
+  /**
+   * Undoes `stop`. Returns false if the server was started externally and must be restarted that
+   * way.
+   */
   resume(): boolean {
     if (!this.mayResume) return false;
     this.isDue = true;
-    // After a moment: the end of the former run may not have been heard of yet.
+    // Delayed, because the exit of the previous process may not have been noticed yet.
     this.cancel = this.options.timers.after(PAUSE_MS_MIN, () => {
       this.isStopped = false;
       this.start();
@@ -134,19 +139,20 @@ export class PeerStarter {
     env[name] = value;
     this.startedMs = timers.nowMs();
     this.hasNamedStranger = false;
-    // In a group of its own, so that Ctrl-C reaches the host alone, which stops the peer in order.
+    // Use a separate process group, so that Ctrl-C reaches only the host agent, which then stops
+    // the server gracefully.
     const stdio = ['ignore', 'inherit', 'inherit'] as const;
     const child = spawn(program, args, { env, detached: true, stdio: [...stdio] });
     this.childPid = child.pid;
     child.once('error', (error) => {
-      log.error(`the peer cannot be started: ${error.message}`);
+      log.error(`cannot start the server: ${error.message}`);
       if (child.pid === undefined) this.startLater();
     });
     child.once('exit', (code, signal) => this.ended(code, signal));
     const started = child.pid === undefined ? null : WatchedProcess.of(child.pid);
     if (started === null) return;
     this.childName = started.name;
-    log.info('the peer was started', { pid: started.pid });
+    log.info('started the server', { pid: started.pid });
     onPeer(started);
   }
 
@@ -155,13 +161,13 @@ export class PeerStarter {
     this.childPid = undefined;
     if (this.isStopped) return;
     const isFinal = code === null ? ASKED.has(signal ?? '') : finalCodes.has(code);
-    const how = code === null ? `by ${signal}` : `with exit code ${code}`;
+    const how = code === null ? `on ${signal}` : `with code ${code}`;
     if (isFinal) {
-      log.warn(`the peer has ended ${how} and is not started again: see docs/exit-codes.md`);
+      log.warn(`the server exited ${how} and will not be restarted: see docs/exit-codes.md`);
       return;
     }
     this.startLater();
-    log.warn(`the peer has ended ${how}; it is started again`);
+    log.warn(`the server exited ${how}; restarting it`);
   }
 
   private startLater(): void {
@@ -174,7 +180,7 @@ export class PeerStarter {
     this.pauseMs = Math.min(PAUSE_MS_MAX, 2 * this.pauseMs);
   }
 
-  /** A peer that was killed, or had to halt, leaves its name in the lock. */
+  /** A server that was killed or had to halt leaves the lock file non-empty. */
   private hasEndedInOrder(): boolean {
     try {
       return fs.statSync(path.join(this.options.directory, KERNEL_LOCK_NAME)).size === 0;

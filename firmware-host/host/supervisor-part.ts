@@ -1,10 +1,16 @@
-/** Joins the power supervisor and the announcer: a board whose 5 V falls is announced at once. */
+/**
+ * Connects the supervisor link to the announcer: when a board's 5 V rail drops, its dying gasp is
+ * sent immediately.
+ */
 import { SupervisorLink } from '../serial/supervisor-link.ts';
 import type { Announcer } from './announcer.ts';
 import type { HostContext, HostPart } from './part.ts';
 
 export class SupervisorPart implements HostPart {
-  /** For the relays, too: one process at a time can have the line. Null: there is no supervisor. */
+  /**
+   * Shared with the relays, because only one process can hold the serial line. Null without a
+   * supervisor.
+   */
   readonly link: SupervisorLink | null;
 
   constructor(
@@ -18,7 +24,7 @@ export class SupervisorPart implements HostPart {
     }
     const onFell = (board: number): void => {
       const server = sids.get(board);
-      if (server !== undefined) announcer.boardDied(server, 'its board has lost its power');
+      if (server !== undefined) announcer.boardDied(server, 'its board lost power');
     };
     const onState = (): void => undefined;
     this.link =

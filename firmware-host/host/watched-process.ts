@@ -1,26 +1,26 @@
 /**
- * One process as the kernel sees it. Its entry in `/proc` stays open: the kernel then answers for
- * this very process, even when its number has been given to another one since.
+ * A handle on one process. Its `/proc` entry stays open, so reads refer to the same process even if
+ * the pid has been reused.
  */
 import fs from 'node:fs';
 import process from 'node:process';
 
-/** Fields of /proc/PID/stat, counted behind the name of the program. */
+/** Field indexes in /proc/PID/stat, counted from after the program name. */
 const STATE_FIELD = 0;
 const START_TIME_FIELD = 19;
-/** Dead, although somebody may still have to take note of it. */
+/** States of a dead process, including a zombie. */
 const GONE: ReadonlySet<string> = new Set(['Z', 'X', 'x', '']);
 const STAT_BYTES_MAX = 1024;
 
 export class WatchedProcess {
   readonly pid: number;
-  /** No other process of this run of the board has it. */
+  /** Unique among all processes since the board booted. */
   readonly name: string;
   private readonly fd: number;
   private readonly bytes = Buffer.alloc(STAT_BYTES_MAX);
   private isGone = false;
 
-  /** Null when it does not run, or cannot be seen from here. */
+  /** Returns null if the process is not running or not visible. */
   static of(pid: number): WatchedProcess | null {
     let fd: number;
     try {
@@ -38,7 +38,7 @@ export class WatchedProcess {
     this.name = `${pid} ${this.fields()[START_TIME_FIELD] ?? ''}`;
   }
 
-  /** The letter of its state; null once it is gone for sure. */
+  /** Returns the state letter, or null once the process has definitely exited. */
   state(): string | null {
     const state = this.isGone ? '' : (this.fields()[STATE_FIELD] ?? '');
     if (!GONE.has(state)) return state;
@@ -47,12 +47,12 @@ export class WatchedProcess {
     return null;
   }
 
-  /** Does nothing when it is gone. Throws where this process may not do that. */
+  /** Does nothing if the process has exited. Throws if permission is denied. */
   signal(signal: NodeJS.Signals): void {
     if (this.state() !== null) process.kill(this.pid, signal);
   }
 
-  /** Its arguments, or its environment as `NAME=value`; empty where that may not be read. */
+  /** Returns its arguments, or its environment as `NAME=value`; empty if unreadable. */
   startedWith(what: 'cmdline' | 'environ'): readonly string[] {
     try {
       return fs.readFileSync(`/proc/${this.pid}/${what}`, 'utf8').split('\0');
@@ -61,7 +61,7 @@ export class WatchedProcess {
     }
   }
 
-  /** Stops watching it. */
+  /** Stops watching the process. */
   release(): void {
     if (!this.isGone) fs.closeSync(this.fd);
     this.isGone = true;
@@ -71,10 +71,10 @@ export class WatchedProcess {
     try {
       const length = fs.readSync(this.fd, this.bytes, 0, STAT_BYTES_MAX, 0);
       const stat = this.bytes.toString('latin1', 0, length);
-      // The name of the program, in brackets, may hold anything; the fields behind it do not.
+      // The program name, in parentheses, can contain any character; the later fields cannot.
       return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     } catch {
-      // The kernel knows it no more.
+      // The process no longer exists.
       return [];
     }
   }

@@ -1,10 +1,13 @@
-/** Devantech's USB-RLY02, USB-RLY08 and USB-RLY16: one byte is a command, one byte the state. */
+/**
+ * Driver for the Devantech USB-RLY02, USB-RLY08 and USB-RLY16: one-byte commands and a one-byte
+ * state.
+ */
 import type { Timers } from '../../node/core/clock.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
 import { type Talk, talkTo } from './serial-talk.ts';
 
-/** Plus the number of the relay. */
+/** Add the relay number to these opcodes. */
 const ON = 0x64;
 const OFF = 0x6e;
 const GET_STATES = 0x5b;
@@ -24,7 +27,7 @@ export function devantechOutput(port: string, relay: number, timers: Timers): Ou
       talkTo(device, async (to) => {
         await to.say(Uint8Array.of((isOn ? ON : OFF) + relay));
         if ((await read(to)) !== isOn)
-          throw new RelayError(`${name} has not switched; has it one?`);
+          throw new RelayError(`${name} did not switch; check that it exists`);
       }),
   };
 }

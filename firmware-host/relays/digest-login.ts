@@ -1,18 +1,18 @@
 /**
- * The login of RFC 7616, by which the password itself never travels. Shelly's devices ask for it
- * with SHA-256.
+ * HTTP Digest authentication (RFC 7616), which never transmits the password. Shelly devices request
+ * it with SHA-256.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
 /**
- * Reuses the nonce of a device until the device refuses it. Shelly's firmware 2.0 has room for 32
- * nonces, and answers 429 to a request for another one while none is free.
+ * Reuses a nonce until the device rejects it. Shelly firmware 2.0 keeps 32 nonces, and responds
+ * with 429 when none is free.
  */
 export class DigestLogin {
   private fields: ReadonlyMap<string, string> | null = null;
   private uses = 0;
 
-  /** Takes the header `WWW-Authenticate`. False if it asks for another kind of login. */
+  /** Takes the `WWW-Authenticate` header. Returns false if it requests another scheme. */
   accept(challenge: string | undefined): boolean {
     const isDigest = challenge !== undefined && /^digest\s/i.test(challenge);
     this.fields = isDigest ? fieldsOf(challenge) : null;
@@ -20,7 +20,7 @@ export class DigestLogin {
     return isDigest;
   }
 
-  /** The header `Authorization` for one request; undefined without a challenge. */
+  /** Returns the `Authorization` header for one request; undefined without a challenge. */
   header(method: string, path: string, username: string, password: string): string | undefined {
     const { fields } = this;
     if (fields === null) return undefined;

@@ -1,12 +1,12 @@
-/** What devices answer as JSON, field by field: nothing about its form is taken for granted. */
+/** Defensive access to JSON from devices, which may have any shape. */
 
-/** Undefined where there is no such field. */
+/** Returns undefined if the field does not exist. */
 export function fieldOf(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null) return undefined;
   return Object.entries(value).find(([key]) => key === name)?.[1];
 }
 
-/** Undefined for what is no JSON. */
+/** Returns undefined for invalid JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);

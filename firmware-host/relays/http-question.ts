@@ -1,4 +1,4 @@
-/** One question to a device that is a small web server, on a connection of its own. */
+/** Sends one HTTP request to a device, on a new connection. */
 import http from 'node:http';
 import https from 'node:https';
 import type { NetworkDevice } from './network-device.ts';
@@ -7,30 +7,30 @@ import { reasonOf } from './said.ts';
 
 const ANSWER_MS = 5000;
 const ANSWER_BYTES_MAX = 65_536;
-/** Too Many Requests and Service Unavailable: the device has not carried the request out. */
+/** Too Many Requests and Service Unavailable: the device did not execute the request. */
 const BUSY: ReadonlySet<number> = new Set([429, 503]);
 const BUSY_PAUSE_MS = 1000;
 /** Shelly's firmware 2.0 throttles for two seconds at a time. */
 const BUSY_RETRIES = 5;
-const LOOK = 'look whether it has switched, and ';
+const LOOK = 'check whether it switched, and ';
 
 export interface HttpQuestion {
-  /** With its query. It may hold a password, so it stands in no message. */
+  /** Includes the query. It may contain a password, so it must not appear in any message. */
   readonly path: string;
   /** Sent by POST. */
   readonly body?: string;
-  /** The device is to switch: without an answer, nobody knows whether it has. */
+  /** The request switches the relay, so without a response the relay's state is unknown. */
   readonly isOrder: boolean;
 }
 
 interface HttpAnswer {
   readonly status: number;
-  /** How the device wants to be asked for its password. */
+  /** The `WWW-Authenticate` header. */
   readonly challenge: string | undefined;
   readonly text: string;
 }
 
-/** The JSON that the device answers. Rejects with a RelayError. */
+/** Resolves to the device's JSON response. Rejects with a RelayError. */
 export async function askOverHttp(device: NetworkDevice, question: HttpQuestion): Promise<unknown> {
   const { password, timers, url } = device;
   let answer = await loggedIn(device, question);
@@ -45,19 +45,19 @@ export async function askOverHttp(device: NetworkDevice, question: HttpQuestion)
   if (answer.status === 401) {
     throw new RelayError(
       password === undefined
-        ? `${url} wants a password; name its file with passwordFile=…`
-        : `${url} refuses the login; check username=… and the password in passwordFile=…`,
+        ? `${url} requires a password; set passwordFile=…`
+        : `${url} rejects the login; check username=… and the password in passwordFile=…`,
     );
   }
   try {
     return JSON.parse(answer.text);
   } catch {
-    const remedy = 'see whether this is the device of zoo.cfg';
-    throw new RelayError(`${url} answers with status ${answer.status} and no JSON; ${remedy}`);
+    const remedy = 'check that this is the device configured in zoo.cfg';
+    throw new RelayError(`${url} responded with status ${answer.status} and no JSON; ${remedy}`);
   }
 }
 
-/** Answers a challenge once. A refused request was not carried out, so it is safe to repeat. */
+/** Answers a challenge once. A rejected request was not executed, so it is safe to repeat. */
 async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<HttpAnswer> {
   const { username = 'admin', password, digest } = device;
   if (password === undefined) return await answered(device, question, undefined);
@@ -71,7 +71,8 @@ async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<
     question,
     digest.accept(answer.challenge) ? header() : basic,
   );
-  // Devices lock a client out after too many failed logins, so a wrong one is not sent unasked.
+  // Devices lock a client out after too many failed logins, so never send rejected credentials
+  // preemptively.
   if (second.status === 401) digest.accept(undefined);
   return second;
 }
@@ -84,8 +85,8 @@ async function answered(
   try {
     return await exchange(device, question, login);
   } catch (error) {
-    const remedy = `${question.isOrder ? LOOK : ''}see its address and its Wi-Fi`;
-    throw new RelayError(`${device.url} does not answer (${reasonOf(error)}); ${remedy}`);
+    const remedy = `${question.isOrder ? LOOK : ''}check its address and Wi-Fi`;
+    throw new RelayError(`${device.url} does not respond (${reasonOf(error)}); ${remedy}`);
   }
 }
 
@@ -109,7 +110,7 @@ function exchange(
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {
         text += piece;
-        if (text.length > ANSWER_BYTES_MAX) response.destroy(new Error('too long an answer'));
+        if (text.length > ANSWER_BYTES_MAX) response.destroy(new Error('response too long'));
       });
       response.on('error', reject);
       response.on('end', () => {
@@ -118,7 +119,7 @@ function exchange(
       });
     });
     const cancel = timers.after(ANSWER_MS, () => {
-      reject(new Error(`for ${ANSWER_MS / 1000} s`));
+      reject(new Error(`timed out after ${ANSWER_MS / 1000} s`));
       asked.destroy();
     });
     asked.on('close', cancel);

@@ -1,13 +1,15 @@
 /**
- * LC-Tech's LCUS-1 to LCUS-8: a CH340 and a few relays on USB. It never answers, or each board in a
- * way of its own, so its state is not known.
+ * Driver for the LC-Tech LCUS-1 to LCUS-8, USB relay boards with a CH340. Responses are missing or
+ * vary between boards, so the relay state is unknown.
  */
 import type { Timers } from '../../node/core/clock.ts';
 import type { Output } from './output.ts';
 import { talkTo } from './serial-talk.ts';
 
 const START = 0xa0;
-/** The bytes take 4 ms, then the contacts move. An order that followed at once could be lost. */
+/**
+ * The bytes take 4 ms, and then the contacts move. A command sent right afterwards could be lost.
+ */
 const SETTLE_MS = 100;
 
 export function lcusOutput(port: string, relay: number, timers: Timers): Output {

@@ -1,7 +1,7 @@
 /**
- * One question to a device behind an MQTT broker, on a connection of its own. Nothing is retained,
- * and with QoS 0 the broker holds no command for a device that is away: it would be carried out
- * whenever that comes back.
+ * Sends one request to a device through an MQTT broker, on a new connection. The request uses QoS 0
+ * and is not retained, so that an offline device does not execute a stale command when it
+ * reconnects.
  */
 import { randomBytes } from 'node:crypto';
 import type { MqttClient } from 'mqtt';
@@ -12,16 +12,16 @@ import { reasonOf } from './said.ts';
 
 const CONNECT_MS = 5000;
 const ANSWER_MS = 5000;
-const LOOK = 'look whether it has switched, and ';
+const LOOK = 'check whether it switched, and ';
 
 export interface MqttQuestion<Answer> {
   readonly topic: string;
   readonly payload: string;
-  /** The device is to switch: without an answer, nobody knows whether it has. */
+  /** The request switches the relay, so without a response the relay's state is unknown. */
   readonly isOrder: boolean;
-  /** The topics on which the device answers. */
+  /** The topic filter for responses. */
   readonly answers: string;
-  /** Undefined for what is no answer to this question. */
+  /** Returns undefined for a payload that is not the response to this request. */
   readonly read: (payload: string) => Answer | undefined;
 }
 
@@ -37,14 +37,14 @@ export async function askOverMqtt<Answer>(
       ...question,
       read: (payload) => (isAsked ? question.read(payload) : undefined),
     });
-    // The time limit of the answer also covers a broker that never confirms the subscription.
+    // The response timeout also covers a broker that never confirms the subscription.
     await Promise.race([client.subscribeAsync(question.answers, { qos: 0 }), answer]);
     isAsked = true;
     await client.publishAsync(question.topic, question.payload, { qos: 0, retain: false });
     return await answer;
   } catch (error) {
     if (error instanceof RelayError) throw error;
-    throw new RelayError(`the broker ${device.url} refuses (${reasonOf(error)}); see its log`);
+    throw new RelayError(`the broker ${device.url} rejected the request (${reasonOf(error)}); see its log`);
   } finally {
     client.end(true);
   }
@@ -57,7 +57,7 @@ async function connected({ url, username, password }: NetworkDevice): Promise<Mq
     clientId: `picket-power-${randomBytes(4).toString('hex')}`,
     clean: true,
     transformWsUrl: withIpv6Brackets,
-    // A connection that is lost is given up with all that was to be sent.
+    // Never reconnect: unsent messages are dropped with the connection.
     reconnectPeriod: 0,
     queueQoSZero: false,
     connectTimeout: CONNECT_MS,
@@ -67,15 +67,15 @@ async function connected({ url, username, password }: NetworkDevice): Promise<Mq
   try {
     await new Promise<void>((resolve, reject) => {
       client.once('connect', () => resolve());
-      // A listener that stays: an error after the end would otherwise end the process.
+      // Keep this listener: an error after closing would otherwise crash the process.
       client.on('error', reject);
       client.once('close', () => reject(new Error('connection closed')));
     });
     return client;
   } catch (error) {
     client.end(true);
-    const remedy = 'see whether it runs, and the credentials';
-    throw new RelayError(`the broker ${url} cannot be reached (${reasonOf(error)}); ${remedy}`);
+    const remedy = 'check that it is running, and check the credentials';
+    throw new RelayError(`cannot reach the broker ${url} (${reasonOf(error)}); ${remedy}`);
   }
 }
 
@@ -86,21 +86,21 @@ function heardBy<Answer>(
 ): Promise<Answer> {
   const answer = new Promise<Answer>((resolve, reject) => {
     const fail = (reason: string): void => {
-      const remedy = `${isOrder ? LOOK : ''}see its topic and its Wi-Fi`;
-      reject(new RelayError(`${placeOf(device)} does not answer (${reason}); ${remedy}`));
+      const remedy = `${isOrder ? LOOK : ''}check its topic and Wi-Fi`;
+      reject(new RelayError(`${placeOf(device)} does not respond (${reason}); ${remedy}`));
     };
-    const cancel = device.timers.after(ANSWER_MS, () => fail(`for ${ANSWER_MS / 1000} s`));
+    const cancel = device.timers.after(ANSWER_MS, () => fail(`timed out after ${ANSWER_MS / 1000} s`));
     client.once('close', () => {
       cancel();
-      fail('the broker has closed the connection');
+      fail('the broker closed the connection');
     });
     client.on('message', (_topic, payload, packet) => {
-      // What the broker retains was said before the question.
+      // A retained message predates the request.
       const found = packet.retain ? undefined : read(payload.toString('utf8'));
       if (found !== undefined) resolve(found);
     });
   });
-  // It may fail while the question is still being sent.
+  // The promise may reject while the request is still being sent.
   answer.catch(() => undefined);
   return answer;
 }

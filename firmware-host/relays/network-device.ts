@@ -1,4 +1,4 @@
-/** A device in the network, as its driver needs it: the way there, with the password read. */
+/** The address and credentials of a network relay, with the password already read from its file. */
 import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
@@ -7,7 +7,7 @@ import { RelayError } from './relay.ts';
 import { reasonOf } from './said.ts';
 
 export interface NetworkDevice {
-  /** Of the broker where there is a topic, else of the device. */
+  /** The broker's URL if `topic` is set, or else the device's. */
   readonly url: string;
   readonly topic: string | undefined;
   readonly username: string | undefined;
@@ -22,7 +22,7 @@ export function networkDevice(access: NetworkAccess, timers: Timers): NetworkDev
   return { url, topic, username, password, digest: new DigestLogin(), timers };
 }
 
-/** For people. */
+/** The device's address for messages. */
 export function placeOf({ url, topic }: NetworkDevice): string {
   return topic === undefined ? url : `${topic} at ${url}`;
 }

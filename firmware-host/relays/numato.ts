@@ -1,4 +1,7 @@
-/** Numato's USB relay modules with 1 to 64 relays: commands as text, and a prompt after each. */
+/**
+ * Driver for Numato USB relay modules with 1 to 64 relays: text commands, each followed by a
+ * prompt.
+ */
 import type { Timers } from '../../node/core/clock.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
@@ -12,7 +15,7 @@ export function numatoOutput(port: string, relay: string, timers: Timers): Outpu
     const answer = await order(to, `relay read ${relay}`);
     const [state] = /\b(?:on|off)$/.exec(answer) ?? [];
     if (state !== undefined) return state === 'on';
-    throw new RelayError(`${name} answers "${said(answer)}"; see which relays it has`);
+    throw new RelayError(`${name} responded "${said(answer)}"; check the relay number`);
   };
   return {
     name,
@@ -21,18 +24,18 @@ export function numatoOutput(port: string, relay: string, timers: Timers): Outpu
     set: (isOn) =>
       talkTo(device, async (to) => {
         await order(await atPrompt(to), `relay ${isOn ? 'on' : 'off'} ${relay}`);
-        if ((await read(to)) !== isOn) throw new RelayError(`${name} has not switched; try again`);
+        if ((await read(to)) !== isOn) throw new RelayError(`${name} did not switch; try again`);
       }),
   };
 }
 
-/** Ends what another program may have begun to write. */
+/** Terminates any partial command that another program left behind. */
 async function atPrompt(to: Talk): Promise<Talk> {
   await order(to, '');
   return to;
 }
 
-/** What stands before the next prompt. */
+/** Sends a command and resolves to the text before the next prompt. */
 function order(to: Talk, command: string): Promise<string> {
   return to.ask(Buffer.from(`${command}\r`), (answer) => {
     const text = answer.toString('latin1').trimEnd();

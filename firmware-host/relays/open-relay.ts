@@ -1,4 +1,4 @@
-/** From a line `picket.power.N` to the relay that it means. */
+/** Creates the relay driver for a `picket.power.N` line. */
 import type { PowerLine } from '../../node/config/keys/power-line.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
@@ -15,17 +15,17 @@ import { tasmotaOutput } from './tasmota.ts';
 
 export interface RelayContext {
   readonly timers: Timers;
-  /** Started; null where this process has none. One process at a time can have it. */
+  /** A started link, or null if this process has none. Only one process can hold it at a time. */
   readonly supervisor: SupervisorLink | null;
 }
 
-/** Switches nothing, and does not look whether the device is there. Rejects with a RelayError. */
+/** Does not switch or probe the device. Rejects with a RelayError. */
 export async function openRelay(line: PowerLine, context: RelayContext): Promise<Relay> {
   const { timers, supervisor } = context;
   switch (line.driver) {
     case 'supervisor':
       if (supervisor !== null) return supervisorRelay(supervisor, line.board);
-      throw new RelayError('only the board host speaks to the supervisor; start picket host');
+      throw new RelayError('only the host agent can connect to the supervisor; start picket host');
     case 'lcus':
       return relayOf(lcusOutput(line.port, line.relay, timers), line.contact);
     case 'numato':

@@ -1,7 +1,6 @@
 /**
- * What a device switches is an output, which is on or off; whether the board behind it then has
- * power is up to the contact that the board hangs on. Each driver is an Output, and `relayOf` makes
- * a Relay of it.
+ * A device switches an output on or off. Whether the board then has power depends on the contact
+ * that it is wired to. Each driver implements Output, and `relayOf` adapts it to a Relay.
  */
 import type { Contact } from '../../node/config/keys/power-line.ts';
 import { type Relay, RelayError } from './relay.ts';
@@ -9,16 +8,16 @@ import { type Relay, RelayError } from './relay.ts';
 export interface Output {
   readonly name: string;
   readonly hasTimer: boolean;
-  /** Null where the device cannot say. */
+  /** Null if the device cannot report its state. */
   read(): Promise<boolean | null>;
   /** See `Relay.checkOff`. */
   checkOff?(): Promise<void>;
-  /** With a time, a device that has a timer goes back to the other state after it. */
+  /** If `forMs` is given, a device with a timer reverts after that time. */
   set(isOn: boolean, forMs: number | null): Promise<void>;
 }
 
 export function relayOf(output: Output, contact: Contact): Relay {
-  /** The output that gives power to the board. */
+  /** The output state in which the board has power. */
   const powered = contact === 'no';
   return {
     name: output.name,
@@ -30,10 +29,10 @@ export function relayOf(output: Output, contact: Contact): Relay {
     checkOff: async () => await output.checkOff?.(),
     on: () => output.set(powered, null),
     off: async (forMs) => {
-      if (!(forMs > 0)) throw new RelayError(`${output.name}: say for how long it shall be off`);
+      if (!(forMs > 0)) throw new RelayError(`${output.name}: the off time must be positive`);
       await output.set(!powered, output.hasTimer ? forMs : null);
     },
-    // Nothing stays open between two commands.
+    // No connection stays open between commands.
     close: async () => undefined,
   };
 }

@@ -1,26 +1,28 @@
 /**
- * Entry of the room `relays`, the switches in front of boards. What `picket.power.N` says comes in;
- * the power of server N goes on and off. One kind of device a file, all behind this interface.
+ * The interface of the relay drivers, which switch the power of server N as configured in
+ * `picket.power.N`. There is one driver file per kind of device.
  *
- * Must never switch anything that was not asked for: no toggling, and no command that is sent later
- * because the device could not be reached.
+ * A driver must never switch unless asked to: it never toggles, and never queues a command for an
+ * unreachable device.
  */
 
 export { RelayError } from '../serial/relay-error.ts';
 
-/** The power of one board, as one device switches it. */
+/** The device that switches one board's power. */
 export interface Relay {
-  /** For people: `the supervisor at /dev/serial0, board 2`. */
+  /** Display name, such as `the supervisor at /dev/serial0, board 2`. */
   readonly name: string;
-  /** Whether the device itself switches the power on again when the time of `off` is over. */
+  /** Whether the device restores power by itself after the time given to `off`. */
   readonly hasTimer: boolean;
-  /** Null where the device cannot say. Rejects with a RelayError when it does not answer. */
+  /**
+   * Null if the device cannot report its state. Rejects with a RelayError if it does not respond.
+   */
   isOn(): Promise<boolean | null>;
-  /** Rejects with a RelayError if the device answers but would refuse `off`. Switches nothing. */
+  /** Rejects with a RelayError if the device responds but would refuse `off`. Does not switch. */
   checkOff?(): Promise<void>;
-  /** Resolves when the device has done it, as far as it can say so. */
+  /** Resolves when the device has confirmed the switch, if it can confirm. */
   on(): Promise<void>;
-  /** Without a timer, the caller has to switch the power on again after `forMs`. */
+  /** If the device has no timer, the caller must restore power after `forMs`. */
   off(forMs: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,9 +1,9 @@
-/** What devices and the system said, as it may stand in a message to people. */
+/** Sanitizes text from devices and the operating system for use in error messages. */
 import { errorMessage } from '../../node/core/system-error.ts';
 
 const LENGTH_MAX = 120;
 
-/** Without characters that would control a terminal, and not too long. */
+/** Truncates the text and replaces control characters. */
 export function said(text: string): string {
   return text.slice(0, LENGTH_MAX).replace(/\p{C}/gu, '?');
 }

@@ -1,6 +1,6 @@
 /**
- * A conversation with a USB relay. Its port is opened for that alone: nothing can be left over to
- * be sent later, a device that was plugged in anew is found, and other programs can use it, too.
+ * One exchange with a USB relay. The port is opened for each exchange, so no unsent bytes survive,
+ * a reconnected device is found again, and other programs can share the device.
  */
 import type { Timers } from '../../node/core/clock.ts';
 import { type OpenPort, openPort } from '../serial/open-port.ts';
@@ -17,9 +17,12 @@ export interface SerialDevice {
 }
 
 export interface Talk {
-  /** Resolves when the bytes have left this machine. */
+  /** Resolves when the bytes have been transmitted. */
   say(bytes: Uint8Array): Promise<void>;
-  /** What `read` makes of all that the device has answered; undefined: there is more to come. */
+  /**
+   * Sends a request. `read` parses all bytes received so far, and returns undefined until the
+   * response is complete.
+   */
   ask<Answer>(bytes: Uint8Array, read: (answer: Buffer) => Answer | undefined): Promise<Answer>;
 }
 
@@ -53,8 +56,8 @@ async function opened({ port, baudRate }: SerialDevice, ears: Ears): Promise<Ope
   try {
     return await openPort(port, baudRate, ears);
   } catch (error) {
-    const remedy = 'see whether it is plugged in, free, and open to this user (group dialout)';
-    throw new RelayError(`${port} cannot be opened (${reasonOf(error)}); ${remedy}`);
+    const remedy = 'check that it is plugged in, not in use, and accessible to this user (group dialout)';
+    throw new RelayError(`cannot open ${port} (${reasonOf(error)}); ${remedy}`);
   }
 }
 
@@ -63,7 +66,7 @@ async function sayTo(port: OpenPort, bytes: Uint8Array): Promise<void> {
   await port.sent();
 }
 
-/** Gathers what the device says, and notices when it has gone or says nothing. */
+/** Buffers the device's response, and detects disconnects and timeouts. */
 class Ears {
   private readonly device: SerialDevice;
   private heard = Buffer.alloc(0);
@@ -102,13 +105,13 @@ class Ears {
     const { port, timers } = this.device;
     let cancel = (): void => undefined;
     const limit = new Promise<never>((_, reject) => {
-      cancel = timers.after(ANSWER_MS, () => reject(new Error('no answer')));
+      cancel = timers.after(ANSWER_MS, () => reject(new Error('timed out')));
     });
     try {
       return await Promise.race([step, limit, this.gone]);
     } catch (error) {
-      const remedy = 'look whether it has switched, then see whether it is the device of zoo.cfg';
-      throw new RelayError(`${port} does not answer (${reasonOf(error)}); ${remedy}`);
+      const remedy = 'check whether it switched, and that it is the device configured in zoo.cfg';
+      throw new RelayError(`${port} does not respond (${reasonOf(error)}); ${remedy}`);
     } finally {
       cancel();
     }

@@ -1,4 +1,6 @@
-/** Shelly's devices of generation 1, over HTTP. With `timer` the device goes back itself. */
+/**
+ * Driver for generation 1 Shelly devices, over HTTP. With `timer`, the device reverts by itself.
+ */
 import { inTurn } from '../serial/turns.ts';
 import { fieldOf } from './fields.ts';
 import { askOverHttp } from './http-question.ts';
@@ -12,12 +14,12 @@ export function shelly1Output(device: NetworkDevice, relay: number): Output {
     const question = { path: `/relay/${relay}${query}`, isOrder: query !== '' };
     const isOn = fieldOf(await askOverHttp(device, question), 'ison');
     if (typeof isOn === 'boolean') return isOn;
-    throw new RelayError(`${name} does not say how it is; see its generation and its relays`);
+    throw new RelayError(`${name} does not report its state; check the generation and the relay number`);
   };
   const set = async (isOn: boolean, forMs: number | null): Promise<void> => {
     const timer = forMs === null ? '' : `&timer=${Math.ceil(forMs / 1000)}`;
     const isOnNow = await ask(`?turn=${isOn ? 'on' : 'off'}${timer}`);
-    if (isOnNow !== isOn) throw new RelayError(`${name} has not switched; see its settings`);
+    if (isOnNow !== isOn) throw new RelayError(`${name} did not switch; check its settings`);
   };
   return {
     name,

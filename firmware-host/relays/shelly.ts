@@ -1,6 +1,6 @@
 /**
- * Shelly's relays and plugs of generation 2 and later: one call, over HTTP or MQTT. With
- * `toggle_after` the device itself goes back to the other state.
+ * Driver for Shelly relays and plugs of generation 2 and later, using RPC over HTTP or MQTT. With
+ * `toggle_after`, the device reverts by itself.
  */
 import { randomBytes } from 'node:crypto';
 import { inTurn } from '../serial/turns.ts';
@@ -12,8 +12,8 @@ import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
 import { said } from './said.ts';
 
-/** A timer of its own would soon take the power from a board that was switched on. */
-const TIMER_REMEDY = 'will switch back by itself; end its Auto-ON and Auto-OFF, then try again';
+/** A timer configured on the device would cut the power soon after the board is switched on. */
+const TIMER_REMEDY = 'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
 
 export function shellyOutput(device: NetworkDevice, relay: number): Output {
   const name = `relay ${relay} of the Shelly ${placeOf(device)}`;
@@ -23,13 +23,13 @@ export function shellyOutput(device: NetworkDevice, relay: number): Output {
     if (typeof isOn === 'boolean') {
       return { isOn, hasTimer: fieldOf(answer, 'timer_duration') !== undefined };
     }
-    throw new RelayError(`${name} does not say how it is; see which relays it has`);
+    throw new RelayError(`${name} does not report its state; check the relay number`);
   };
   const set = async (isOn: boolean, forMs: number | null): Promise<void> => {
     const timer = forMs === null ? {} : { toggle_after: Math.ceil(forMs / 1000) };
     await call(device, 'Switch.Set', { id: relay, on: isOn, ...timer });
     const now = await status();
-    if (now.isOn !== isOn) throw new RelayError(`${name} has not switched; see its settings`);
+    if (now.isOn !== isOn) throw new RelayError(`${name} did not switch; check its settings`);
     if (now.hasTimer && forMs === null) throw new RelayError(`${name} ${TIMER_REMEDY}`);
   };
   return {
@@ -40,7 +40,7 @@ export function shellyOutput(device: NetworkDevice, relay: number): Output {
   };
 }
 
-/** The result of a method. Rejects with a RelayError. */
+/** Calls an RPC method and resolves to its result. Rejects with a RelayError. */
 async function call(device: NetworkDevice, method: string, params: object): Promise<unknown> {
   const src = `picket-power-${randomBytes(4).toString('hex')}`;
   const body = JSON.stringify({ id: 1, src, method, params });
@@ -57,6 +57,6 @@ async function call(device: NetworkDevice, method: string, params: object): Prom
         });
   const result = fieldOf(answer, 'result');
   if (result !== undefined) return result;
-  const why = fieldOf(fieldOf(answer, 'error') ?? answer, 'message') ?? 'nothing that is known';
-  throw new RelayError(`${placeOf(device)} answers: ${said(String(why))}; see which relays it has`);
+  const why = fieldOf(fieldOf(answer, 'error') ?? answer, 'message') ?? 'unrecognized response';
+  throw new RelayError(`${placeOf(device)} responded: ${said(String(why))}; check the relay number`);
 }

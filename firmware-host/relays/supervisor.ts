@@ -1,8 +1,8 @@
-/** The relays of Picket's own power supervisor, over the link that the host has to it. */
+/** Driver for the relays of Picket's power supervisor, using the host agent's serial link. */
 import type { SupervisorLink } from '../serial/supervisor-link.ts';
 import { type Relay, RelayError } from './relay.ts';
 
-/** The link stays open when the relay is closed: it is its owner's. */
+/** Closing the relay does not close the link, which belongs to the caller. */
 export function supervisorRelay(link: SupervisorLink, board: number): Relay {
   return {
     name: `the supervisor at ${link.path}, board ${board}`,
@@ -12,7 +12,7 @@ export function supervisorRelay(link: SupervisorLink, board: number): Relay {
       if (power !== undefined && link.isHeard) return power.state !== 'off';
       const what =
         power === undefined
-          ? 'is silent; see its supply and its cable'
+          ? 'does not respond; check its power supply and cable'
           : 'does not receive from this board; check the wire from TXD and the optocoupler';
       throw new RelayError(`the supervisor at ${link.path} ${what}`);
     },

@@ -1,6 +1,6 @@
 /**
- * Plugs and relays with Tasmota, over MQTT or HTTP. `TimedPower` switches now and back after a time
- * that the device itself keeps; Tasmota has it since version 13.4.
+ * Driver for Tasmota plugs and relays, over MQTT or HTTP. `TimedPower` (Tasmota 13.4 and later)
+ * switches immediately and reverts on a timer in the device.
  */
 import { inTurn } from '../serial/turns.ts';
 import { fieldOf, parsed } from './fields.ts';
@@ -11,18 +11,18 @@ import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
 import { said } from './said.ts';
 
-/** The `PowerOnState` with which the device ignores every command to switch. */
+/** The `PowerOnState` in which the device ignores all switch commands. */
 const ALWAYS_ON = 4;
 
 export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
   const name = `relay ${relay} of the Tasmota ${placeOf(device)}`;
   const tooOld = (command: string): RelayError => {
-    return new RelayError(`${name} does not know ${command}; update it to Tasmota 13.4 or later`);
+    return new RelayError(`${name} does not support ${command}; update it to Tasmota 13.4 or later`);
   };
   const order = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
     const answer = await ask(device, `${command}${relay}`, argument, (json) => {
       const state = stateIn(json, relay);
-      // Over MQTT, others may have asked it, too: only an answer with the wanted state counts.
+      // Over MQTT, responses to other clients arrive too: accept only one with the requested state.
       return device.topic === undefined || state === (wanted ?? state) ? state : undefined;
     });
     if (answer === null) throw tooOld(command);
@@ -36,7 +36,7 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
     if (fieldOf(status, 'PowerOnState') === ALWAYS_ON) {
       throw new RelayError(`${name} is locked on; set PowerOnState 1`);
     }
-    // One binary digit for each relay, the first one last.
+    // One binary digit per relay, with relay 1 rightmost.
     if (String(fieldOf(status, 'PowerLock')).at(-relay) === '1') {
       throw new RelayError(`${name} is locked; set PowerLock${relay} 0`);
     }
@@ -47,7 +47,7 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
       forMs === null
         ? await order('Power', state, isOn)
         : await order('TimedPower', `${Math.ceil(forMs)},${state}`, isOn);
-    if (isOnNow !== isOn) throw new RelayError(`${name} has not switched; see its PowerLock`);
+    if (isOnNow !== isOn) throw new RelayError(`${name} did not switch; check its PowerLock`);
   };
   return {
     name,
@@ -58,7 +58,10 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
   };
 }
 
-/** `read` returns undefined for what is no answer. Null: the device does not know the command. */
+/**
+ * `read` returns undefined for an unrelated message. Resolves to null if the command is
+ * unsupported.
+ */
 async function ask<Answer>(
   device: NetworkDevice,
   command: string,
@@ -83,16 +86,16 @@ async function ask<Answer>(
     ...(password === undefined ? {} : { user: username, password }),
     cmnd: `${command} ${argument}`.trim(),
   });
-  // Tasmota takes + for itself, not for a space.
+  // Tasmota does not decode + as a space.
   const path = `/cm?${query.toString().replaceAll('+', '%20')}`;
   const json = await askOverHttp(device, { path, isOrder });
   const answer = answerIn(json);
   if (answer !== undefined) return answer;
   const words = said(JSON.stringify(json));
-  throw new RelayError(`${device.url} answers ${words}; see its password and which relays it has`);
+  throw new RelayError(`${device.url} responded ${words}; check the password and the relay number`);
 }
 
-/** Undefined for what says nothing of this relay. */
+/** Returns undefined if the message is not about this relay. */
 function stateIn(json: unknown, relay: number): boolean | undefined {
   const state = fieldOf(json, `POWER${relay}`) ?? (relay === 1 ? fieldOf(json, 'POWER') : null);
   if (state === 'ON') return true;

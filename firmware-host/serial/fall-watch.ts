@@ -1,36 +1,36 @@
 /**
- * Which boards have just lost their power, from what the supervisor says. Each fall is told once,
- * with the first message that proves it. A message that has come late, or from a run of the
- * supervisor that is not known yet, proves nothing by itself: that board may work again. Then the
- * next status decides.
+ * Detects from the supervisor's messages which boards have just lost power. Each loss is reported
+ * once, on the first message that proves it. A message that is late, or from an unknown incarnation
+ * of the supervisor, is no proof, because the board may be running again. The next status then
+ * decides.
  */
 import type { Fell, Status } from './messages.ts';
 import { SupervisorClock, sinceThen } from './supervisor-clock.ts';
 
-/** Until then, no board that fell can have started its peer anew. */
+/** A board that lost power cannot restart its server within this time. */
 const LATE_MS = 1000;
-/** A board that has its power back keeps it for so long before it can fall again. */
+/** Minimum time between two power losses of one board. */
 const BETWEEN_FALLS_MS = 50;
 
 export class FallWatch {
   private run: SupervisorClock | null = null;
   /** Boards that had power in the last status. */
   private readonly powered = new Set<number>();
-  /** When boards fell last, on the supervisor's clock. */
+  /** The time of each board's last power loss, on the supervisor's clock. */
   private readonly fellAt = new Map<number, number>();
   private readonly doubtful = new Set<number>();
 
-  /** The clock of the supervisor's present run; null before its first status. */
+  /** The clock of the supervisor's current incarnation; null before its first status. */
   get clock(): SupervisorClock | null {
     return this.run;
   }
 
-  /** Whether a status is needed to tell if a board has fallen. */
+  /** Whether a status is needed to confirm a power loss. */
   get isInDoubt(): boolean {
     return this.doubtful.size > 0;
   }
 
-  /** Whether this message is the first to prove the fall of its board. */
+  /** Returns whether this message is the first proof that its board lost power. */
   fell({ boot, board, now }: Fell, atMs: number): boolean {
     const isTimely = this.run?.boot === boot && this.run.latenessOf(now, atMs) < LATE_MS;
     if (!isTimely) {
@@ -44,8 +44,9 @@ export class FallWatch {
   }
 
   /**
-   * The boards whose fall this status is the first to prove. `isFresh`: it answers a question of
-   * just now. Another may have waited for long, and only the clock of a known run can tell.
+   * Returns the boards whose power loss this status is the first to prove. `isFresh` means that it
+   * answers a request that was just sent. Any other status may be stale, which only the clock of a
+   * known incarnation can reveal.
    */
   status({ boot, now, boards }: Status, atMs: number, isFresh = true): number[] {
     if (this.run?.boot !== boot) {
@@ -72,7 +73,7 @@ export class FallWatch {
     return fallen;
   }
 
-  /** After a silence, nothing is known of any board. */
+  /** Discards all state after the supervisor has timed out. */
   forget(): void {
     this.run = null;
     this.powered.clear();

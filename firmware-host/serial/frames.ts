@@ -1,15 +1,15 @@
 /**
- * Frames on the line between host and supervisor, as `hw/protocol.md` has them: a message and its
- * checksum in COBS, between zero bytes. No other byte of a frame is zero, so a reader that has lost
- * its place has it again with the next frame.
+ * Framing on the serial line between host agent and supervisor (`hw/protocol.md`): a COBS-encoded
+ * message and checksum between zero bytes. A frame contains no other zero byte, so a reader
+ * resynchronizes at the next frame.
  */
 
 export const MESSAGE_BYTES_MAX = 96;
 const CRC_BYTES = 2;
-/** So short a frame never has 254 bytes without a zero, and COBS adds exactly one. */
+/** Frames are shorter than 254 bytes, so COBS adds exactly one byte. */
 const FRAME_BYTES_MAX = MESSAGE_BYTES_MAX + CRC_BYTES + 1;
 
-/** The frame with its zero bytes. */
+/** Returns the frame including its delimiters. */
 export function encodeFrame(message: Uint8Array): Uint8Array {
   if (message.length > MESSAGE_BYTES_MAX) {
     throw new RangeError(`a message has at most ${MESSAGE_BYTES_MAX} bytes, not ${message.length}`);
@@ -31,20 +31,20 @@ export function encodeFrame(message: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** Finds the messages in what arrives, in pieces of any size. */
+/** Extracts messages from a byte stream that arrives in arbitrary chunks. */
 export class FrameReader {
   private readonly onMessage: (message: Uint8Array) => boolean;
   private readonly frame = new Uint8Array(FRAME_BYTES_MAX);
-  /** May exceed the buffer: such a frame is too long, and dropped at its end. */
+  /** May exceed the buffer size; such a frame is dropped at its closing delimiter. */
   private length = 0;
   private drops = 0;
 
-  /** `onMessage` returns false for what is no message after all. */
+  /** `onMessage` returns false for an invalid message. */
   constructor(onMessage: (message: Uint8Array) => boolean) {
     this.onMessage = onMessage;
   }
 
-  /** How many pieces between zero bytes held no message. */
+  /** The number of invalid frames. */
   get dropped(): number {
     return this.drops;
   }
@@ -67,7 +67,7 @@ export class FrameReader {
   }
 }
 
-/** What stands between the zero bytes; null where the checksum is wrong. */
+/** Decodes the bytes between two delimiters. Returns null if the checksum is wrong. */
 function decodeFrame(frame: Uint8Array): Uint8Array | null {
   const content = new Uint8Array(frame.length - 1);
   let codeAt = 0;

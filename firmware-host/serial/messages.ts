@@ -1,6 +1,6 @@
 /**
- * The messages of `hw/protocol.md`: what a host says as bytes, and what the supervisor says as
- * objects. Whatever breaks a rule of that page is no message.
+ * Encodes the host agent's messages and decodes the supervisor's, as specified in `hw/protocol.md`.
+ * A message that violates the specification is rejected.
  */
 import { Encoder } from 'cbor-x/encode';
 
@@ -10,13 +10,14 @@ const UINT32 = 2 ** 32;
 
 export const BOARDS_MAX = 6;
 
-/** By the number that the supervisor has for each. */
+/** Indexed by the supervisor's state number. */
 const POWER_STATES = ['unseen', 'powered', 'fallen', 'off', 'unknown'] as const;
 
 /**
- * unseen: without power ever since the supervisor started; fallen: has lost it, or has none yet
- * after it was switched on; off: switched off by the supervisor; unknown: the wire to the board's
- * 5 V is broken, or there is no board.
+ * - `unseen`: has had no power since the supervisor started.
+ * - `fallen`: has lost power, or has none yet after being switched on.
+ * - `off`: switched off by the supervisor.
+ * - `unknown`: the wire to the board's 5 V rail is broken, or no board is connected.
  */
 export type PowerState = (typeof POWER_STATES)[number];
 
@@ -29,13 +30,13 @@ export interface BoardPower {
 
 export interface Status {
   readonly kind: 'status';
-  /** Whom and what it answers; both are 0 where nobody asked. */
+  /** The sender and sequence number of the request; both are 0 in an unsolicited status. */
   readonly to: number;
   readonly seq: number;
   readonly boot: number;
   readonly now: number;
   readonly errors: number;
-  /** The first is board 1. */
+  /** Index 0 is board 1. */
   readonly boards: readonly BoardPower[];
 }
 
@@ -62,11 +63,11 @@ export interface Command {
   readonly from: number;
   readonly seq: number;
   readonly boot: number;
-  /** On the supervisor's clock; not carried out later. */
+  /** The command's expiry time, on the supervisor's clock. */
   readonly until: number;
   readonly board: number;
   readonly isOff: boolean;
-  /** On the supervisor's clock: when the power returns. 0 to switch on. */
+  /** When to restore power, on the supervisor's clock. 0 for switching on. */
   readonly back: number;
 }
 
@@ -80,7 +81,7 @@ export function encodeCommand(command: Command): Uint8Array {
   return encodeItems([VERSION, KINDS.command, ...what]);
 }
 
-/** Null for a message of a kind that is not known, or of another host. */
+/** Returns null for an unknown kind, or a message from another host agent. */
 export function readMessage([, kind, ...rest]: readonly number[]): SupervisorMessage | null {
   if (kind === KINDS.status) return readStatus(rest);
   if (kind === KINDS.fell) return readFell(rest);
@@ -93,11 +94,11 @@ export function encodeItems(items: readonly number[]): Uint8Array {
   return codec.encode(items);
 }
 
-/** Null unless it is a message of this version: one array of integers below 2³². */
+/** Returns null unless the bytes are a message of this version: one array of integers below 2³². */
 export function decodeItems(bytes: Uint8Array): number[] | null {
   const items = decoded(bytes);
   if (!Array.isArray(items) || !items.every(isUint32) || items[0] !== VERSION) return null;
-  // There is one shortest form, so whatever was written in another way differs from it.
+  // The shortest encoding is unique, so re-encoding detects any non-canonical message.
   return Buffer.compare(encodeItems(items), bytes) === 0 ? items : null;
 }
 

@@ -1,20 +1,22 @@
 /**
- * One connection to a serial device, from open to close. It is never opened again: the driver keeps
- * what is written to a closed port and sends it after the next opening, and so would cut the power
- * of a board for a command that was given up long ago.
+ * One connection to a serial device. It is never reopened: the driver buffers writes to a closed
+ * port and sends them on the next open, which could cut a board's power for a long-abandoned
+ * command.
  */
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import type { SerialPort } from 'serialport';
 
-/** Bytes that the kernel has not taken yet. More means that the device takes none. */
+/** Limit on bytes that the kernel has not accepted yet. More means that the device is stalled. */
 const WAITING_BYTES_MAX = 256;
 const READ_BYTES = 4096;
 const STTY_MS_MAX = 5000;
 
 export interface PortEvents {
   onData(bytes: Uint8Array): void;
-  /** Once, when the device has gone or the port was closed; never before `openPort` resolves. */
+  /**
+   * Called once when the device disappears or the port is closed, never before `openPort` resolves.
+   */
   onClose(reason: string): void;
   /** The port works, but closing it will hang up the line. */
   onHangUpKept?(reason: string): void;
@@ -23,21 +25,21 @@ export interface PortEvents {
 export class OpenPort {
   private readonly port: SerialPort;
 
-  /** For `openPort`. */
+  /** Use `openPort` instead. */
   constructor(port: SerialPort) {
     this.port = port;
   }
 
-  /** False where the bytes are not sent now. Then they never will be. */
+  /** Returns false if the bytes cannot be sent now. They are then dropped, not queued. */
   send(bytes: Uint8Array): boolean {
     const { port } = this;
     if (!port.isOpen || port.writableLength > WAITING_BYTES_MAX) return false;
-    // An error closes the port, which says so.
+    // An error closes the port, which `onClose` reports.
     port.write(Buffer.from(bytes), () => undefined);
     return true;
   }
 
-  /** Resolves when all bytes have left this machine. */
+  /** Resolves when all bytes have been transmitted. */
   sent(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.port.isOpen) this.port.drain((error) => (error ? reject(error) : resolve()));
@@ -45,7 +47,7 @@ export class OpenPort {
     });
   }
 
-  /** Given up, it drops what has not been sent yet. */
+  /** With `isGivenUp`, unsent bytes are discarded. */
   async close(isGivenUp = false): Promise<void> {
     if (this.port.isOpen && isGivenUp) {
       await new Promise<void>((resolve) => this.port.flush(() => resolve()));
@@ -58,8 +60,8 @@ export class OpenPort {
 }
 
 /**
- * Rejects with the system's reason. Opening empties what the kernel holds in either direction, so
- * nothing is heard that was said before.
+ * Rejects with the system error. Opening flushes the kernel's buffers in both directions, so no
+ * stale bytes are received.
  */
 export async function openPort(
   path: string,
@@ -67,10 +69,10 @@ export async function openPort(
   events: PortEvents,
 ): Promise<OpenPort> {
   const { SerialPort } = await import('serialport');
-  // Without hupcl: an Arduino starts anew when the line hangs up, and its relays fall back.
+  // Disable hupcl: a hangup resets an Arduino, which releases its relays.
   const options = { path, baudRate, hupcl: false, highWaterMark: READ_BYTES, autoOpen: false };
   const port = new SerialPort(options);
-  // A listener that stays: an error after the end would otherwise end the process.
+  // Keep this listener: an error after closing would otherwise crash the process.
   port.on('error', () => undefined);
   await new Promise<void>((resolve, reject) => {
     port.open((error) => (error ? reject(error) : resolve()));

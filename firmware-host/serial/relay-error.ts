@@ -1,4 +1,4 @@
-/** What went wrong with a device that switches power and what helps, in one sentence for people. */
+/** A relay failure. The message is one user-facing sentence with the cause and the remedy. */
 export class RelayError extends Error {
   override readonly name = 'RelayError';
 }

@@ -1,21 +1,21 @@
 /**
- * A serial port that is there whenever its device is: pulled out and plugged in again, it works
- * again. While the port is closed nothing can be sent, and nothing is kept for later.
+ * A serial port that reconnects when its device is plugged in again. While the port is closed,
+ * writes are dropped, not queued.
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { type OpenPort, openPort, type PortEvents } from './open-port.ts';
 
-/** The pause before the next attempt doubles up to the longest one. */
+/** The retry delay doubles up to the maximum. */
 const PAUSE_MS_MIN = 250;
 const PAUSE_MS_MAX = 10_000;
-/** A connection that has lasted so long was a good one. */
+/** A connection that lasts this long resets the retry delay. */
 const STABLE_MS = 5000;
 
-/** How a line gets a port, and when it tries again: a simulation has its own. */
+/** Opens ports and randomizes retries. Simulations supply their own implementation. */
 export interface PortSource {
   open(path: string, baudRate: number, events: PortEvents): Promise<Port>;
-  /** From 0 to less than 1. */
+  /** Returns a number in [0, 1). */
   random(): number;
 }
 
@@ -37,7 +37,7 @@ export class SerialLine {
   private readonly options: SerialLineOptions;
   private readonly ports: PortSource;
   private port: Port | null = null;
-  /** Ends the wait for the next attempt. */
+  /** Cancels the pending retry. */
   private cancel: Cancel = () => undefined;
   private pauseMs = PAUSE_MS_MIN;
   private openedMs = 0;
@@ -54,7 +54,7 @@ export class SerialLine {
     this.attempt = this.open();
   }
 
-  /** False where the bytes are not sent now. Then they never will be. */
+  /** Returns false if the bytes cannot be sent now. They are then dropped, not queued. */
   send(bytes: Uint8Array): boolean {
     return this.port?.send(bytes) ?? false;
   }
@@ -95,9 +95,9 @@ export class SerialLine {
     if (wasStable) this.pauseMs = PAUSE_MS_MIN;
     if (!this.isOutageLogged) {
       this.isOutageLogged = true;
-      log.warn('serial port closed; it is tried again and again', { path, reason });
+      log.warn('serial port closed; retrying until it opens', { path, reason });
     }
-    // At random, or two programs that want the same port would meet at each attempt.
+    // Jitter keeps two programs that compete for the port from colliding on every attempt.
     this.cancel = timers.after(this.pauseMs * (0.5 + this.ports.random() / 2), () => this.start());
     this.pauseMs = Math.min(this.pauseMs * 2, PAUSE_MS_MAX);
   }

@@ -1,37 +1,37 @@
 /**
- * What the supervisor's clock says at a moment of ours, and so how late a message has come: it may
- * have waited in a buffer while this process was held up. The quickest messages are the measure,
- * each for a while only, because the supervisor's clock may be a cheap one.
+ * Estimates the supervisor's clock, to measure how late a message is: it may have waited in a
+ * buffer while this process was stalled. The fastest messages serve as the reference, but only for
+ * a while, because the supervisor's oscillator drifts.
  */
 
 const UINT32 = 2 ** 32;
-/** How much the two clocks may differ in speed; a ceramic resonator has half of it. */
+/** Maximum relative drift between the two clocks: twice the tolerance of a ceramic resonator. */
 const DRIFT = 0.01;
 
 export class SupervisorClock {
-  /** The name of the run of the supervisor that this clock belongs to. */
+  /** The id of the supervisor incarnation that this clock belongs to. */
   readonly boot: number;
   private atMs: number;
   private now: number;
 
-  /** `now` came with a message that was read at `atMs`. */
+  /** `now` is the timestamp of a message that was read at `atMs`. */
   constructor(boot: number, now: number, atMs: number) {
     this.boot = boot;
     this.now = now;
     this.atMs = atMs;
   }
 
-  /** Never ahead of the supervisor's own, but for the drift since the last message. */
+  /** Never ahead of the supervisor's clock, except for the drift since the last message. */
   nowAt(atMs: number): number {
     return later(this.now, Math.floor(atMs - this.atMs));
   }
 
-  /** How many milliseconds later than the quickest a message has come. */
+  /** Returns a message's delay in milliseconds, relative to the fastest message. */
   latenessOf(now: number, atMs: number): number {
     return sinceThen(now, this.nowAt(atMs));
   }
 
-  /** Takes a message as the measure if it came about as quickly as the last such one. */
+  /** Makes a message the new reference if it arrived about as fast as the current one. */
   heard(now: number, atMs: number): void {
     if (this.latenessOf(now, atMs) > (atMs - this.atMs) * DRIFT) return;
     this.now = now;
@@ -39,12 +39,12 @@ export class SupervisorClock {
   }
 }
 
-/** A time of the supervisor, whose clock begins again from 0 after 2³². */
+/** Adds to a supervisor timestamp, which wraps around at 2³². */
 export function later(now: number, ms: number): number {
   return (((now + ms) % UINT32) + UINT32) % UINT32;
 }
 
-/** Milliseconds from `then` to `now`, negative where `now` is the earlier one. */
+/** Milliseconds from `then` to `now`; negative if `now` is earlier. */
 export function sinceThen(then: number, now: number): number {
   return (now - then) | 0;
 }

@@ -1,9 +1,9 @@
 /**
- * Entry of the room `serial`, the line to the power supervisor. What the supervisor says of the
- * boards comes out, at once where a board has lost its power; commands for the relays go in.
+ * The serial link to the power supervisor. It reports the power state of the boards, immediately in
+ * case of a power loss, and sends relay commands.
  *
- * Must never switch or announce anything by mistake: each command is for one run of the supervisor
- * and for the next second, and what comes late is believed only when a fresh status says the same.
+ * It must never switch or announce a board by mistake: a command is valid only briefly and for one
+ * incarnation of the supervisor, and a late report counts only once a fresh status confirms it.
  */
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
@@ -28,50 +28,50 @@ import { inTurn } from './turns.ts';
 const BAUD_RATE = 115_200;
 const HELLO_MS = 500;
 const SILENCE_MS = 1500;
-/** Six greetings: one may collide with that of the other host agent. */
+/** Six hello intervals, because a hello may collide with the other host agent's. */
 const UNHEARD_MS = 3000;
-/** A timer that runs so much later shows that this process was held up, not the supervisor. */
+/** A timer that fires this late means that this process was stalled, not the supervisor. */
 const HELD_UP_MS = 100;
 const ANSWER_MS = 100;
-/** An answer that took longer does not tell how late other messages are. */
+/** A slower response is useless as a reference for the delay of other messages. */
 const FRESH_MS = 400;
 const REPEATS_MAX = 5;
-/** Two hosts that spoke at once must not do so again. */
+/** Range of the random backoff that keeps two host agents from colliding again. */
 const PAUSE_MS = [20, 120] as const;
-/** Longer than all repetitions take. */
+/** Longer than all retries together. */
 const VALID_MS = 2000;
-/** A day, less what the two clocks may differ by: the supervisor refuses more. */
+/** The supervisor's limit of one day, minus a margin for the difference between the clocks. */
 const OFF_MS_MAX = 24 * 3600 * 1000 - 1000;
 
 const REFUSALS = new Map([
-  [1, 'it has just started anew, with all boards on; ask again'],
-  [2, 'the command came too late; ask again'],
+  [1, 'it has just restarted, with all boards on; try again'],
+  [2, 'the command arrived too late; try again'],
   [3, 'it has no such board; see picket.power in zoo.cfg'],
-  [4, 'the time was too long; ask for less than a day'],
-  [5, 'the time was too short for a board to start anew; ask for a second at least'],
+  [4, 'the off time is too long; use less than a day'],
+  [5, 'the off time is too short for a board to restart; use at least one second'],
 ]);
 
-/** What the supervisor said last. */
+/** The supervisor's latest status. */
 export interface SupervisorState {
-  /** The name of its present run. */
+  /** The id of its current incarnation. */
   readonly boot: number;
   /** Frames that it has dropped since it started. */
   readonly errors: number;
-  /** The first is board 1. */
+  /** Index 0 is board 1. */
   readonly boards: readonly BoardPower[];
 }
 
 export interface SupervisorLinkOptions {
   readonly path: string;
-  /** The number of this host's server. */
+  /** The id of the local server. */
   readonly sid: number;
   readonly timers: Timers;
   readonly log: Log;
-  /** Other than the machine's own. */
+  /** Replaces the system's serial ports. */
   readonly ports?: PortSource;
-  /** Runs in the turn in which the first message that proves it was read. */
+  /** Called in the same event-loop iteration that read the first proof of a power loss. */
   onFell(board: number): void;
-  /** With each status, and once with null when the supervisor has fallen silent. */
+  /** Called for each status, and once with null when the supervisor times out. */
   onState(state: SupervisorState | null): void;
 }
 
@@ -95,7 +95,7 @@ export class SupervisorLink {
   private known: SupervisorState | null = null;
   private heardMs = 0;
   private answeredMs = Number.NEGATIVE_INFINITY;
-  /** Begins anywhere, so that no answer to an earlier process fits. */
+  /** Starts at a random value, so that responses to an earlier process do not match. */
   private seq: number;
   private greeting = { seq: -1, atMs: 0 };
   private waiting: Waiting | null = null;
@@ -119,12 +119,14 @@ export class SupervisorLink {
     });
   }
 
-  /** Null while the supervisor is silent. */
+  /** Null while the supervisor does not respond. */
   get state(): SupervisorState | null {
     return this.known;
   }
 
-  /** The supervisor reports unasked, so only its answers prove that commands would reach it. */
+  /**
+   * The supervisor also sends unsolicited reports, so only responses prove that commands reach it.
+   */
   get isHeard(): boolean {
     return this.heardMs - this.answeredMs < UNHEARD_MS;
   }
@@ -141,10 +143,10 @@ export class SupervisorLink {
     await this.line.close();
   }
 
-  /** The power returns by itself after `forMs`, or with `on`. Rejects with a RelayError. */
+  /** Power is restored after `forMs`, or by `on`. Rejects with a RelayError. */
   async off(board: number, forMs: number): Promise<void> {
     if (!(forMs > 0 && forMs <= OFF_MS_MAX)) {
-      throw new RelayError('the supervisor switches a board off for less than a day only');
+      throw new RelayError('the supervisor only switches a board off for less than a day');
     }
     await this.command(board, forMs);
   }
@@ -159,12 +161,12 @@ export class SupervisorLink {
     return inTurn(`the supervisor at ${path}`, timers, () => this.ask(board, offMs));
   }
 
-  /** Says the same until there is an answer to it. */
+  /** Sends a command and retransmits it until the supervisor responds. */
   private async ask(board: number, offMs: number | null): Promise<void> {
     const { path, sid, timers } = this.options;
     const { clock } = this.watch;
     if (this.known === null || clock === null || this.isStopped) {
-      throw new RelayError(`the supervisor at ${path} is silent; see its supply and its cable`);
+      throw new RelayError(`the supervisor at ${path} does not respond; check its power supply and cable`);
     }
     const now = clock.nowAt(timers.nowMs());
     const seq = this.nextSeq();
@@ -185,11 +187,11 @@ export class SupervisorLink {
       if (answer?.kind === 'status') return;
       if (answer !== null) {
         const why = REFUSALS.get(answer.reason) ?? `reason ${answer.reason}; update Picket`;
-        throw new RelayError(`the supervisor at ${path} has not switched board ${board}: ${why}`);
+        throw new RelayError(`the supervisor at ${path} did not switch board ${board}: ${why}`);
       }
     }
     throw new RelayError(
-      `the supervisor at ${path} does not answer; look whether board ${board} was switched`,
+      `the supervisor at ${path} does not respond; check whether board ${board} was switched`,
     );
   }
 
@@ -209,20 +211,20 @@ export class SupervisorLink {
     return new Promise((resolve) => this.options.timers.after(ms, resolve));
   }
 
-  /** Never 0: the host of server 0 would take the supervisor's unasked reports for answers. */
+  /** Never 0: the host agent of server 0 would mistake unsolicited reports for responses. */
   private nextSeq(): number {
     this.seq = (this.seq % (2 ** 16 - 1)) + 1;
     return this.seq;
   }
 
-  /** Says that this host is there, now and every half second; the supervisor answers at once. */
+  /** Sends a hello now and every half second. The supervisor responds immediately. */
   private greet(): void {
     this.cancelHello();
     if (this.isStopped) return;
     const seq = this.nextSeq();
     this.greeting = { seq, atMs: this.options.timers.nowMs() };
     this.line.send(encodeFrame(encodeHello(this.options.sid, seq)));
-    // At random, or two hosts that spoke at once would do so for ever.
+    // Jitter keeps two host agents from colliding forever.
     const delayMs = HELLO_MS * (0.9 + this.random() / 5);
     this.cancelHello = this.options.timers.after(delayMs, () => this.greet());
   }
@@ -252,7 +254,7 @@ export class SupervisorLink {
     if (to === options.sid && seq !== 0) this.answeredMs = heardMs;
     const isFresh = isAnswer && heardMs - greeting.atMs < FRESH_MS;
     for (const board of this.watch.status(status, heardMs, isFresh)) options.onFell(board);
-    // It may have waited for long: the answer to the next question tells.
+    // The status may be stale; the response to the next hello decides.
     if (this.watch.clock?.boot !== boot) return;
     this.known = { boot, errors, boards };
     this.options.onState(this.known);
@@ -263,7 +265,7 @@ export class SupervisorLink {
     this.cancelSilence();
     const dueMs = timers.nowMs() + SILENCE_MS;
     this.cancelSilence = timers.after(SILENCE_MS, () => {
-      // What the supervisor said meanwhile has not been read yet.
+      // Messages that arrived during the stall have not been read yet.
       if (timers.nowMs() - dueMs > HELD_UP_MS) this.awaitSilence();
       else this.silent();
     });
@@ -274,7 +276,7 @@ export class SupervisorLink {
     this.watch.forget();
     if (this.known === null) return;
     this.known = null;
-    log.warn('the supervisor is silent; see its supply and its cable', { path });
+    log.warn('the supervisor does not respond; check its power supply and cable', { path });
     onState(null);
   }
 }

@@ -1,16 +1,16 @@
 /**
- * One worker a device: whoever talks to one waits until those before have their answers. Who has
- * waited too long is turned away, for nobody expects his command to be carried out any more.
+ * Serializes the commands for each device. A command that has waited too long is rejected, because
+ * its sender no longer expects it to run.
  */
 import type { Timers } from '../../node/core/clock.ts';
 import { RelayError } from './relay-error.ts';
 
 const WAIT_MS_MAX = 10_000;
 
-/** By the name of the device. It belongs to the process, like the port or the address itself. */
+/** Keyed by device name. Process-wide, like the port or address itself. */
 const last = new Map<string, Promise<unknown>>();
 
-/** Runs `job` when those that came before for this device are over. */
+/** Runs `job` after all earlier jobs for this device have finished. */
 export async function inTurn<Result>(
   device: string,
   timers: Timers,

@@ -1,29 +1,29 @@
 /**
- * The models of boards that Picket knows: from which temperature on each is too hot, and what it
- * has no sensor for. On any other machine signals are shown, and nothing follows from them.
+ * The known board models, with their temperature limits and the sensors that they lack. On any
+ * other machine, signals are displayed but trigger no action.
  */
 import path from 'node:path';
 import { readText } from './kernel-files.ts';
 import type { SignalName } from './signal.ts';
 
 export interface BoardModel {
-  /** `Raspberry Pi 4`; of an unknown board what it calls itself. */
+  /** For example `Raspberry Pi 4`. For an unknown board, its model string. */
   readonly name: string;
   readonly isKnown: boolean;
-  /** From here on the firmware holds the processor back. */
+  /** The temperature at which the firmware throttles the processor. */
   readonly hotCelsius: number;
-  /** What this model cannot notice, with the reason. */
+  /** The signals that this model cannot measure, each with the reason. */
   readonly lacks: ReadonlyMap<SignalName, string>;
 }
 
-/** From here on every Raspberry Pi begins to throttle. */
+/** The temperature at which every Raspberry Pi starts to throttle. */
 export const HOT_CELSIUS = 80;
 
-const NO_DETECTOR = 'this model has no detector for low voltage';
-const NO_INPUT_VOLTAGE = 'only a Raspberry Pi 5 measures its input';
+const NO_DETECTOR = 'this model has no undervoltage detector';
+const NO_INPUT_VOLTAGE = 'only a Raspberry Pi 5 measures its input voltage';
 const INPUT_VOLTAGE = ['inputVoltage', NO_INPUT_VOLTAGE] as const;
 
-/** The kernel's names begin like this, and go on with memory and revision. */
+/** Prefixes of the kernel's model strings, which continue with the memory size and revision. */
 const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
   [/^Raspberry Pi 3 Model [AB] Plus\b/, model('Raspberry Pi 3+', INPUT_VOLTAGE)],
   [/^Raspberry Pi 3\b/, model('Raspberry Pi 3', INPUT_VOLTAGE)],
@@ -47,7 +47,7 @@ const MODELS: ReadonlyArray<readonly [start: RegExp, model: BoardModel]> = [
 
 export const KNOWN_MODELS: readonly BoardModel[] = MODELS.map(([, known]) => known);
 
-/** `text` is what the board calls itself; null where nothing says so. */
+/** `text` is the board's model string, or null if it has none. */
 export function boardModelOf(text: string | null): BoardModel {
   const name = (text ?? '').replace(/\p{Cc}/gu, '');
   const known = MODELS.find(([start]) => start.test(name));
@@ -55,10 +55,10 @@ export function boardModelOf(text: string | null): BoardModel {
   return { ...model(name === '' ? 'unknown board' : name), isKnown: false };
 }
 
-/** Where the kernel shows the model; the first leads to the second, but not in every container. */
+/** The first path is a link to the second, but it is missing in some containers. */
 const FILES = ['proc/device-tree/model', 'sys/firmware/devicetree/base/model'];
 
-/** `root` is where `proc` and `sys` stand. */
+/** `root` contains `proc` and `sys`. */
 export async function readBoardModel(root: string): Promise<BoardModel> {
   for (const file of FILES) {
     const text = await readText(path.join(root, file));

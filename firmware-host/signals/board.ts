@@ -1,9 +1,8 @@
 /**
- * Entry of the room `signals`, what a board says of itself. Files of the kernel come in; readings,
- * and what follows from them, go out. The sources are found once, then every look reads what is due
- * and judges it.
+ * Reads a board's health signals from kernel files and applies the fault policy to them. Sensors
+ * are discovered once; each poll then reads those that are due.
  *
- * Must never hold up the peer: a sensor that hangs is left alone, and the journal keeps its
+ * It must never stall the server: a hung sensor is skipped, so that the journal keeps its I/O
  * threads.
  */
 import type { Timers } from '../../node/core/clock.ts';
@@ -32,36 +31,36 @@ import { findWear } from './sources/wear.ts';
 export interface BoardOptions {
   readonly rules: FaultRules;
   readonly timers: Timers;
-  /** Where `sys` and `proc` stand. */
+  /** The directory that contains `sys` and `proc`. */
   readonly root?: string;
-  /** The number of the device that the journal's file system is on; null: there is no journal. */
+  /** The device number of the journal's file system; null without a journal. */
   readonly device: number | null;
   /** Milliseconds since 1970. */
   readonly wallMs?: () => number;
-  /** How long the peer could not run. */
+  /** The server's longest event-loop pause. */
   readonly longestPauseMs?: LongestMs;
-  /** How long the journal waited for its medium. */
+  /** The journal's longest flush. */
   readonly longestFlushMs?: LongestMs;
-  /** For a process that may start programs, which a peer may not. */
+  /** Only for processes that may start subprocesses, which a server may not. */
   readonly run?: RunProgram;
-  /** For a peer: what its host tells it. */
+  /** For a server: the readings from its host agent. */
   readonly host?: HostReadings;
 }
 
-/** The kernel shows low voltage for two seconds, so looking less often than this misses some. */
+/** The kernel reports undervoltage for only two seconds, so a longer interval would miss events. */
 export const LOOK_EVERY_MS = 1000;
-/** What takes longer to answer is unknown. */
+/** A sensor that takes longer is reported as unknown. */
 const PATIENCE_MS = 1000;
-/** Node has four threads for files, and the journal needs some. */
+/** Node.js has four threads for file I/O, and the journal needs some of them. */
 const HUNG_MAX = 2;
 
-const HANGS: Reading = unknown('the sensor does not answer in time');
+const HANGS: Reading = unknown('the sensor timed out');
 const NOT_YET: Reading = unknown('not read yet');
-const SPARED: Reading = unknown('not read: other sensors hang');
+const SPARED: Reading = unknown('not read: other sensors are hung');
 
 export class Board {
   readonly model: BoardModel;
-  /** What the journal is on, as the kernel calls it: `mmcblk0`; null where nothing is known. */
+  /** The kernel's name for the journal's disk, such as `mmcblk0`; null if unknown. */
   readonly medium: string | null;
   readonly policy: FaultPolicy;
   private readonly timers: Timers;
@@ -123,8 +122,8 @@ export class Board {
   }
 
   /**
-   * Reads what is due, one after the other, so that no more than one thread is busy with it. To be
-   * called every `LOOK_EVERY_MS`, and again only after it has answered.
+   * Reads the sensors that are due, sequentially, so that at most one thread is busy. Call every
+   * `LOOK_EVERY_MS`, but only after the previous call has resolved.
    */
   async look(): Promise<BoardState> {
     const fresh = new Map<SignalName, Reading>();
@@ -180,7 +179,7 @@ export class Board {
 class Sensor {
   readonly signal: SignalName;
   readonly source: Source;
-  /** It still owes an answer. */
+  /** A read is outstanding. */
   isAsked = false;
   private readonly timers: Timers;
   private askedAtMs = Number.NEGATIVE_INFINITY;
@@ -191,13 +190,13 @@ class Sensor {
     this.timers = timers;
   }
 
-  /** Looks come a little early or late: better half a look too soon than a whole one too late. */
+  /** Polls jitter, so read half an interval early rather than a whole interval late. */
   get isDue(): boolean {
     const elapsedMs = this.timers.nowMs() - this.askedAtMs;
     return elapsedMs >= this.source.everyMs - LOOK_EVERY_MS / 2;
   }
 
-  /** A sensor that hangs is not asked again before it has answered. */
+  /** A hung sensor is not read again until the outstanding read completes. */
   ask(): Promise<Reading> {
     if (this.isAsked) return Promise.resolve(HANGS);
     this.askedAtMs = this.timers.nowMs();

@@ -1,8 +1,7 @@
 /**
- * Decides what follows from the signals of a board, by the rows of `fault-table.ts`. One bad
- * reading decides nothing: a row needs at least three. What is unknown decides nothing and ends
- * nothing. Readings come in with their time, so whoever has some can ask: a peer, the board host, a
- * simulation.
+ * Applies the rules of `fault-table.ts` to a board's readings. A single bad reading never triggers
+ * a rule: at least three are needed. An unknown reading neither starts nor clears a finding. The
+ * caller supplies the timestamps, so servers, the host agent and simulations can all use it.
  */
 import { ACTIONS, mayHalt } from './fault-rules.ts';
 import { type FaultRow, faultTable, LIMITS, type PolicyOptions } from './fault-table.ts';
@@ -20,7 +19,7 @@ type Readings = ReadonlyMap<SignalName, Reading>;
 export class FaultPolicy {
   readonly rows: readonly FaultRow[];
   private readonly watches: readonly RowWatch[];
-  /** An alarm needs none of the model's limits, so it also counts on unknown boards. */
+  /** An alarm does not depend on the model's limits, so it also applies on unknown boards. */
   private readonly heedsAlarms: boolean;
   private readonly lastKnown = new Map<SignalName, { reading: Reading; atMs: number }>();
   private alarm: Finding | undefined;
@@ -32,8 +31,8 @@ export class FaultPolicy {
   }
 
   /**
-   * `readings` are those that are new; a signal that was not read this time may be missing. `alarm`
-   * is the current one. Returns one finding for each signal that is bad, the gravest first.
+   * `readings` holds only the new readings, and `alarm` is the current UPS alarm. Returns one
+   * finding per bad signal, the most severe first.
    */
   judge(nowMs: number, readings: Readings, alarm?: UpsAlarm): Finding[] {
     for (const [signal, reading] of readings) {
@@ -46,7 +45,10 @@ export class FaultPolicy {
     return gathered([...confirmed, ...this.watches.flatMap((watch) => watch.found(current) ?? [])]);
   }
 
-  /** A current reading that stops a server without permission if it lasts. One is enough here. */
+  /**
+   * Returns a current reading that would halt the server without permission if it persisted. A
+   * single reading is enough here.
+   */
   critical(nowMs: number): Finding | undefined {
     const current = this.current(nowMs);
     const row = this.rows.find(
@@ -56,15 +58,15 @@ export class FaultPolicy {
   }
 
   /**
-   * The peer has stopped because of this signal, and starts again: the signal counts as bad until
-   * it has been good for long enough. Nothing graver than to degrade follows from that alone.
+   * Call when the server restarts after halting for this signal. The signal counts as bad until it
+   * has been good for long enough. By itself, this only degrades the board.
    */
   resume(signal: SignalName, reason: string, nowMs: number): void {
     const watch = this.watches.find(({ row }) => row.signal === signal && row.action === 'degrade');
     if (watch !== undefined) watch.finding = { ...findingOf(watch.row, nowMs, ''), reason };
   }
 
-  /** What follows first from each signal if the readings stay as they are. */
+  /** Returns the first finding that each signal would produce if the readings stayed the same. */
   wouldFind(nowMs: number, readings: Readings): Finding[] {
     const next = new Map<SignalName, FaultRow>();
     for (const row of this.rows) {
@@ -89,17 +91,20 @@ export class FaultPolicy {
   }
 }
 
-/** `between`: neither bad, nor good enough to end a finding. Null: nobody knows. */
+/**
+ * `between` is the hysteresis band: not bad, but not good enough to clear a finding. Null is
+ * unknown.
+ */
 type Side = 'bad' | 'between' | 'good' | null;
 
-/** A time for which a signal was bad. */
+/** An interval during which a signal was bad. */
 interface Span {
   readonly fromMs: number;
   readonly toMs: number;
   readonly countsMs: number;
 }
 
-/** What one row remembers. A reading holds until the next one. */
+/** The state of one rule. Each reading applies until the next one. */
 class RowWatch {
   finding: Finding | null = null;
   readonly row: FaultRow;
@@ -112,7 +117,7 @@ class RowWatch {
     this.row = row;
   }
 
-  /** The finding as it is now. */
+  /** Returns the current finding. */
   found(current: Readings): Finding | null {
     const { finding, row, last } = this;
     if (finding === null) return null;
@@ -124,7 +129,7 @@ class RowWatch {
   private reasonNow({ reason }: Finding, current: Readings): string {
     const { row } = this;
     const side = sideOf(row, current);
-    if (side === null) return `${reason} (the last reading; the sensor no longer answers)`;
+    if (side === null) return `${reason} (last reading; the sensor no longer responds)`;
     if (row.recoveredOf === undefined) return reason;
     const text = textOf(current.get(row.signal));
     return side === 'bad' ? row.reasonOf(text) : row.recoveredOf(text);
@@ -189,7 +194,7 @@ function findingOfAlarm({ reason }: UpsAlarm, sinceMs: number): Finding {
   return { signal: 'battery', ...effect, reason, sinceMs, isBadNow: true };
 }
 
-/** One finding a signal, from all of its rows, and the gravest of all first. */
+/** Merges the findings of each signal into one, and sorts them by descending severity. */
 function gathered(found: readonly Finding[]): Finding[] {
   const bySignal = new Map<SignalName, Finding>();
   for (const finding of found) {
@@ -206,7 +211,7 @@ function gathered(found: readonly Finding[]): Finding[] {
   return [...bySignal.values()].sort((a, b) => gravity(b) - gravity(a));
 }
 
-/** To halt without asking is graver than to ask first. */
+/** Halting without permission is more severe than halting with it. */
 function gravity({ action, asksFirst }: Finding): number {
   return ACTIONS.indexOf(action) + (action === 'halt' && !asksFirst ? 1 : 0);
 }

@@ -1,21 +1,21 @@
-/** What a person can set about the signals of a board, and within which bounds. */
+/** The user's settings for the fault policy. */
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface FaultRules {
-  /** Several peers share the sensors of one machine: nothing may follow from them. */
+  /** Several servers share one machine's sensors, so signals must not trigger actions. */
   readonly isTrial: boolean;
-  /** What may follow from a signal at most; `off`: it is not judged at all. */
+  /** The most severe action allowed for each signal; `off` ignores the signal. */
   readonly most: ReadonlyMap<SignalName, FaultAction | 'off'>;
-  /** Limits in place of the usual ones. */
+  /** Overrides of the default limits. */
   readonly limits: ReadonlyMap<SignalName, number>;
 }
 
-/** The usual rules, as without any key in `zoo.cfg`. */
+/** The defaults, used if `zoo.cfg` sets no fault keys. */
 export const USUAL_RULES: FaultRules = { isTrial: false, most: new Map(), limits: new Map() };
 
 export const ACTIONS: readonly FaultAction[] = ['observe', 'degrade', 'halt'];
 
-/** False if `picket.fault.SIGNAL` forbids stopping for this signal. */
+/** False if `picket.fault.SIGNAL` forbids halting for this signal. */
 export function mayHalt({ most }: FaultRules, signal: SignalName): boolean {
   return (most.get(signal) ?? 'halt') === 'halt';
 }

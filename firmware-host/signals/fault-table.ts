@@ -1,32 +1,32 @@
 /**
- * The fault policy as tables: from which value on a reading is bad, and what follows when it stays
- * so. Nothing is decided here: `fault-policy.ts` goes by these tables over time.
+ * The fault policy as data: each signal's limit, and the action for a sustained violation.
+ * `fault-policy.ts` applies these tables over time.
  */
 import { type BoardModel, HOT_CELSIUS } from './board-model.ts';
 import { ACTIONS, type FaultRules, milderOf } from './fault-rules.ts';
 import type { FaultAction, SignalName } from './signal.ts';
 
 export interface Limit {
-  /** Which side of the limit is bad; the limit itself is, too. */
+  /** Which side of the limit is bad. The limit itself counts as bad. */
   readonly bad: 'above' | 'below';
   readonly limit: number;
-  /** A reading is good again when it is further than this on the other side. */
+  /** Hysteresis: a reading is good again once it is more than this far on the good side. */
   readonly slack: number;
-  /** The unit of the limit or, where it is no matter of degree, what a bad signal is called. */
+  /** The unit of the limit or, for a binary signal, the name of the bad state. */
   readonly unit: string;
-  /** Between which values a person may put the limit; null: it is no matter of degree. */
+  /** The allowed range for a configured limit; null for a binary signal. */
   readonly range: readonly [min: number, max: number] | null;
 }
 
-/** Of a processor that is too hot each model says itself where that begins. */
+/** The board model overrides the limit for `heat`. */
 export const LIMITS: Readonly<Record<SignalName, Limit>> = {
   heat: above(HOT_CELSIUS, 5, '°C', [50, 95]),
   voltage: above(1, 0, 'low'),
   inputVoltage: below(4.7, 0.1, 'V', [4.5, 5]),
-  throttling: above(1, 0, 'held back'),
+  throttling: above(1, 0, 'throttled'),
   battery: below(10, 5, '%', [1, 90]),
   mains: below(0, 0, 'lost'),
-  poe: below(0, 0, 'feeds nothing'),
+  poe: below(0, 0, 'no power'),
   fileSystem: above(1, 0, 'a new error'),
   wear: above(100, 0, '%', [10, 110]),
   clock: above(1, 0, 'set'),
@@ -38,32 +38,32 @@ export const LIMITS: Readonly<Record<SignalName, Limit>> = {
 
 interface Rule {
   readonly signal: SignalName;
-  /** The limit lies so far above the signal's own, or above the critical trip point. */
+  /** Added to the signal's limit, or to the critical trip point. */
   readonly offset?: number;
   readonly isAboutCriticalHeat?: true;
-  /** It counts only while this signal is bad, too. */
+  /** The rule applies only while this other signal is bad too. */
   readonly onlyWith?: SignalName;
   readonly action: FaultAction;
   readonly asksFirst?: true;
   readonly holdsSnapshots?: true;
   /**
-   * The signal has to be bad for so long in all, within so long. It is over when the signal has
-   * been good for so long.
+   * The rule triggers when the signal has been bad for a total of `bad` within the window `within`.
+   * The finding clears when the signal has been good for `good`.
    */
   readonly seconds: { readonly bad: number; readonly within: number; readonly good: number };
-  /** A sentence without a full stop, about the last bad reading. */
+  /** Describes the last bad reading, without a final period. */
   readonly reason: (text: string, limit: string) => string;
 }
 
-/** A finding outlasts its cause, and must not then describe that cause as present. */
+/** A finding outlasts its cause. These texts avoid describing a past cause as current. */
 const RECOVERED: Readonly<Partial<Record<SignalName, (text: string) => string>>> = {
-  heat: (text) => `the processor was too hot, and is at ${text} now`,
-  mains: () => 'the mains are back after an outage',
+  heat: (text) => `the processor was too hot, and is now at ${text}`,
+  mains: () => 'mains power is back after an outage',
   battery: () => 'the UPS was nearly empty, and has recovered',
-  memory: () => 'memory was short a moment ago',
+  memory: () => 'memory was low a moment ago',
 };
 
-/** The milder first. `LIMITS` says from which value on a reading is bad. */
+/** Milder rules come first. `LIMITS` defines when a reading is bad. */
 const RULES: readonly Rule[] = [
   {
     signal: 'heat',
@@ -79,7 +79,7 @@ const RULES: readonly Rule[] = [
     asksFirst: true,
     holdsSnapshots: true,
     seconds: { bad: 60, within: 120, good: 60 },
-    reason: (text, limit) => `the processor was at ${text}, and was over ${limit} for long`,
+    reason: (text, limit) => `the processor was at ${text}, and stayed over ${limit} for too long`,
   },
   {
     signal: 'heat',
@@ -88,14 +88,14 @@ const RULES: readonly Rule[] = [
     action: 'halt',
     holdsSnapshots: true,
     seconds: { bad: 2, within: 10, good: 60 },
-    reason: (text) => `the processor was at ${text}, and the board will soon switch itself off`,
+    reason: (text) => `the processor was at ${text}, close to the board's thermal shutdown`,
   },
   {
     signal: 'voltage',
     action: 'degrade',
     holdsSnapshots: true,
     seconds: { bad: 3, within: 300, good: 300 },
-    reason: () => 'the voltage of the board was low',
+    reason: () => "the board's voltage was low",
   },
   {
     signal: 'voltage',
@@ -103,14 +103,14 @@ const RULES: readonly Rule[] = [
     asksFirst: true,
     holdsSnapshots: true,
     seconds: { bad: 10, within: 600, good: 300 },
-    reason: () => 'the voltage of the board was low again and again',
+    reason: () => "the board's voltage was repeatedly low",
   },
   {
     signal: 'inputVoltage',
     action: 'degrade',
     holdsSnapshots: true,
     seconds: { bad: 20, within: 300, good: 300 },
-    reason: (text, limit) => `the supply gave ${text}, and should have given more than ${limit}`,
+    reason: (text, limit) => `the input voltage was ${text}, below its limit of ${limit}`,
   },
   {
     signal: 'inputVoltage',
@@ -118,44 +118,44 @@ const RULES: readonly Rule[] = [
     asksFirst: true,
     holdsSnapshots: true,
     seconds: { bad: 60, within: 600, good: 300 },
-    reason: (text, limit) => `the supply gave ${text}, again and again less than ${limit}`,
+    reason: (text, limit) => `the input voltage was ${text}, and repeatedly below ${limit}`,
   },
   {
     signal: 'throttling',
     action: 'degrade',
     seconds: { bad: 20, within: 60, good: 60 },
-    reason: () => 'the firmware held the processor back',
+    reason: () => 'the firmware throttled the processor',
   },
   {
     signal: 'mains',
     action: 'degrade',
     seconds: { bad: 3, within: 10, good: 30 },
-    reason: () => 'the mains are lost, and a UPS carries the board',
+    reason: () => 'mains power is lost, and the board runs on its UPS',
   },
   {
     signal: 'battery',
     onlyWith: 'mains',
     action: 'halt',
     seconds: { bad: 4, within: 10, good: 60 },
-    reason: (text) => `the mains are lost, and the UPS has ${text} left`,
+    reason: (text) => `mains power is lost, and the UPS has ${text} left`,
   },
   {
     signal: 'poe',
     action: 'observe',
     seconds: { bad: 10, within: 60, good: 10 },
-    reason: () => 'no power comes through the network cable',
+    reason: () => 'the PoE HAT supplies no power',
   },
   {
     signal: 'fileSystem',
     action: 'degrade',
     seconds: { bad: 10, within: 60, good: 10 },
-    reason: (text) => `the file system of the journal has errors (${text})`,
+    reason: (text) => `the journal's file system has errors (${text})`,
   },
   {
     signal: 'wear',
     action: 'degrade',
     seconds: { bad: 120, within: 600, good: 120 },
-    reason: (text) => `the medium of the journal is worn out (${text})`,
+    reason: (text) => `the journal's disk is worn out (${text})`,
   },
   {
     signal: 'clock',
@@ -167,38 +167,38 @@ const RULES: readonly Rule[] = [
     signal: 'link',
     action: 'observe',
     seconds: { bad: 10, within: 60, good: 10 },
-    reason: (text) => `no network card has a link (${text})`,
+    reason: (text) => `no network interface has a link (${text})`,
   },
   {
     signal: 'memory',
     action: 'degrade',
     seconds: { bad: 10, within: 60, good: 60 },
-    reason: (text) => `everything waits for memory, ${text}`,
+    reason: (text) => `all processes are stalled on memory ${text}`,
   },
   {
     signal: 'pauses',
     action: 'degrade',
     seconds: { bad: 2, within: 60, good: 120 },
-    reason: (text) => `this peer could not run again and again, the last time for ${text}`,
+    reason: (text) => `the server was repeatedly paused, most recently for ${text}`,
   },
   {
     signal: 'flushes',
     action: 'degrade',
     seconds: { bad: 2, within: 60, good: 120 },
-    reason: (text) => `the journal waits for its medium again and again, the last time ${text}`,
+    reason: (text) => `journal flushes are repeatedly slow, most recently ${text}`,
   },
 ];
 
-/** A rule with everything that depends on the board and on its `zoo.cfg`. */
+/** A rule, resolved for a specific board and its `zoo.cfg`. */
 export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action'> {
-  /** How long the signal must have been bad in all, within `withinMs`. */
+  /** The total time for which the signal must be bad within `withinMs`. */
   readonly badMs: number;
   readonly withinMs: number;
   readonly goodMs: number;
   readonly bad: 'above' | 'below';
   readonly limit: number;
   readonly slack: number;
-  /** For people: `80 °C`, `low`. */
+  /** For display: `80 °C`, `low`. */
   readonly limitText: string;
   readonly asksFirst: boolean;
   readonly holdsSnapshots: boolean;
@@ -210,11 +210,11 @@ export interface FaultRow extends Pick<Rule, 'signal' | 'onlyWith' | 'action'> {
 export interface PolicyOptions {
   readonly model: BoardModel;
   readonly rules: FaultRules;
-  /** Where the kernel switches the board off; null: the board does not say. */
+  /** The temperature at which the kernel shuts the board down; null if unknown. */
   readonly criticalCelsius: number | null;
 }
 
-/** What the board judges its signals by, the milder rows of a signal first. */
+/** Returns the rules that apply to a board, with each signal's milder rules first. */
 export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): FaultRow[] {
   const most = model.isKnown && !rules.isTrial ? 'halt' : 'observe';
   const rows: FaultRow[] = [];
@@ -223,7 +223,7 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
     const set = rules.most.get(signal) ?? 'halt';
     if (set === 'off' || (isAboutCriticalHeat && criticalCelsius === null)) continue;
     const action = milderOf(rule.action, milderOf(set, most));
-    // A graver rule that may not do more than a milder one says nothing new.
+    // A severe rule that is capped to the action of a milder one is redundant.
     if (
       rows.some((row) => row.signal === signal && row.action === action && action !== rule.action)
     )
@@ -252,7 +252,7 @@ export function faultTable({ model, rules, criticalCelsius }: PolicyOptions): Fa
   return rows;
 }
 
-/** The gravest thing that can ever follow from a signal. */
+/** Returns the most severe action that a signal can trigger. */
 export function gravestOf(signal: SignalName): FaultAction {
   const actions = RULES.filter((rule) => rule.signal === signal).map(({ action }) => action);
   return ACTIONS.findLast((action) => actions.includes(action)) ?? 'observe';

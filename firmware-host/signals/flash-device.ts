@@ -1,6 +1,6 @@
 /**
- * What the kernel knows of the medium under a directory: how much was written to it, and how much
- * of its life an eMMC reports as used. Plain SD cards report nothing about themselves.
+ * Reads the kernel's statistics for the disk that holds a directory: the bytes written and, for an
+ * eMMC, the wear level. Plain SD cards do not report wear.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,22 +10,22 @@ const SECTOR_BYTES = 512;
 const SECTORS_WRITTEN = 6;
 
 export interface FlashDevice {
-  /** As the kernel calls it: `mmcblk0`. */
+  /** The kernel's name, such as `mmcblk0`. */
   readonly name: string;
   /** An SD card or an eMMC. */
   readonly isCard: boolean;
   readonly sizeBytes: number;
-  /** Written since the board was started, by all processes. */
+  /** Written by all processes since boot. */
   readonly writtenBytes: number;
-  /** Written to this file system since it was made; null unless it is ext4. */
+  /** Written since the file system was created; null unless it is ext4. */
   readonly lifetimeBytes: number | null;
-  /** The share of its life that an eMMC reports as used, at most; null where it reports none. */
+  /** Upper bound of the used lifetime, as reported by an eMMC; null if not reported. */
   readonly usedPercent: number | null;
 }
 
 /**
- * Null where the directory is on no block device for which the kernel counts writes. `root` is
- * where `sys` is, `device` the number of the file system's device.
+ * Returns null unless the directory is on a block device with write statistics. `root` contains
+ * `sys`, and `device` is the file system's device number.
  */
 export function flashDeviceOf(
   directory: string,
@@ -48,23 +48,23 @@ export function flashDeviceOf(
       usedPercent: usedPercentOf(readText(path.join(disk, 'device/life_time'))),
     };
   } catch {
-    // The card was pulled out.
+    // The card was removed.
     return null;
   }
 }
 
 export interface BlockDevice {
-  /** As the kernel calls it: `mmcblk0`. */
+  /** The kernel's name, such as `mmcblk0`. */
   readonly name: string;
-  /** The directory in which it describes the whole device. */
+  /** The sysfs directory of the whole device. */
   readonly disk: string;
-  /** The name of the part that holds the file system: `mmcblk0p2`. */
+  /** The partition that holds the file system, such as `mmcblk0p2`. */
   readonly partition: string;
 }
 
 /**
- * What a file system is on, by the number of its device. Null for one in memory, on the network, or
- * in a container: there is nothing to wear out.
+ * Finds the block device for a device number. Returns null for in-memory, network and container
+ * file systems, which have nothing to wear out.
  */
 export function blockDeviceOf(root: string, device: number): BlockDevice | null {
   const major = (device >>> 8) & 0xfff;
@@ -79,7 +79,9 @@ export function blockDeviceOf(root: string, device: number): BlockDevice | null 
   }
 }
 
-/** From two numbers, for two kinds of cells; n stands for up to n times 10 %, 0 for unknown. */
+/**
+ * `life_time` has one number for each of two cell types: n means up to n × 10 %, and 0 is unknown.
+ */
 export function usedPercentOf(lifeTime: string | null): number | null {
   const used = Math.max(0, ...(lifeTime?.trim().split(/\s+/) ?? []).map(Number));
   return used > 0 ? used * 10 : null;

@@ -1,8 +1,8 @@
 /**
- * Watches the medium of the journal while the peer runs: logs at the start how long the card is
- * assumed to last, and warns once a day when more is written than the budget allows.
+ * Monitors wear of the journal's disk. It logs the card's assumed endurance at startup, and warns
+ * once a day if writes exceed the budget.
  *
- * Must never fail or stop a peer because a board lacks a sensor, nor write to the card.
+ * It must never write to the disk, or fail or stop a server because a board lacks a sensor.
  */
 
 import os from 'node:os';
@@ -22,14 +22,14 @@ export interface FlashMonitorOptions {
   readonly config: FlashConfig;
   readonly timers: Timers;
   readonly log: Log;
-  /** Of the medium that the journal is on. */
+  /** Reads the statistics of the journal's disk. */
   readonly readDevice: () => FlashDevice | null;
   readonly upSeconds: () => number;
-  /** By this process. */
+  /** Bytes written by this process. */
   readonly ownBytes: () => number;
 }
 
-/** What was written for the transactions of this peer, since it started. */
+/** Journal writes since the server started. */
 export interface JournalTotals {
   readonly txns: number;
   readonly txnBytes: number;
@@ -38,13 +38,13 @@ export interface JournalTotals {
 }
 
 const LOOK_MS = 600_000;
-/** The write amplification is not reported before so many bytes of transactions. */
+/** Write amplification is reported only after this many bytes of transactions. */
 const AMPLIFIED_BYTES_MIN = 1_000_000;
 const DAY_MS = 86_400_000;
-/** Between two looks at what the kernel says, for people. */
+/** How long the display text is cached. */
 const TEXT_MS = 60_000;
 
-/** Such an estimate says only that little is written. */
+/** A longer estimate only means that little is written. */
 const LONG_DAYS = 36_500;
 
 export class FlashMonitor {
@@ -70,7 +70,7 @@ export class FlashMonitor {
     this.options = options;
   }
 
-  /** Begins to watch the budget; there is nothing to cancel where there is none. */
+  /** Starts monitoring the write budget, if there is one. */
   watch(): Cancel {
     const { log, timers, readDevice } = this.options;
     const device = readDevice();
@@ -78,8 +78,7 @@ export class FlashMonitor {
     if (device === null || estimate?.dailyBudgetBytes == null) return () => undefined;
     if (estimate.isRatingAssumed && device.isCard) {
       log.info(
-        `picket.flash.ratedTerabytes is not set: the card is taken to last ${ASSUMED_REWRITES} ` +
-          'times its size',
+        'picket.flash.ratedTerabytes is not set: assuming that the card lasts for ' + `${ASSUMED_REWRITES} full rewrites`,
         { device: device.name, rated: bytesText(estimate.ratedBytes ?? 0) },
       );
     }
@@ -95,7 +94,7 @@ export class FlashMonitor {
     return () => cancel();
   }
 
-  /** The medium, for people: `mmcblk0, 10 % used`; empty where the kernel knows none. */
+  /** Describes the disk, for example `mmcblk0, 10 % used`; empty if unknown. */
   get text(): string {
     const nowMs = this.options.timers.nowMs();
     if (nowMs < this.nextTextMs) return this.lastText;
@@ -121,7 +120,7 @@ export class FlashMonitor {
     const ownBytes = this.options.ownBytes();
     yield ['avg_journal_bytes_per_txn', per(journalBytes, txns)];
     yield ['avg_journal_flushes_per_txn', per(flushes, txns)];
-    // At first, most writes are files of the journal that are made in advance.
+    // At first, most writes come from preallocating journal segments.
     const hasGrown = txnBytes >= AMPLIFIED_BYTES_MIN;
     yield ['avg_write_amplification', hasGrown ? ownBytes / txnBytes : 0];
     yield ['storage_written_bytes', ownBytes];
@@ -153,7 +152,7 @@ export class FlashMonitor {
     const writtenBytes = device.writtenBytes - this.bytesAtDayStart;
     if (dailyBudgetBytes !== null && writtenBytes > dailyBudgetBytes && !this.hasWarned) {
       this.hasWarned = true;
-      log.warn('more is written to the medium of the journal than its daily budget', {
+      log.warn("writes to the journal's disk exceed its daily budget", {
         device: device.name,
         written: bytesText(writtenBytes),
         budget: bytesText(dailyBudgetBytes),

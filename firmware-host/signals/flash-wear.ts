@@ -1,31 +1,31 @@
 /**
- * How long a medium lasts at the present rate. Makers rate cards in terabytes that can be written;
- * the card itself writes more than it is sent, above all where writes are small, so the estimate is
- * the best case.
+ * Estimates a disk's remaining life at the current write rate. Manufacturers rate cards in
+ * terabytes written. The estimate is a best case, because the card amplifies writes internally,
+ * especially small ones.
  */
 import type { FlashDevice } from './flash-device.ts';
 
 export interface FlashConfig {
-  /** How much can be written, by the maker; undefined: assumed for cards. */
+  /** The manufacturer's endurance rating. If undefined, one is assumed for cards. */
   readonly ratedTerabytes: number | undefined;
-  /** 0: no budget; undefined: the budget with which a card lasts BUDGET_YEARS. */
+  /** 0 disables the budget. The default makes a card last BUDGET_YEARS. */
   readonly dailyBudgetMb: number | undefined;
 }
 
 export interface WearEstimate {
-  /** Null for a device that is no card, unless the rating is configured. */
+  /** Null if the device is not a card and no rating is configured. */
   readonly ratedBytes: number | null;
   readonly isRatingAssumed: boolean;
-  /** The bytes that are known to have been written, ever. */
+  /** Bytes known to have been written over the device's lifetime. */
   readonly writtenBytes: number;
-  /** Null until the board has been up for an hour: starting writes more than running. */
+  /** Null during the first hour of uptime, because booting writes more than normal operation. */
   readonly bytesPerDay: number | null;
   readonly daysLeft: number | null;
-  /** Null: there is no budget. */
+  /** Null without a budget. */
   readonly dailyBudgetBytes: number | null;
 }
 
-/** Consumer cards outlive some hundreds of complete rewrites. */
+/** Consumer cards survive several hundred full rewrites. */
 export const ASSUMED_REWRITES = 300;
 export const BUDGET_YEARS = 5;
 const DAYS_A_YEAR = 365;
@@ -33,7 +33,7 @@ const UP_DAYS_MIN = 1 / 24;
 const TERABYTE = 1e12;
 const MEGABYTE = 1e6;
 
-/** `upSeconds`: since the board was started, as is `device.writtenBytes`. */
+/** `upSeconds` and `device.writtenBytes` both count from boot. */
 export function estimateWear(
   device: FlashDevice,
   config: FlashConfig,
@@ -64,7 +64,7 @@ function budgetOf({ dailyBudgetMb }: FlashConfig, ratedBytes: number | null): nu
   return ratedBytes === null ? null : ratedBytes / (BUDGET_YEARS * DAYS_A_YEAR);
 }
 
-/** `1.2 GB`, for people. */
+/** Formats a size, for example `1.2 GB`. */
 export function bytesText(bytes: number): string {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
   let value = bytes;

@@ -1,25 +1,25 @@
 /**
- * Reads what the kernel says of a device in small files. The numbers of devices differ from board
- * to board and from start to start, so devices are found by what they call themselves.
+ * Reads device attributes from sysfs and procfs. Device numbers vary between boards and boots, so
+ * devices are found by their type or name.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** More than any file that a source reads. */
+/** Larger than any file that a source reads. */
 const BYTES_MAX = 2048;
 
 export interface Device {
   readonly directory: string;
-  /** What the device calls itself: `cpu-thermal`. */
+  /** The device's type or name, such as `cpu-thermal`. */
   readonly kind: string;
 }
 
 /**
- * The text of a file without the white space around it. Null when it cannot be read: drivers refuse
- * now and then, and devices go.
+ * Resolves to the trimmed text of a file, or to null if it is unreadable: drivers fail
+ * occasionally, and devices disappear.
  *
- * Opening and closing touch nothing but the kernel's memory. Reading asks the driver, which may
- * wait for a bus, so that alone is left to a thread.
+ * Opening and closing touch only kernel memory. Only the read calls the driver, which may wait for
+ * a bus, so only the read uses a thread.
  */
 export function readText(file: string): Promise<string | null> {
   return new Promise((resolve) => {
@@ -38,24 +38,24 @@ export function readText(file: string): Promise<string | null> {
   });
 }
 
-/** Null for everything that is no whole number. */
+/** Resolves to null unless the file holds an integer. */
 export async function readNumber(file: string): Promise<number | null> {
   const text = await readText(file);
   return text !== null && /^-?\d+$/.test(text) ? Number(text) : null;
 }
 
-/** The names in a directory of the kernel, `hwmon2` before `hwmon10`; none when it is not there. */
+/** Lists a directory in natural order (`hwmon2` before `hwmon10`); empty if it does not exist. */
 export async function namesIn(directory: string): Promise<string[]> {
   const names = await fs.promises.readdir(directory).catch(() => []);
   return names.sort((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
 }
 
-/** Numbers of one length sort like text. `localeCompare` would load 3 MB of rules for languages. */
+/** Zero-padded numbers sort as text. `localeCompare` would load 3 MB of collation data. */
 function orderOf(name: string): string {
   return name.replace(/\d+/g, (digits) => digits.padStart(8, '0'));
 }
 
-/** The devices that name their kind in the file `kindFile`, in the order of their numbers. */
+/** Lists the devices that report their kind in `kindFile`, in numeric order. */
 export async function devicesIn(directory: string, kindFile: string): Promise<Device[]> {
   const devices: Device[] = [];
   for (const name of await namesIn(directory)) {

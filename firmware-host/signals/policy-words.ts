@@ -1,12 +1,12 @@
-/** The fault policy for people: when a signal counts, and what the peer does then. */
+/** Formats the fault policy for display: when a rule triggers, and what the server then does. */
 import type { FaultRow } from './fault-table.ts';
 import type { Finding } from './signal.ts';
 
 export interface PolicyWords {
   readonly signal: string;
-  /** From where on a reading is bad: `80 °C`. */
+  /** The limit, such as `80 °C`. */
   readonly from: string;
-  /** How long it has to be: `10 s in 20 s`. */
+  /** The required duration, such as `10 s in 20 s`. */
   readonly lasting: string;
   readonly follows: string;
 }
@@ -21,14 +21,14 @@ export function policyWords(row: FaultRow): PolicyWords {
   };
 }
 
-/** What the peer does, in a few words after its name: `lets another lead`. */
+/** Describes the action as a verb phrase whose subject is the server: `transfers leadership`. */
 export function whatFollows(
   found: Pick<Finding, 'action' | 'asksFirst' | 'holdsSnapshots'>,
 ): string {
   const { action, asksFirst, holdsSnapshots } = found;
-  if (action === 'halt') return asksFirst ? 'stops, if the others can spare it' : 'stops';
-  const words = action === 'observe' ? 'logs it' : 'lets another lead';
-  return holdsSnapshots ? `${words}, no snapshots` : words;
+  if (action === 'halt') return asksFirst ? 'halts if it is safe to take down' : 'halts';
+  const words = action === 'observe' ? 'observes it (log only)' : 'transfers leadership';
+  return holdsSnapshots ? `${words}, pauses snapshots` : words;
 }
 
 function time(ms: number): string {

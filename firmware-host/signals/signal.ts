@@ -1,46 +1,43 @@
-/**
- * The words in which a board speaks of itself: what a source has read, and what the fault policy
- * makes of it over time.
- */
+/** Types for board signals: the readings from sensors, and the fault policy's findings. */
 
 export const SIGNALS = [
-  /** The processor, in °C. */
+  /** Processor temperature in °C. */
   'heat',
-  /** Low voltage, as a Raspberry Pi's own detector sees it. */
+  /** The Raspberry Pi's undervoltage detector. */
   'voltage',
-  /** Volts at the input of a Raspberry Pi 5. */
+  /** Input voltage of a Raspberry Pi 5. */
   'inputVoltage',
-  /** The firmware holds the processor back. */
+  /** Whether the firmware throttles the processor. */
   'throttling',
-  /** What a UPS has left, in percent, while it carries the board. */
+  /** Remaining UPS charge in percent, while the board runs on battery. */
   'battery',
-  /** The mains behind a UPS. */
+  /** Whether the UPS has mains power. */
   'mains',
-  /** A supply through the network cable. */
+  /** Power over Ethernet. */
   'poe',
-  /** Errors that ext4 has counted, and a medium that has turned read-only. */
+  /** Errors counted by ext4, or a disk that has become read-only. */
   'fileSystem',
-  /** How much of its life an eMMC reports as used, in percent. */
+  /** Used lifetime of an eMMC, in percent. */
   'wear',
   /** Jumps of the wall clock. */
   'clock',
-  /** The network card has a link. */
+  /** Whether a network interface has a link. */
   'link',
-  /** How long everything waits for memory, in percent of the time. */
+  /** Memory pressure: the percentage of time in which all processes are stalled. */
   'memory',
-  /** How long this peer could not run, in milliseconds. */
+  /** The server's event-loop pauses, in milliseconds. */
   'pauses',
-  /** How long the journal waits for its medium, in milliseconds. */
+  /** Journal flush latency, in milliseconds. */
   'flushes',
 ] as const;
 export type SignalName = (typeof SIGNALS)[number];
 
 export type Reading =
-  /** This board has no such sensor, or cannot be asked without a program: it says nothing. */
+  /** The board has no such sensor, or reading it requires a subprocess. */
   | { readonly state: 'unsupported'; readonly why: string }
-  /** There is a sensor, and it does not answer. */
+  /** The sensor exists but does not respond. */
   | { readonly state: 'unknown'; readonly why: string }
-  /** `text` is the value for people: `71 °C`. */
+  /** `text` is the value for display, such as `71 °C`. */
   | { readonly state: 'known'; readonly value: number; readonly text: string };
 
 /** How long a reading stays current when no newer one arrives. */
@@ -49,16 +46,17 @@ export const READING_EXPIRES_MS = 30_000;
 /** The UPS itself reports that it is about to cut the power, whatever its charge. */
 export interface UpsAlarm {
   readonly reason: string;
-  /** The number of consecutive answers that have reported it. */
+  /** The number of consecutive responses that reported it. */
   readonly count: number;
 }
 
-/** An alarm stops a running server once this many consecutive answers have reported it. */
+/** An alarm halts a running server after this many consecutive responses. */
 export const ALARM_CONFIRMED = 2;
 
 /**
- * What follows from a signal. observe: it is logged and shown. degrade: another board leads, if
- * one is better. halt: the peer tells the others and stops.
+ * - `observe`: log and display the fault.
+ * - `degrade`: transfer leadership to a healthier board, if there is one.
+ * - `halt`: send a dying gasp and stop.
  */
 export type FaultAction = 'observe' | 'degrade' | 'halt';
 
@@ -66,23 +64,26 @@ export type FaultAction = 'observe' | 'degrade' | 'halt';
 export interface Finding {
   readonly signal: SignalName;
   readonly action: FaultAction;
-  /** For halt: the leader has to allow it. Without permission the board degrades. */
+  /** For `halt`: the leader must permit it. Without permission, the board is only degraded. */
   readonly asksFirst: boolean;
-  /** A snapshot would make it worse. */
+  /** Writing a snapshot would make the fault worse. */
   readonly holdsSnapshots: boolean;
-  /** A sentence without a full stop: `the processor was at 86 °C, over its limit of 80 °C`. */
+  /** A sentence without a final period: `the processor was at 86 °C, over its limit of 80 °C`. */
   readonly reason: string;
-  /** When it began, monotonic. */
+  /** When it started, on the monotonic clock. */
   readonly sinceMs: number;
-  /** The last reading was still beyond the limit; a finding lasts until it has long been good. */
+  /**
+   * The last reading was still beyond the limit. A finding persists for a while after the signal
+   * recovers.
+   */
   readonly isBadNow: boolean;
-  /** The time until the finding ends; absent unless the signal is good now. */
+  /** The time until the finding clears; absent unless the signal is good now. */
   readonly endsInMs?: number;
 }
 
 export interface BoardState {
   readonly readings: ReadonlyMap<SignalName, Reading>;
-  /** The gravest first. */
+  /** The most severe first. */
   readonly findings: readonly Finding[];
   /** A current reading with which no server may join, even to restore a quorum. */
   readonly critical?: Finding | undefined;

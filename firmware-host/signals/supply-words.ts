@@ -1,4 +1,4 @@
-/** What the signals of a board say about its power supply, in a few words for people. */
+/** Summarizes a board's power supply signals for display. */
 import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
 import type { BoardState, SignalName } from './signal.ts';
 
@@ -10,7 +10,7 @@ const SUPPLY: readonly (readonly [signal: SignalName, word: string])[] = [
   ['poe', 'PoE'],
 ];
 
-/** `voltage good, battery 80 %`; no fact where the board has no such sensor. */
+/** For example `voltage good, battery 80 %`. Empty if the board has no such sensor. */
 export function supplyFact(state: BoardState | null): BoardFacts {
   const known = SUPPLY.flatMap(([signal, word]) => {
     const reading = state?.readings.get(signal);

@@ -1,7 +1,8 @@
 /**
- * Every signal that a peer can read by itself, from the files of the kernel to its end: a leader
- * whose board is not well logs it, tells the others and the MQTT broker, and lets another lead or
- * stops; and it is sound again when its board is. The boards live faster than the peers.
+ * End-to-end tests of every signal that a server reads itself, starting from the kernel files. A
+ * leader with a board fault logs it, reports it to the other servers and the MQTT broker, and
+ * transfers leadership or halts. It is healthy again once its board recovers. The board clocks are
+ * accelerated.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -29,15 +30,15 @@ const SIDS = [1, 2, 3];
 const PROGRAM = path.resolve(import.meta.dirname, '../helpers/boards/quick-board.js');
 const BATTERY = 'sys/class/power_supply/battery';
 const PRESSURE_FILE = 'proc/pressure/memory';
-/** Longer than the journal, or the peer, may stand still. */
+/** Longer than the limit for a flush or a pause. */
 const STILL_MS = 1200;
-/** Two are enough, but for a machine that is busy. */
+/** Two are enough, except on a busy machine. */
 const PAUSES_MAX = 10;
 const NO_PRESSURE = !fs.existsSync(`/${PRESSURE_FILE}`) && 'this kernel does not measure pressure';
 
 interface Ill {
   readonly signal: string;
-  /** Returns when the board has become what it should be called. */
+  /** Returns once the fault has been injected. */
   readonly makeBad: (sid: number, isNoted: () => boolean) => Promise<void> | void;
   readonly makeGood: (tree: BoardTree) => void;
   readonly reason: RegExp;
@@ -60,7 +61,7 @@ const treeOf = (sid: number): BoardTree => of(boards, sid).tree;
 const logOf = (sid: number): string => ensemble.log(sid, 10_000);
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Writes, so that the journal has something to wait for. */
+/** Keeps writing, so that the journal has something to flush. */
 async function whileWriting(sid: number, happens: () => Promise<void>): Promise<void> {
   const others = ensemble.servers.filter((server) => server.sid !== sid);
   const connectString = others.map(({ clientPort }) => `127.0.0.1:${clientPort}`).join(',');
@@ -80,7 +81,7 @@ async function whileWriting(sid: number, happens: () => Promise<void>): Promise<
   await client.close();
 }
 
-/** Their leader lets another lead. */
+/** Signals that make a leader transfer leadership. */
 const DEGRADING: readonly Ill[] = [
   {
     signal: 'wear',
@@ -129,7 +130,7 @@ const DEGRADING: readonly Ill[] = [
         await ensemble.kill(sid, 'SIGSTOP');
         await pause(STILL_MS);
         await ensemble.kill(sid, 'SIGCONT');
-        // It needs a moment to see that it stood still.
+        // The server needs a moment to notice the pause.
         await pause(STILL_MS / 4);
       }
     },
@@ -138,7 +139,7 @@ const DEGRADING: readonly Ill[] = [
   },
 ];
 
-/** Nothing follows from them but a line in the log. */
+/** Signals that are only logged. */
 const OBSERVED: readonly Ill[] = [
   {
     signal: 'poe',
@@ -161,7 +162,7 @@ const OBSERVED: readonly Ill[] = [
   },
 ];
 
-/** The reason for which a peer has said what follows. */
+/** Returns the reason that a server logged for the action `what`. */
 function loggedReason(sid: number, { reason }: Ill, what: string): string | undefined {
   const lines = logOf(sid)
     .split('\n')
@@ -171,7 +172,7 @@ function loggedReason(sid: number, { reason }: Ill, what: string): string | unde
   return ends.map((text) => text.slice(0, text.lastIndexOf(': '))).find((it) => reason.test(it));
 }
 
-/** What another peer says of a board when it is asked. */
+/** Returns another server's view of a board. */
 async function told(sid: number): Promise<BoardView | undefined> {
   const other = ensemble.server(sid === 1 ? 2 : 1);
   const answer = await fourLetter(other.clientPort, 'brds');
@@ -185,7 +186,7 @@ async function published(sid: number): Promise<{ state?: string; reason?: string
   return JSON.parse((await retained(broker.url, topic)).get(topic) ?? '{}');
 }
 
-/** The others and the broker say the same of a board. */
+/** Waits until the other servers and the broker report this health for a board. */
 async function awaitHealth(sid: number, health: string, reason: RegExp): Promise<void> {
   const name = `board ${sid} to be ${health}, ${reason}`;
   await until(`others to know ${name}`, WAIT_MS, async () => {
@@ -207,11 +208,11 @@ function missing(): string | false {
   return ownBoardsMissing() ?? virtualMissing() ?? false;
 }
 
-describe('a signal of a real peer', { skip: missing() }, () => {
-  /** Which board had which signal. */
+describe('board signals on real servers', { skip: missing() }, () => {
+  /** Maps each signal to the board on which it was injected. */
   const ill = new Map<string, number>();
 
-  /** Also where the run is broken off: a file system that is frozen would outlive it. */
+  /** Also runs if the test is aborted, because a frozen file system would outlive it. */
   const removeAll = (): void => {
     for (const { card } of disks.values()) attempt('fsfreeze', '--unfreeze', card);
     for (const board of boards.values()) board.remove();
@@ -241,7 +242,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
       dataDirs: SIDS.map((sid) => of(disks, sid).dataDir),
       config: [
         `picket.mqtt.url=${broker.url}`,
-        // A leader that stands still for a second goes on leading until its board is judged.
+        // A leader that pauses for a second must stay leader until the fault policy acts.
         'picket.heartbeat.intervalMs=0',
         'picket.leader.stallLimitMs=0',
       ],
@@ -256,7 +257,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
   });
 
   for (const row of DEGRADING) {
-    it(`"${row.signal}" makes a leader let another lead`, { skip: row.skip ?? false }, async () => {
+    it(`"${row.signal}" makes a leader transfer leadership`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       ill.set(row.signal, sid);
       const isNoted = (): boolean => loggedReason(sid, row, 'lets another lead') !== undefined;
@@ -271,7 +272,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
   }
 
   for (const row of OBSERVED) {
-    it(`"${row.signal}" is logged, and nothing else`, { skip: row.skip ?? false }, async () => {
+    it(`"${row.signal}" is only logged`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       await row.makeBad(sid, () => false);
       const isNoted = (): boolean => loggedReason(sid, row, 'logs it') !== undefined;
@@ -282,7 +283,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
     });
   }
 
-  it('"battery" makes a leader stop, and wait until the mains are back', async () => {
+  it('"battery" makes a leader halt and wait until mains power is back', async () => {
     const sid = await awaitLeader(ensemble);
     const tree = treeOf(sid);
     const reason = /^the mains are lost, and the UPS has 7 % left$/;
@@ -298,7 +299,7 @@ describe('a signal of a real peer', { skip: missing() }, () => {
     assert.match(logOf(sid), /this peer takes part again: the board is well again/);
   });
 
-  it('ends when the board is well again', async () => {
+  it('findings clear when the board recovers', async () => {
     for (const [signal, sid] of ill) await awaitReturn(sid, signal);
     for (const sid of SIDS) await awaitHealth(sid, 'sound', /^$/);
   });

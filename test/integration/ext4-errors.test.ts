@@ -1,6 +1,6 @@
 /**
- * A real ext4 whose kernel is told that it has an error: on a file of this test, mounted as a loop
- * device. Needs root, loop devices and e2fsprogs.
+ * Injects errors into a real ext4 file system on a loop device backed by a test file. Needs root,
+ * loop devices and e2fsprogs.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -38,7 +38,7 @@ function unmount(): void {
   assert.ok(succeeds('umount', mounted), 'umount');
 }
 
-/** The kernel's word for the device that is mounted here, and for no other. */
+/** Returns the kernel's name for the test's device, and asserts that it is a loop device. */
 function loopDevice(): string {
   const { partition = '' } = blockDeviceOf('/', fs.statSync(mounted).dev) ?? {};
   assert.match(partition, /^loop\d+$/);
@@ -80,7 +80,7 @@ describe('a file system with errors', { skip: missing() }, () => {
     fs.writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, 'a test');
   };
 
-  it('is found out while the peer runs, and again by the next one', async () => {
+  it('is detected by the running server, and again after a restart', async () => {
     mount('errors=continue');
     try {
       const device = loopDevice();
@@ -99,7 +99,7 @@ describe('a file system with errors', { skip: missing() }, () => {
     }
   });
 
-  it('is known to take no writes any more', async () => {
+  it('is detected as read-only', async () => {
     mount('errors=remount-ro');
     try {
       const device = loopDevice();

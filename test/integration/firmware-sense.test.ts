@@ -1,5 +1,6 @@
 /**
- * What a host hears from `vcgencmd`, a real process: answers, none in time, and no such program.
+ * The host agent's readings from `vcgencmd` as a real process: output, timeout, and missing
+ * program.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -27,12 +28,12 @@ async function says(): Promise<string[]> {
   return (await look()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
-test('the firmware tells its input voltage, and whether it throttles', async () => {
+test('reads the input voltage and the throttling state', async () => {
   programs.firmware({ volts: 4.62, throttled: 0x50005 });
   assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: held back']);
 });
 
-test('a vcgencmd that hangs is ended, and nothing is known', async () => {
+test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   programs.hang();
   const silent = 'unknown: vcgencmd does not answer';
   assert.deepEqual(await says(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
@@ -40,7 +41,7 @@ test('a vcgencmd that hangs is ended, and nothing is known', async () => {
   assert.equal(fs.existsSync(`/proc/${programs.hung}`), false);
 });
 
-test('without the program the remedy is told', async () => {
+test('a missing vcgencmd is reported with the remedy', async () => {
   setPath('/nowhere');
   const remedy = 'there is no vcgencmd: apt-get install raspi-utils';
   const missing = `unsupported: ${remedy}`;

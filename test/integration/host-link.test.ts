@@ -1,6 +1,4 @@
-/**
- * Connections between host agents that fall silent without closing, as behind a rebooted router.
- */
+/** Connections between host agents that stall without closing, as after a router reboot. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -49,7 +47,7 @@ async function agent(test: TestContext) {
   return { port, deeds, finish };
 }
 
-/** Forwards connections to `port`, and can forget them without telling either side. */
+/** Forwards connections to `port`, and can stop forwarding without notifying either side. */
 async function router(test: TestContext, port: number) {
   const sockets: net.Socket[] = [];
   const route = { port };
@@ -74,7 +72,7 @@ function sender(port: number, timers = new ManualTimers()): OtherHosts {
   return new OtherHosts({ sid: 1, key, places: new Map([[2, { host, port }]]), timers });
 }
 
-/** Sends an `off`, and lets the router forget its connection while the order runs. */
+/** Sends an `off`, and makes the router drop its connection while the command runs. */
 async function interrupted(test: TestContext, port: number, nextPort = port) {
   const way = await router(test, port);
   const timers = new ManualTimers();
@@ -89,7 +87,7 @@ async function interrupted(test: TestContext, port: number, nextPort = port) {
   return { result };
 }
 
-it('dials again after a silence, and gets the outcome without repeating the order', async (test) => {
+it('reconnects after a timeout and gets the outcome without repeating the command', async (test) => {
   const { port, deeds, finish } = await agent(test);
   const { result } = await interrupted(test, port);
   finish(outcome('done', 'Board 3 is off.'));
@@ -97,14 +95,14 @@ it('dials again after a silence, and gets the outcome without repeating the orde
   assert.deepEqual(deeds, ['off']);
 });
 
-it('reports the silence if the agent does not know the order, as with 0.2.0', async (test) => {
+it('reports the timeout if the agent does not know the command, as with 0.2.0', async (test) => {
   const [first, second] = [await agent(test), await agent(test)];
   const { result } = await interrupted(test, first.port, second.port);
   await assert.rejects(result, { hasBegun: true, message: /does not answer any more/ });
   assert.deepEqual(second.deeds, ['busy']);
 });
 
-it('keeps no slot for senders that never close their connections', async (test) => {
+it('frees the slots of senders that never close their connections', async (test) => {
   const { port } = await agent(test);
   for (let count = 0; count < 9; count += 1) {
     const socket = net.connect({ host, port, allowHalfOpen: true });

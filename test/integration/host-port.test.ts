@@ -1,4 +1,6 @@
-/** What a real peer says to the host of its board, through the socket in its data directory. */
+/**
+ * The messages that a real server sends to its host agent over the socket in its data directory.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import net from 'node:net';
@@ -19,7 +21,7 @@ import { until } from '../helpers/system/processes.ts';
 const WAIT_MS = 20_000;
 const SIDS = [1, 2, 3];
 
-/** What a host hears, the newest last. */
+/** Records the messages that a host agent receives, in order. */
 class Ear {
   readonly words: FromPeer[] = [];
   readonly socket: net.Socket;
@@ -45,9 +47,9 @@ class Ear {
   }
 }
 
-describe('the socket for a host', () => {
+describe('the socket for the host agent', () => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-host-port-'));
-  // Longer than the address of a socket may be.
+  // Longer than the limit for a Unix socket address.
   const dataDirs = SIDS.map((sid) => path.join(root, sid === 1 ? 'long'.repeat(40) : `${sid}`));
   const [first = '', second = ''] = dataDirs;
   let ensemble: PicketEnsemble;
@@ -61,14 +63,14 @@ describe('the socket for a host', () => {
     fs.rmSync(root, { recursive: true });
   });
 
-  it('belongs to the owner of the data, whatever the length of its path', () => {
+  it('is accessible only to the owner of the data, even with a long path', () => {
     for (const directory of dataDirs) {
       const { mode } = fs.statSync(path.join(directory, PEER_SOCKET));
       assert.equal(mode & 0o777, 0o600);
     }
   });
 
-  it('tells who the peer is, and the name of the last run of each peer', async () => {
+  it("reports the server's id and the latest incarnation of each server", async () => {
     const ear = new Ear(first);
     const { sid, runs } = await ear.heard(
       (word) => word.runs.size === 3 && word.leaderSid !== null,
@@ -81,7 +83,7 @@ describe('the socket for a host', () => {
     ear.link.close();
   });
 
-  it('answers, and takes up room for no more than itself when it hears garbage', async () => {
+  it('answers pings, and closes only the connection that sends garbage', async () => {
     const ear = new Ear(second);
     await ear.heard(() => true);
     const stranger = net.connect(localAddress(second, PEER_SOCKET));

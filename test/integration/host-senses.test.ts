@@ -1,6 +1,6 @@
 /**
- * Three real peers, each on a Raspberry Pi 5 of its own, and beside them what a host finds out for
- * them: a supply that sags, a UPS that is nearly empty, and what the board is.
+ * Three real servers, each on a fake Raspberry Pi 5, with the host agent's sensors: a sagging power
+ * supply, a nearly empty UPS, and the hardware description.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -50,7 +50,7 @@ after(async () => {
   tree.remove();
 });
 
-/** Runs the host's part beside the peer `sid` while something happens. */
+/** Runs the host agent's sensors for server `sid` during `happens`. */
 async function beside(
   sid: number,
   keys: readonly string[],
@@ -72,7 +72,7 @@ async function beside(
   }
 }
 
-test('a leader whose supply sags lets another lead', { skip }, async () => {
+test('a leader with a sagging power supply transfers leadership', { skip }, async () => {
   const weak = await awaitLeader(ensemble);
   programs.firmware({ volts: 4.58 });
   await beside(weak, [], async () => {
@@ -82,7 +82,7 @@ test('a leader whose supply sags lets another lead', { skip }, async () => {
   programs.firmware({});
 });
 
-test('every board can say what the others are', { skip }, async () => {
+test('a server reports the hardware of the other boards', { skip }, async () => {
   const [told = 0, asked = 0] = SIDS;
   await beside(told, [], async () => {
     await until('the facts to travel', WAIT_MS, async () => {
@@ -92,7 +92,7 @@ test('every board can say what the others are', { skip }, async () => {
   });
 });
 
-test('a UPS that is nearly empty ends the peer, and the others go on', { skip }, async () => {
+test('a nearly empty UPS halts the server, and the others continue', { skip }, async () => {
   const dark = await awaitLeader(ensemble);
   const service = await UpsServer.start({ 'ups.status': 'OB DISCHRG LB', 'battery.charge': '31' });
   const { name, host, port } = service.ups;

@@ -1,4 +1,4 @@
-/** The host of a board and its peer as real processes: who ends whom, and who goes on. */
+/** The host agent and its server as real processes: starting, stopping and killing. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -27,13 +27,13 @@ function isRunning(pid: number): boolean {
   }
 }
 
-describe('a host that starts its peer', () => {
+describe('a host agent that starts its server', () => {
   const home = new ServerHome();
   const peers = new Set<number>();
   let port = 0;
   let host: Program;
 
-  /** The peer that this host has started last. */
+  /** Resolves to the pid of the server that this host agent started last. */
   async function peerOf(program: Program): Promise<number> {
     const [, pid] = await program.waitFor(/"pid":(\d+),"msg":"the peer was started"/);
     peers.add(Number(pid));
@@ -48,27 +48,27 @@ describe('a host that starts its peer', () => {
   });
 
   after(async () => {
-    // It takes its peer along.
+    // This also stops its server.
     await host.stop('SIGTERM');
     for (const pid of peers) if (isRunning(pid)) process.kill(pid, 'SIGKILL');
     home.remove();
   });
 
-  it('starts it again when it was killed', async () => {
+  it('restarts the server after it is killed', async () => {
     const first = await peerOf(host);
     process.kill(first, 'SIGKILL');
     assert.notEqual(await peerOf(host), first);
   });
 
-  it('keeps a second host away', async () => {
+  it('locks out a second host agent', async () => {
     const second = startHost(home.configFile);
     assert.equal((await second.ended).code, 22);
     assert.match(second.output, /another host looks after the peer in/);
   });
 
-  it('leaves it alone when the host dies; the next one finds it, and ends it when asked', async () => {
+  it('leaves the server running when it dies; its successor adopts and stops it', async () => {
     const [pid = 0] = [...peers].slice(-1);
-    // Its output stays open, because the peer writes there, too.
+    // Its output stays open, because the server also writes to it.
     const dead = host.pid;
     process.kill(dead, 'SIGKILL');
     await until('its end', WAIT_MS, () => !isRunning(dead));
@@ -81,7 +81,7 @@ describe('a host that starts its peer', () => {
     assert.doesNotMatch(host.output, /the peer was (?:started|killed)/);
   });
 
-  it('leaves one alone that somebody else has started, and does not miss it', async () => {
+  it('neither stops nor restarts a server that was started externally', async () => {
     const peer = await home.serve();
     host = startHost(home.configFile);
     await host.waitFor(/runs already/);
@@ -94,10 +94,10 @@ describe('a host that starts its peer', () => {
   });
 });
 
-describe('a host beside a service', () => {
+describe('a host agent under a service manager', () => {
   const skip = notifyMissing() ?? false;
 
-  it('says that it works, as its peer does, until they stop', { skip }, async () => {
+  it('sends watchdog notifications until it stops, as its server does', { skip }, async () => {
     const home = new ServerHome();
     const [port = 0] = await claimPorts(1);
     home.configure(port, ['picket.trial=true']);
@@ -119,7 +119,7 @@ describe('a host beside a service', () => {
   });
 });
 
-describe('hosts of an ensemble', () => {
+describe('the host agents of an ensemble', () => {
   let hosts: ReadonlyMap<number, Program>;
   let ensemble: PicketEnsemble;
   let keyFile: string;
@@ -146,7 +146,7 @@ describe('hosts of an ensemble', () => {
     return host;
   }
 
-  it('leave a peer alone that is busy, also after a pause of their own', async () => {
+  it('do not kill a busy server, even after being paused themselves', async () => {
     const client = new ZooKeeperClient({ connectString: ensemble.connectString });
     await client.connect();
     await client.create('/busy', '');
@@ -158,7 +158,7 @@ describe('hosts of an ensemble', () => {
       });
       const writing = client.multi(creates);
       for (const host of all) process.kill(host.pid, 'SIGCONT');
-      // Another may lead meanwhile: to the others, a leader that is busy for long is silent.
+      // The leader may change meanwhile, because a leader that is busy for long looks unreachable.
       await writing.catch((error) => assert.ok(hasCode(error, ErrorCode.connectionLoss)));
     }
     await client.close();
@@ -166,7 +166,7 @@ describe('hosts of an ensemble', () => {
     for (const host of all) assert.doesNotMatch(host.output, /killed/);
   });
 
-  it('kill a leader that is stopped, and tell the others', async () => {
+  it('kill a stopped leader and send its dying gasp', async () => {
     const leader = await awaitLeader(ensemble);
     await ensemble.kill(leader, 'SIGSTOP');
     await hostOf(leader).waitFor(/the peer was killed: its process is stopped/);

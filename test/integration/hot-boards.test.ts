@@ -1,6 +1,6 @@
 /**
- * Real peers, each on a board of its own whose temperature the test sets, with clients that write
- * all the time: a hot leader lets another lead, one that boils tells the others and stops, and no
+ * Real servers on fake boards whose temperature the test sets, under continuous writes. A hot
+ * leader transfers leadership, a critically hot one sends a dying gasp and halts, and no
  * acknowledged write is lost.
  */
 import assert from 'node:assert/strict';
@@ -35,7 +35,7 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
     within: (sid) => boardOf(sid).within,
-    // Each peer's record has a name of its own.
+    // The directory can be shared, because each server's fault record has a unique name.
     env: boardOf(1).env,
   });
   const first = new Writer('first', ensemble.connectString);
@@ -50,7 +50,7 @@ after(async () => {
   for (const board of boards.values()) board.remove();
 });
 
-/** Writes through the boards that stay well while something happens to the other. */
+/** Writes through the healthy boards while a fault is injected on the other. */
 async function whileWriting(ill: number, happens: () => Promise<void>): Promise<void> {
   const well = SIDS.filter((sid) => sid !== ill);
   rounds += 1;
@@ -71,7 +71,7 @@ async function whileWriting(ill: number, happens: () => Promise<void>): Promise<
   await Promise.all(writers.map((writer) => writer.client.close()));
 }
 
-test('a hot leader lets another lead, and follows', { skip }, async () => {
+test('a hot leader transfers leadership and becomes a follower', { skip }, async () => {
   const hot = await awaitLeader(ensemble);
   await whileWriting(hot, async () => {
     boardOf(hot).heat(84);
@@ -82,7 +82,7 @@ test('a hot leader lets another lead, and follows', { skip }, async () => {
   boardOf(hot).heat(50);
 });
 
-test('a leader that boils stops at once, and waits when it is started again', {
+test('a critically hot leader halts immediately, and waits after a restart', {
   skip,
 }, async () => {
   const hot = await awaitLeader(ensemble);

@@ -1,4 +1,4 @@
-/** A GPIO line that says whether the mains are lost, through a real child process on PATH. */
+/** The GPIO line that signals a mains outage, read through a real child process on PATH. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
@@ -38,7 +38,7 @@ class Watched {
     await eventually(`the mains are ${text}`, () => this.says === text);
   }
 
-  /** Before that, a change might go unseen. */
+  /** Waits until gpiomon is ready; an earlier edge could be missed. */
   async listens(count = 1): Promise<void> {
     await eventually('gpiomon runs', () => this.programs.monitors.length === count);
     const pid = this.programs.monitors.at(-1) ?? 0;
@@ -54,7 +54,7 @@ function nameOf(pid: number): string {
   }
 }
 
-describe('the line of a HAT', () => {
+describe('the mains line of a UPS HAT', () => {
   const all: Watched[] = [];
   const watch = (...args: ConstructorParameters<typeof Watched>): Watched => {
     const watched = new Watched(...args);
@@ -69,7 +69,7 @@ describe('the line of a HAT', () => {
   });
 
   for (const gpiod of [1, 2] as const) {
-    it(`is watched by gpiomon of libgpiod ${gpiod}`, async () => {
+    it(`is watched with gpiomon from libgpiod ${gpiod}`, async () => {
       const watched = watch(gpiod);
       await watched.line.start();
       assert.equal(watched.says, 'there');
@@ -83,13 +83,13 @@ describe('the line of a HAT', () => {
     });
   }
 
-  it('may be lost before the host starts, and mean it by the low level', async () => {
+  it('reports an active-low outage that started before the host agent', async () => {
     const watched = watch(2, false);
     await watched.line.start();
     assert.equal(watched.says, 'lost');
   });
 
-  it('is not known while gpiomon does not run; it is started again', async () => {
+  it('is unknown while gpiomon is not running, and gpiomon is restarted', async () => {
     const watched = watch(2);
     await watched.line.start();
     await watched.listens();
@@ -101,7 +101,7 @@ describe('the line of a HAT', () => {
     assert.equal(watched.log.count(/cannot watch gpio6 for the mains: gpiomon has ended/), 1);
   });
 
-  it('cannot be watched without the programs, which is said once', async () => {
+  it('logs once that the programs are missing', async () => {
     const watched = watch(2);
     setPath('/nowhere');
     await watched.line.start();
@@ -110,7 +110,7 @@ describe('the line of a HAT', () => {
     assert.equal(watched.log.count(/there is no gpiomon.*: apt-get install gpiod/), 1);
   });
 
-  it('is free again when its host was killed', async () => {
+  it('is released when the host agent is killed', async () => {
     const { programs } = watch(2);
     const script = `
       const { MainsLine } = await import('${new URL('mains-line.js', SOURCE)}');

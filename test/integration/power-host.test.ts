@@ -1,4 +1,4 @@
-/** Hosts that switch power, as processes that are killed and stopped. No peer runs. */
+/** Power control in host agent processes that are killed or stopped. No server runs. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -45,7 +45,7 @@ function configOf(sid: number): string {
   return path.join(dir, `host${sid}.cfg`);
 }
 
-/** The host of board `sid`, with the relay of board `board`. */
+/** Starts the host agent of board `sid`, with the relay of board `board`. */
 async function startHost(sid: number, board: number): Promise<Program> {
   const host = new Program(process.execPath, [PROGRAM, configOf(sid), String(board), relay]);
   await host.waitFor(/the host is up/, WAIT_MS);
@@ -56,7 +56,7 @@ function told(): string[] {
   return fs.readFileSync(relay, 'utf8').split('\n').filter(Boolean);
 }
 
-/** Nobody can say that the board is spare, so it takes two commands. */
+/** No server can confirm that the board is safe to take down, so this overrides the refusal. */
 async function switchOff(sid: number, board: number): Promise<Said> {
   const off = ['off', board, '--now', '--for', '3h'] as const;
   const refused = await picketPower(configOf(sid), ...off);
@@ -65,7 +65,7 @@ async function switchOff(sid: number, board: number): Promise<Said> {
   return await picketPower(configOf(sid), ...off, '--anyway', number);
 }
 
-/** As if `ms` had passed while no host ran. */
+/** Simulates `ms` passing while no host agent runs. */
 function letPass(ms: number): void {
   const file = path.join(dir, 'data1/picket-power.json');
   const times: { sinceMs: number }[] = JSON.parse(fs.readFileSync(file, 'utf8'));
@@ -73,7 +73,7 @@ function letPass(ms: number): void {
   fs.writeFileSync(file, JSON.stringify(moved));
 }
 
-it('a host that was killed gives back the power that is due when it starts again', async () => {
+it('a killed host agent restores overdue power when it restarts', async () => {
   const first = await startHost(1, 2);
   const { code, text } = await switchOff(1, 2);
   assert.equal(code, 0, text);
@@ -94,7 +94,7 @@ it('a host that was killed gives back the power that is due when it starts again
   assert.deepEqual(told(), ['off', 'on']);
 });
 
-it('a host that hangs keeps nobody waiting', { timeout: 45_000 }, async () => {
+it('a hung host agent does not block commands', { timeout: 45_000 }, async () => {
   const asked = await startHost(1, 2);
   const hanging = await startHost(2, 3);
   process.kill(hanging.pid, 'SIGSTOP');

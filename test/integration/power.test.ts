@@ -1,6 +1,6 @@
 /**
- * `picket power` on three boards with real peers, and relays that end a peer as a pulled plug does:
- * who does it, in which order, what is refused, and what is said of the effect.
+ * `picket power` on three boards with real servers and relays that kill them: forwarding, the order
+ * of the steps, refusals, and verification of the effect.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -38,7 +38,9 @@ describe('picket power', () => {
     });
   });
 
-  /** What `picket spare` says when server `asked` is asked; at least `left` others are at work. */
+  /**
+   * Whether server `asked` reports `sid` as safe to take down, with at least `left` others online.
+   */
   async function isSpare(sid: number, asked: number, left = 0): Promise<boolean> {
     const { clientPort: port } = boards.peers.server(asked);
     const outcome = await askSpare(String(sid), [{ host: '127.0.0.1', port }]);
@@ -46,7 +48,7 @@ describe('picket power', () => {
     return outcome.answer.isSpare && outcome.answer.left.length >= left;
   }
 
-  /** Ends a peer and waits until the others could not do without `sid`. */
+  /** Kills a server and waits until `sid` is no longer safe to take down. */
   async function lose(lost: number, sid: number, asked: number): Promise<void> {
     await boards.peers.kill(lost);
     await until('the others to be needed', WAIT_MS, async () => !(await isSpare(sid, asked)));
@@ -56,14 +58,14 @@ describe('picket power', () => {
     return new PlugRelay(boards.plugOf(sid), options);
   }
 
-  /** The leader, and the two others. */
+  /** Returns the leader, followed by the two other servers. */
   async function roles(): Promise<[number, number, number]> {
     const leader = await awaitLeader(boards.peers);
     const [first = 0, second = 0] = [1, 2, 3].filter((sid) => sid !== leader);
     return [leader, first, second];
   }
 
-  it('shuts the leader down in good order, and cuts its power through another board', async () => {
+  it('shuts the leader down gracefully and cuts its power through another board', async () => {
     const [leader, asked, switching] = await roles();
     const relay = relayOf(leader);
     await boards.startHost(leader);
@@ -74,7 +76,7 @@ describe('picket power', () => {
     assert.match(text, new RegExp(`^Board ${leader} is off\\. .* returns in 20 min\\.$`, 'm'));
     assert.doesNotMatch(text, /stop its peer first/);
     assert.deepEqual(relay.told, ['off 1200000']);
-    // Killed, it would have none.
+    // A killed process would have no exit code.
     assert.equal(boards.peers.exitCode(leader), 0);
     assert.notEqual(await awaitLeader(boards.peers), leader);
 
@@ -90,7 +92,7 @@ describe('picket power', () => {
     );
   });
 
-  it('passes the command to the board that has the LCUS', { skip: NO_SOCAT }, async (test) => {
+  it('forwards the command to the board that has the LCUS', { skip: NO_SOCAT }, async (test) => {
     const [switching, asked, other] = await roles();
     const device = await UsbDevice.start('lcus');
     test.after(() => device.stop());
@@ -126,7 +128,7 @@ describe('picket power', () => {
     const options = { config: boards.configOf(other), now: false, json: false };
     const off = runPower('off', `${other}`, options, { print, printError: print });
     await until('progress', WAIT_MS, () => /^After \d+ s: waiting .* To cancel/m.test(output));
-    // The board passes its own command to the first other one.
+    // The board forwards its own command to the first other board.
     const on = await boards.power(Math.max(asked, third), 'on', other);
     assert.equal(on.code, 0, on.text);
     assert.equal(await off, 36);
@@ -134,7 +136,7 @@ describe('picket power', () => {
     assert.deepEqual(relay.told, []);
   });
 
-  it('pulls the plug with --now, and gives power back after a cycle', async () => {
+  it('cuts the power with --now, and restores it after a cycle', async () => {
     const [, asked, other] = await roles();
     const relay = relayOf(other);
     await boards.startHost(asked, { relays: new Map([[other, relay]]), clock: QUICK_CLOCK });
@@ -146,15 +148,16 @@ describe('picket power', () => {
     assert.equal(relay.told.at(-1), 'on');
   });
 
-  it('keeps a board on that the others need, unless its number comes back', async () => {
+  it('refuses to switch off a needed board without the confirmation number', async () => {
     const [lost, asked, other] = await roles();
     const relay = relayOf(other, { canSay: false });
     await boards.startHost(asked, { relays: new Map([[other, relay]]) });
     assert.equal((await boards.power(asked, 'off', other, NOW)).code, 0);
-    // It is off: longer does no harm.
+    // The board is already off, so extending the time is harmless.
     assert.equal((await boards.power(asked, 'off', other, { now: true, for: 3_600_000 })).code, 0);
     assert.deepEqual(relay.told, ['off 600000', 'off 3600000']);
-    // With the button of the relay: its host believes it off, and has to ask again all the same.
+    // Simulates the relay's button: the host agent assumes the board is off, but must still repeat
+    // the safety check.
     await relay.on();
     await boards.peers.serving([other]);
     await lose(lost, other, asked);
@@ -172,7 +175,7 @@ describe('picket power', () => {
     assert.deepEqual(relay.told.slice(3), ['off 600000']);
   });
 
-  it('says so when a board goes on without the power that its relay has cut', async () => {
+  it('reports a board that keeps running after its relay was switched off', async () => {
     const [, asked, other] = await roles();
     const exchanged = { isExchanged: true, canSay: false };
     const relay = relayOf(other, exchanged);
@@ -180,12 +183,12 @@ describe('picket power', () => {
     const { code, text } = await boards.power(asked, 'off', other, { now: true, for: 5000 });
     assert.equal(code, 36);
     assert.match(text, /its peer goes on answering\. Its contact is wired the other way round/);
-    // After its time, *on* would have taken its power.
+    // Switching on after the off time would have cut its power.
     assert.match((await boards.power(asked, 'status')).text, /not known +– +– /);
     assert.deepEqual(relay.told, ['off 5000']);
   });
 
-  it('has another board switch the one on which it is typed', async () => {
+  it('uses another board to switch off the local one', async () => {
     const [, own, other] = await roles();
     const relay = relayOf(own);
     await boards.startHost(own, { relays: new Map([[own, relay]]) });
@@ -198,7 +201,7 @@ describe('picket power', () => {
     assert.equal(boards.peers.exitCode(own), 0);
   });
 
-  it('switches nothing where a relay says off and the board works', async () => {
+  it('does not switch if the relay reports off while the board runs', async () => {
     const [, asked, other] = await roles();
     const relay = relayOf(other, { isExchanged: true });
     await boards.startHost(asked, { relays: new Map([[other, relay]]) });
@@ -210,7 +213,7 @@ describe('picket power', () => {
     assert.deepEqual(relay.told, []);
   });
 
-  it('gives power back at once to a board whose relay was taken for that of another', async () => {
+  it('restores power immediately if the relay switched the wrong board', async () => {
     const [leader, asked, other] = await roles();
     const wrong = relayOf(other);
     await boards.startHost(asked, { relays: new Map([[leader, wrong]]) });
@@ -229,7 +232,7 @@ describe('picket power', () => {
     assert.equal(noHost.code, 36);
     assert.match(noHost.text, /The host of board \d does not answer\. Its power is not cut/);
 
-    // It listens and says nothing, as one that hangs.
+    // Accepts connections but never responds, like a hung host agent.
     const mute = net.createServer(() => undefined);
     await new Promise<void>((done) => mute.listen(boards.hostPort, `127.0.0.${other}`, done));
     try {
@@ -243,7 +246,7 @@ describe('picket power', () => {
     assert.ok(boards.peers.pid(other) !== undefined);
   });
 
-  it('obeys no host with another key, and without one switches no other board', async () => {
+  it('rejects a host agent with another key, and switches no other board without a key', async () => {
     const [, asked, other] = await roles();
     const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
     const [relay, far] = [relayOf(other), relayOf(third)];
@@ -278,10 +281,10 @@ describe('picket power', () => {
     assert.deepEqual(relay.told, ['close']);
   });
 
-  it('never switches two boards off at a time', async () => {
+  it('never switches two boards off at the same time', async () => {
     const [leader, first, second] = await roles();
     const [one, two] = [relayOf(first), relayOf(second)];
-    // Each could be spared, and each hangs on the board of the other.
+    // Each is safe to take down, and each one's relay is attached to the other board.
     await boards.startHost(first, { relays: new Map([[second, two]]) });
     await boards.startHost(second, { relays: new Map([[first, one]]) });
     await boards.startHost(leader);
@@ -295,7 +298,7 @@ describe('picket power', () => {
     assert.equal(await awaitLeader(boards.peers), leader);
   });
 
-  it('lets nobody but the owner of the data give orders', async () => {
+  it('accepts commands only from the owner of the data', async () => {
     await boards.startHost(1, { key: KEY });
     const socket = `${boards.peers.server(1).dir}/data/picket-power.sock`;
     assert.equal(fs.statSync(socket).mode & 0o777, 0o600);

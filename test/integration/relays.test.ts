@@ -1,4 +1,4 @@
-/** Every driver against a device that answers as its documentation says. */
+/** Every relay driver against a fake device that follows its documentation. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -22,7 +22,7 @@ import type { RelayDevice } from '../helpers/relays/relay-device.ts';
 import { UsbDevice, type UsbKind } from '../helpers/relays/usb-devices.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** Time runs twice as fast for those who wait long for an answer: it never comes. */
+/** Halves the long timeouts, which only expire when no response is coming. */
 const context: RelayContext = {
   timers: {
     ...systemTimers,
@@ -31,10 +31,10 @@ const context: RelayContext = {
   supervisor: null,
 };
 
-/** For answers that never come. */
+/** For responses that never arrive. */
 const quickly: Timers['after'] = (ms, action) => systemTimers.after(ms / 100, action);
 
-/** A board has power at first; an order that changes nothing is none here. */
+/** Drops commands that change nothing. A board starts with power. */
 function changesIn(orders: readonly boolean[]): boolean[] {
   return orders.filter((hasPower, index) => hasPower !== (orders[index - 1] ?? true));
 }
@@ -74,7 +74,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     });
   }
 
-  it('leaves the other relays of the device alone', async (test) => {
+  it('do not switch the other relays of the device', async (test) => {
     for (const kind of ['lcus', 'numato', 'devantech'] as const) {
       const device = await UsbDevice.start(kind);
       test.after(() => device.stop());
@@ -84,7 +84,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     }
   });
 
-  it('leaves the port of a relay without HUPCL', async (test) => {
+  it('leave the port without HUPCL', async (test) => {
     const device = await UsbDevice.start('numato');
     test.after(() => device.stop());
     const { path: port } = device.cable;
@@ -93,7 +93,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
     assert.match(execFileSync('stty', ['-F', port, '-a'], { encoding: 'utf8' }), /-hupcl/);
   });
 
-  it('says which relay a device does not have', async (test) => {
+  it('report a relay number that the device does not have', async (test) => {
     const device = await UsbDevice.start('numato');
     test.after(() => device.stop());
     const line: PowerLine = {
@@ -106,7 +106,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
   });
 });
 
-describe('relays in the network', () => {
+describe('network relays', () => {
   let broker: { readonly url: string; stop(): Promise<void> };
   before(async () => {
     broker = (await startMosquitto()) ?? (await TestBroker.start());
@@ -139,7 +139,7 @@ describe('relays in the network', () => {
     return await underTest(device, { ...line, access: accessTo(device) }, 'no');
   });
 
-  it('says that a Tasmota is too old for a timer, and has not switched it', async (test) => {
+  it('report a Tasmota that is too old for timers, without switching it', async (test) => {
     for (const device of [new Tasmota(broker.url), new Tasmota()]) {
       await device.comeBack();
       test.after(() => device.stop());
@@ -152,7 +152,7 @@ describe('relays in the network', () => {
     }
   });
 
-  it('finds out beforehand that a Tasmota is locked', async (test) => {
+  it('detect a locked Tasmota in advance', async (test) => {
     for (const device of [new Tasmota(broker.url), new Tasmota()]) {
       await device.comeBack();
       test.after(() => device.stop());
@@ -168,7 +168,7 @@ describe('relays in the network', () => {
     }
   });
 
-  it('gives up on a broker that falls silent after the login', {
+  it('time out on a broker that stops responding after the login', {
     timeout: 20_000,
   }, async (test) => {
     const silent = await RawServer.listen();
@@ -183,7 +183,7 @@ describe('relays in the network', () => {
     await assert.rejects(state, /does not answer \(for 5 s\)/);
   });
 
-  it("reuses a Shelly's nonce, and waits while it refuses a new one", async (test) => {
+  it("reuse a Shelly's nonce, and wait while it refuses a new one", async (test) => {
     const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
     test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
     const device = new Shelly();
@@ -210,7 +210,7 @@ describe('relays in the network', () => {
     await assert.rejects(relay.on(), /stays busy \(status 429\)/);
   });
 
-  it('says of a silent device that it may have switched, if it was to', async (test) => {
+  it('warn that an unresponsive device may have switched, but only after a command', async (test) => {
     const silent = await RawServer.listen();
     test.after(() => silent.close());
     const timers = { ...systemTimers, after: quickly };
@@ -226,7 +226,7 @@ describe('relays in the network', () => {
     }
   });
 
-  it('says that a Shelly would switch back by itself', async (test) => {
+  it('report a Shelly that would switch back by itself', async (test) => {
     const device = new Shelly();
     await device.comeBack();
     test.after(() => device.stop());
@@ -237,7 +237,7 @@ describe('relays in the network', () => {
     await assert.rejects(relay.on(), /will switch back by itself; end its Auto-ON and Auto-OFF/);
   });
 
-  it('gives a password to those who want one, and to no message', async (test) => {
+  it('send the password if required, and never put it in a message', async (test) => {
     const passwordFile = path.join(fs.mkdtempSync(path.join(os.tmpdir(), 'picket-relay-')), 'p');
     test.after(() => fs.rmSync(path.dirname(passwordFile), { recursive: true }));
     const [tasmota, shelly] = [new Tasmota(), new Shelly()];
@@ -264,7 +264,7 @@ describe('relays in the network', () => {
   });
 });
 
-/** Plugged in, and connected once `isThere`. */
+/** Plugs in the cable and waits until the link is up. */
 async function supervisorOn(cable: SerialCable) {
   await cable.plug();
   const events = { onFell: () => undefined, onState: () => undefined };
@@ -301,7 +301,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     };
   });
 
-  it('is not relied on when it reports but no longer receives', async (test) => {
+  it('is not trusted when it sends but no longer receives', async (test) => {
     const cable = new SerialCable();
     const supervisor = new PretendedSupervisor(cable);
     const { relay, stop } = await supervisorOn(cable);
@@ -317,7 +317,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     const cable = new SerialCable();
     new PretendedSupervisor(cable);
     const { plug } = cable;
-    // The kernel starts a real port with this flag, and a pseudo-terminal without.
+    // The kernel initializes a real port with this flag, but not a pseudo-terminal.
     cable.plug = async () => {
       await plug.call(cable);
       execFileSync('stty', ['-F', cable.path, 'hupcl']);
@@ -328,7 +328,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     assert.match(flags(), /-hupcl/);
   });
 
-  it('cannot be had without the link', async () => {
+  it('cannot be opened without the link', async () => {
     const opened = openRelay({ driver: 'supervisor', board: 2 }, context);
     await assert.rejects(opened, /only the board host speaks to the supervisor/);
   });

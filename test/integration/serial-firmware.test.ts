@@ -1,4 +1,4 @@
-/** Two hosts on the line of the supervisor's real firmware, in a simulated chip. */
+/** Two host agents on the serial line of the supervisor's real firmware, on a simulated chip. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupervisorLink } from '../../firmware-host/serial/supervisor-link.ts';
@@ -10,7 +10,7 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 20_000;
 
-describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_000 }, () => {
+describe('two host agents on one supervisor', { skip: missing('board'), timeout: 120_000 }, () => {
   let board: SupervisorBoard;
   let links: SupervisorLink[];
   let fallen: number[][];
@@ -34,7 +34,7 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
     await board.stop();
   });
 
-  it('hear once that a board has lost its power', async () => {
+  it('are notified once when a board loses power', async () => {
     board.volts(3, 0);
     await until('the fall', WAIT_MS, () => fallen.every((it) => it.length > 0));
     await until('a status', WAIT_MS, () =>
@@ -43,7 +43,7 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
     assert.deepEqual(fallen, [[3], [3]]);
   });
 
-  it('hear nothing when a wire breaks', async () => {
+  it('do not mistake a broken wire for a power loss', async () => {
     board.breakWire(3);
     await until('a status', WAIT_MS, () =>
       links.every(({ state }) => state?.boards[2]?.state === 'unknown'),
@@ -51,7 +51,7 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
     assert.deepEqual(fallen, [[], []]);
   });
 
-  it('switch at the same time', async () => {
+  it('can switch at the same time', async () => {
     const [one, two] = links;
     await Promise.all([one?.off(4, 60_000), two?.off(5, 60_000)]);
     assert.deepEqual(await board.relaysNow(4, 5, 6), ['off', 'off', 'on']);
@@ -59,7 +59,7 @@ describe('two hosts and one supervisor', { skip: missing('board'), timeout: 120_
     assert.deepEqual(await board.relaysNow(4, 5, 6), ['on', 'on', 'on']);
   });
 
-  it('find all boards on when the supervisor has started anew', async () => {
+  it('find all boards on after the supervisor restarts', async () => {
     const [one] = links;
     await one?.off(4, 60_000);
     const boot = one?.state?.boot;

@@ -1,6 +1,6 @@
 /**
- * The link to the supervisor on a cable that is pulled out and plugged in again: nothing is
- * switched and nothing told by mistake.
+ * The supervisor link on a cable that is unplugged and plugged in again: no false switches and no
+ * false reports.
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -28,7 +28,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   const isThere = () => until('the supervisor', WAIT_MS, () => link.state !== null);
   const isSilent = () => until('silence', WAIT_MS, () => link.state === null);
-  /** What was sent before has been read once the answer to a command is there. */
+  /** Once a command is answered, everything sent earlier has been read. */
   const roundTrip = () => link.on(6);
 
   beforeEach(async () => {
@@ -54,7 +54,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     await cable.dispose();
   });
 
-  it('switches a board off for a time, and on', async () => {
+  it('switches a board off for a given time, and on again', async () => {
     await link.off(2, 60_000);
     assert.equal(link.state?.boards[1]?.state, 'off');
     const [, boot, valid = 0, board, isOff, back = 0] = supervisor.commands[0] ?? [];
@@ -68,9 +68,9 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     ]);
   });
 
-  it('says the same again until it has an answer, and gives up then', async () => {
+  it('retransmits a command until it is answered, and eventually gives up', async () => {
     supervisor.deafTo = 3;
-    // A command for a short time off is valid no longer than that, and the repetitions need time.
+    // A command expires no later than its off time, and the retries take a while.
     await link.off(1, 60_000);
     const [first, ...others] = supervisor.commands;
     assert.ok(others.length >= 3);
@@ -85,7 +85,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.equal(supervisor.commands.filter(([seq]) => seq === last).length, 6);
   });
 
-  it('keeps two orders apart that come at once', async () => {
+  it('serializes concurrent commands', async () => {
     await Promise.all([link.off(1, 1000), link.off(2, 1000), link.on(1)]);
     assert.deepEqual(supervisor.switched, [
       [1, 1],
@@ -94,7 +94,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     ]);
   });
 
-  it('tells the fall of a board once, among garbage and half frames', async () => {
+  it('reports a power loss once, amid garbage and partial frames', async () => {
     const half = encodeFrame(encodeItems([1, 16, 0, 0, supervisor.boot, 5, 0, 1])).subarray(0, 9);
     cable.send(Buffer.from('55aa17ff0102', 'hex'));
     cable.send(half);
@@ -104,7 +104,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(fallen, [4]);
   });
 
-  it('asks at once when a run that it does not know says that a board fell', async () => {
+  it('requests a status immediately when an unknown incarnation reports a power loss', async () => {
     supervisor.restart();
     supervisor.fell(3);
     await until('the fall', WAIT_MS, () => fallen.length > 0);
@@ -115,7 +115,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.ok(Math.min(...pauses) < 400, `${pauses}`);
   });
 
-  it('tells nothing of what another run said', async () => {
+  it('ignores a report from another incarnation', async () => {
     const asked = states.length;
     supervisor.say([1, 17, supervisor.boot - 1, 0, 5, supervisor.now]);
     await until('another status', WAIT_MS, () => states.length > asked);
@@ -123,7 +123,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(fallen, []);
   });
 
-  it('refuses orders while the supervisor is silent, and sends none of them later', async () => {
+  it('rejects commands while the supervisor is unresponsive, and never sends them later', async () => {
     supervisor.isSilent = true;
     await isSilent();
     assert.deepEqual(states.at(-1), null);
@@ -138,7 +138,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(fallen, []);
   });
 
-  it('has no order left over when the cable was pulled in the middle of it', async () => {
+  it('drops a command that was in progress when the cable was pulled', async () => {
     supervisor.deafTo = 1;
     const order = link.off(1, 60_000);
     order.catch(() => undefined);
@@ -152,7 +152,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(supervisor.switched, [[6, 0]]);
   });
 
-  it('says when the supervisor has started anew, and switches nothing then', async () => {
+  it('reports a restart of the supervisor instead of switching', async () => {
     supervisor.restart();
     await assert.rejects(link.off(1, 1000), /has just started anew, with all boards on; ask again/);
     await until('its new name', WAIT_MS, () => link.state?.boot === supervisor.boot);
@@ -161,7 +161,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(supervisor.switched, [[1, 1]]);
   });
 
-  it('refuses a time that makes no sense', async () => {
+  it('rejects an invalid off time', async () => {
     for (const forMs of [0, -1, Number.NaN, 25 * 3600 * 1000]) {
       await assert.rejects(link.off(1, forMs), /for less than a day only/);
     }

@@ -1,4 +1,4 @@
-/** Real servers and host agents behind one UPS, on a machine whose model Picket does not know. */
+/** Real servers and host agents on one UPS, on a machine of an unknown model. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,14 +11,14 @@ import { until } from '../helpers/system/processes.ts';
 
 const WAIT_MS = 60_000;
 const SIDS = [1, 2];
-/** Faults are recorded only in a file system in memory. */
+/** Faults are recorded only in a RAM file system. */
 const MEMORY = '/dev/shm';
 const skip = !fs.existsSync(MEMORY) && `needs ${MEMORY}`;
 /** Longer than a waiting server takes to find that the others have no leader. */
 const PROBED_MS = 6000;
 const WHY = /UPS is nearly empty.*picket\.fault\.battery=degrade/;
 
-test('servers stay down while their UPS is nearly empty, and say why', { skip }, async (t) => {
+test('servers stay down while their UPS is nearly empty, and report why', { skip }, async (t) => {
   const run = fs.mkdtempSync(path.join(MEMORY, 'picket-ups-'));
   t.after(() => fs.rmSync(run, { recursive: true, force: true }));
   const service = await UpsServer.start({ 'ups.status': 'OL', 'battery.charge': '31' });
@@ -36,7 +36,7 @@ test('servers stay down while their UPS is nearly empty, and say why', { skip },
 
   service.variables = { ...service.variables, 'ups.status': 'OB LB' };
   await until('all to stop', WAIT_MS, () => SIDS.every((sid) => ensemble.exitCode(sid) === 26));
-  // One of them starts as after a reboot, without the record of its fault.
+  // One of them starts without its fault record, as after a reboot.
   const [record = ''] = fs.readdirSync(run);
   fs.rmSync(path.join(run, record));
   for (const sid of SIDS) await ensemble.restart(sid, false);

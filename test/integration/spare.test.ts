@@ -1,6 +1,6 @@
 /**
- * `picket spare` as users run it: of servers that know certain things, and of three real peers of
- * which one after the other is taken away.
+ * `picket spare` as a process: against fake servers with given views, and against three real
+ * servers that are killed in turn.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -18,7 +18,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** One that says this of the boards; null: it knows nothing of them. */
+/** Starts a fake server with this view; null makes it a server without board views. */
 async function server(view: EnsembleView | null, more = {}): Promise<WordServer> {
   const boards = view === null ? {} : { boards: boardsView(view) };
   const started = await WordServer.start({ ...boards, ...more }, view !== null);
@@ -26,7 +26,7 @@ async function server(view: EnsembleView | null, more = {}): Promise<WordServer>
   return started;
 }
 
-/** The leader, server 1, is asked, and says this of the others. */
+/** Starts a fake leader, server 1, with this view of the others. */
 async function leader(others: readonly Partial<BoardView>[], more = {}): Promise<WordServer> {
   const boards = [
     board(1, { role: 'leading', isSpare: true }),
@@ -36,7 +36,7 @@ async function leader(others: readonly Partial<BoardView>[], more = {}): Promise
 }
 
 describe('picket spare', () => {
-  it('says who is left, and whose failure would be fatal then', async () => {
+  it('reports the remaining servers and the failure that would cost the quorum', async () => {
     const { clientPort } = await leader([{}, {}]);
     for (const name of ['2', 'board2', 'Board2.local']) {
       const { code, text } = await picketSpare(name, clientPort);
@@ -49,14 +49,14 @@ describe('picket spare', () => {
     }
   });
 
-  it('says how to take the leader away', async () => {
+  it('explains how to take the leader down', async () => {
     const { clientPort } = await leader([{}, {}]);
     const { code, text } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
     assert.match(text, / Server 1 leads now: stop its peer first, and another will\.\n$/);
   });
 
-  it('refuses with 35 where the others are no quorum, and says who is away', async () => {
+  it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
     const { clientPort } = await leader([{ isSpare: false }, { role: 'offline' }]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
@@ -67,14 +67,14 @@ describe('picket spare', () => {
     );
   });
 
-  it('believes the leader where a board is there and not in sync', async () => {
+  it('trusts the leader when a server is online but not in sync', async () => {
     const { clientPort } = await leader([{ isSpare: false }, {}]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
     assert.match(text, /^No\. Not all of the others are in sync yet, /);
   });
 
-  it('names what several boards share, where one more may fail', async () => {
+  it('names the shared failure domain when one more failure is tolerated', async () => {
     const { clientPort } = await leader([{}, {}, {}, {}]);
     assert.match(
       (await picketSpare(2, clientPort)).text,
@@ -100,7 +100,7 @@ describe('picket spare', () => {
     );
   });
 
-  it('asks the leader itself, whose knowledge is fresh', async () => {
+  it('queries the leader, whose view is current', async () => {
     const fresh = [board(1), board(2, { role: 'leading' }), board(3, { isSpare: false })];
     const second = await server(ensemble({ askedSid: 2, boards: fresh }));
     const boards = [
@@ -114,7 +114,7 @@ describe('picket spare', () => {
     assert.equal((await spareJson(3, clientPort)).code, 0);
   });
 
-  it('says no while nobody leads', async () => {
+  it('refuses while there is no leader', async () => {
     const boards = [1, 2, 3].map((sid) => board(sid, { role: 'looking', isSpare: true }));
     const { clientPort } = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
     const { code, text } = await picketSpare(3, clientPort);
@@ -122,7 +122,7 @@ describe('picket spare', () => {
     assert.match(text, /^No\. No server leads now/);
   });
 
-  it("counts Apache's servers by what `srvr` says, and who is silent as missing", async () => {
+  it('counts ZooKeeper servers by `srvr`, and unreachable ones as missing', async () => {
     const old = { version: APACHE_VERSION };
     const ledBy = await server(null, { ...old, mode: 'leader' });
     const follower = await server(null, { ...old, mode: 'follower' });
@@ -140,7 +140,7 @@ describe('picket spare', () => {
     assert.equal((await spareJson(3, clientPort)).code, 0);
   });
 
-  it('ends with 32 where nobody can say who is there, and with 2 for a board that is none', async () => {
+  it('exits with code 32 if no server lists the others, and 2 for an unknown board', async () => {
     const old = await server(null, { version: APACHE_VERSION, mode: 'leader' });
     const { code, text } = await picketSpare(1, old.clientPort);
     assert.equal(code, 32);
@@ -155,8 +155,8 @@ describe('picket spare', () => {
   });
 });
 
-describe('three peers', () => {
-  it('can spare any one of them, and then no other', async () => {
+describe('three servers', () => {
+  it('allow any one to be taken down, but not a second', async () => {
     const peers = await PicketEnsemble.start(3, {
       clientAddresses: true,
       config: ['picket.trial=true'],

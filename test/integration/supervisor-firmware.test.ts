@@ -1,6 +1,6 @@
 /**
- * The firmware that users flash, in a simulated ATmega328P: what it measures, switches and says, in
- * the chip's own time.
+ * The released firmware on a simulated ATmega328P: its measurements, switching and messages, in the
+ * chip's own time.
  */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -24,7 +24,7 @@ let seq = 0;
 const ofKind = (kind: number, messages: readonly Said[]) =>
   messages.filter(({ items }) => items[1] === kind);
 
-/** What the supervisor answers a host that is there. */
+/** Sends a hello and returns the supervisor's response. */
 async function report(host = 1) {
   seq += 1;
   supervisor.say(host, 1, 1, host, seq);
@@ -49,14 +49,14 @@ async function stateOf(board: number) {
 interface Command {
   readonly host?: number;
   readonly boot?: number;
-  /** From now. */
+  /** Relative to now. */
   readonly untilMs?: number;
   readonly board?: number;
   readonly isOff?: number;
   readonly backMs?: number;
 }
 
-/** Gives a command, and returns the answer. */
+/** Sends a command and returns the response. */
 async function command({ host = 1, untilMs = UNTIL_MS, board = 2, ...more }: Command) {
   const { boot, now } = await report();
   const { isOff = 1, backMs = 60_000 } = more;
@@ -71,23 +71,23 @@ const relays = () => [1, 2, 3, 4, 5, 6].map((board) => supervisor.relayOf(board)
 const ALL_ON = 'on on on on on on';
 const SECOND_OFF = 'on off on on on on';
 
-describe('the firmware of the supervisor', { skip: missing('board') }, () => {
+describe('the supervisor firmware', { skip: missing('board') }, () => {
   beforeEach(async () => {
     supervisor = await SupervisorBoard.start({ isStopped: true });
     await supervisor.run(100);
   });
   afterEach(() => supervisor.stop());
 
-  it('sees a board fall within 2 ms, and has said so within 5', async (t) => {
+  it('detects a power loss within 2 ms, and has reported it within 5 ms', async (t) => {
     const seen: number[] = [];
     const said: number[] = [];
-    // Boards without power are tested again and again, which takes time, too.
+    // Unpowered boards are probed repeatedly, which also takes time.
     supervisor.barePin(5);
     supervisor.volts(6, 0);
     await supervisor.run(100);
     for (let round = 0; round < 200; round += 1) {
       const board = 1 + (round % 4);
-      // Often a long message is leaving, and the board falls at any moment of it.
+      // Vary the moment of the power loss, often during the transmission of a long message.
       supervisor.say(1, 1, 1, 1, round);
       await supervisor.run(1 + ((round * 0.17) % 12));
       const fellUs = supervisor.nowUs;
@@ -107,7 +107,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.ok(Math.max(...said) <= 5, `had said it after ${Math.max(...said)} ms`);
   });
 
-  it('says of boards that fall together which they are, before it says anything twice', async () => {
+  it('reports each of several simultaneous power losses before repeating any', async () => {
     for (const board of [2, 4, 5]) supervisor.volts(board, 0);
     const falls = ofKind(FELL, await supervisor.run(40)).map(({ items }) => [items[3], items[4]]);
     const counts = [0, 1, 2].flatMap((count) => [2, 4, 5].map((board) => [count, board]));
@@ -115,8 +115,8 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.deepEqual(new Set(falls.slice(0, 3).map(([, board]) => board)), new Set([2, 4, 5]));
   });
 
-  it('takes a short dip for no fall, and power that flickers for none', async () => {
-    // Shorter than the time between two readings of one board, at any moment between them.
+  it('ignores a short dip, and does not count flickering power as restored', async () => {
+    // Shorter than the interval between two readings of one board, and at varying phases.
     for (let dip = 0; dip < 20; dip += 1) {
       supervisor.volts(3, 3000);
       await supervisor.run(0.3);
@@ -135,7 +135,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(await stateOf(3), HAS_POWER);
   });
 
-  it('measures what a board has, to one part in a hundred', async () => {
+  it("measures a board's voltage to within 1 %", async () => {
     for (const millivolts of [3600, 4650, 4990]) {
       supervisor.volts(6, millivolts);
       await supervisor.run(5);
@@ -144,7 +144,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     }
   });
 
-  it('tells a broken wire from a dead board', async () => {
+  it('distinguishes a broken wire from a dead board', async () => {
     supervisor.breakWire(1);
     supervisor.breakWire(2);
     assert.deepEqual(ofKind(FELL, await supervisor.run(50)), []);
@@ -158,12 +158,12 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(await stateOf(2), HAS_LOST_POWER);
   });
 
-  it('takes a living board whose ground wires are off for no dead one', async () => {
+  it('does not report a running board with disconnected ground wires as dead', async () => {
     const before = supervisor.messages.length;
     for (const picofarad of [100, 500, 2000]) {
       for (const microampere of [0, 10, 40, 200]) {
         const about = `${picofarad} pF, ${microampere} µA`;
-        // At another moment of the mains each time.
+        // At a different mains phase each time.
         await supervisor.run(1.7);
         supervisor.loseGround(1, picofarad, microampere);
         supervisor.loseGround(2, picofarad, microampere);
@@ -182,7 +182,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
   });
 
-  it('takes a board with a loose contact for no dead one', async () => {
+  it('does not report a board with a loose contact as dead', async () => {
     const before = supervisor.messages.length;
     for (let time = 0; time < 40; time += 1) {
       if (time % 2 === 0) supervisor.breakWire(1);
@@ -195,7 +195,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.deepEqual(ofKind(FELL, supervisor.messages.slice(before)), []);
   });
 
-  it('sees that nothing hangs on a pin, not even a resistor', async () => {
+  it('detects a pin with nothing connected, not even a resistor', async () => {
     for (const bare of [
       [4, 5, 6],
       [1, 2, 3, 4, 5, 6],
@@ -215,7 +215,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     }
   });
 
-  it('knows a board that never had power, and terminals without one', async () => {
+  it('detects a board that never had power, and terminals without a board', async () => {
     const fresh = await SupervisorBoard.start({ isStopped: true });
     await supervisor.stop();
     supervisor = fresh;
@@ -227,7 +227,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(await stateOf(3), HAS_POWER);
   });
 
-  it('switches a board off, sees that it is off, and gives its power back in time', async () => {
+  it('switches a board off, confirms it, and restores its power on time', async () => {
     const answer = await command({ backMs: 3000 });
     assert.equal(answer.kind, BOARDS_ARE);
     assert.deepEqual(
@@ -244,7 +244,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(await stateOf(2), HAS_POWER);
   });
 
-  it('does the same when a command comes twice', async () => {
+  it('handles a repeated command idempotently', async () => {
     const { boot, now } = await report();
     for (let time = 0; time < 3; time += 1) {
       seq += 1;
@@ -257,7 +257,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(relays(), ALL_ON);
   });
 
-  it('refuses what is late, for another run, or beyond its limits, and says why', async () => {
+  it('rejects commands that are late, for another incarnation or out of range, with a reason', async () => {
     const { boot } = await report();
     const reasonOf = async (given: Command) => {
       const { kind, reason } = await command(given);
@@ -306,7 +306,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(relays(), ALL_ON);
   });
 
-  it('has another name in every run', async () => {
+  it('has a different id in every incarnation', async () => {
     const names = new Set([(await report()).boot]);
     for (let run = 0; run < 5; run += 1) {
       supervisor.pressReset();
@@ -321,10 +321,10 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(names.size, 7);
   });
 
-  it('hears two hosts that speak in turn, and nothing wrong when they speak at once', async () => {
+  it('accepts commands from two host agents in turn, and discards collisions', async () => {
     const { boot, now, errors } = await report();
     seq += 1;
-    // The same board, off and on: whatever the mixture means, it must not be taken for a command.
+    // Two commands collide: the mixed bytes must not be accepted as a command.
     supervisor.say(1, 1, 2, 1, seq, boot, now + 1000, 2, 1, now + 5000);
     supervisor.say(2, 1, 2, 2, seq + 1, boot, now + 1000, 3, 1, now + 9000);
     const messages = await supervisor.run(60);
@@ -339,13 +339,13 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal(relays(), 'on off off on on on');
   });
 
-  it('tells how all boards are twice a second, to whoever listens', async () => {
+  it('sends an unsolicited status twice a second', async () => {
     const reports = ofKind(BOARDS_ARE, await supervisor.run(10_000));
     assert.equal(reports.length, 20);
     for (const { items } of reports) assert.deepEqual(items.slice(2, 4), [0, 0]);
   });
 
-  it('switches in time when its clock begins anew', { skip: missing('firmware') }, async () => {
+  it('switches on time when its clock wraps around', { skip: missing('firmware') }, async () => {
     await supervisor.stop();
     const firmware = built('firmware', [`CLOCK_START=${2 ** 32 - 2000}`]);
     supervisor = await SupervisorBoard.start({ isStopped: true, firmware });
@@ -360,7 +360,7 @@ describe('the firmware of the supervisor', { skip: missing('board') }, () => {
     assert.equal((await command({})).kind, BOARDS_ARE);
   });
 
-  it('goes on measuring and answering while garbage pours in', async () => {
+  it('keeps measuring and responding while it receives garbage', async () => {
     const garbage = Buffer.from(Array.from({ length: 11_000 }, () => Math.random() * 256));
     supervisor.send(2, garbage);
     await supervisor.run(500);

@@ -1,6 +1,6 @@
 /**
- * Three peers with a host each, and the supervisor's real firmware in a simulated chip: the power
- * of a board goes, and the others know it from the supervisor.
+ * Three servers, a host agent, and the supervisor's real firmware on a simulated chip: when a board
+ * loses power, the other servers are notified through the supervisor.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -47,13 +47,14 @@ after(async () => {
   home.remove();
 });
 
-test('the others hear from the supervisor that a board has no power', { skip }, async () => {
-  // The line leads to one board here; its peer survives.
+test("the supervisor's report of a power loss reaches the other servers", { skip }, async () => {
+  // Only one board is connected to the serial line here, and its server survives.
   fs.symlinkSync(supervisor.ports[0] ?? '', path.join(home.dir, 'port'));
   const host = startHost(path.join(ensemble.server(1).dir, 'zoo.cfg'), ['--watch']);
   hosts.push(host);
   await host.waitFor(/the host is up/);
-  // The host is sure only of runs that it has known for a while. Until then the board falls again.
+  // The host agent only announces incarnations that it has known for a while, so repeat the power
+  // loss until it does.
   await until('the announcement', WAIT_MS, () => {
     const isDown = Math.floor(performance.now() / CHANGE_MS) % 2 === 0;
     supervisor.volts(3, isDown ? 0 : 5100);

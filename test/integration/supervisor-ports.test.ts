@@ -1,4 +1,4 @@
-/** The simulated supervisor at the speed of a real one, with hosts at its two serial ports. */
+/** The simulated supervisor in real time, with a host agent on each of its two serial ports. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
@@ -8,11 +8,11 @@ import { SupervisorBoard } from '../helpers/boards/supervisor-board.ts';
 import { missing } from '../helpers/boards/supervisor-programs.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, as hw/vectors.json has them. */
+/** The messages `[1, 1, 2, 7]` and `[1, 17, …]`, from hw/vectors.json. */
 const IS_HERE = Buffer.from('00088401010207eddb00', 'hex');
 const FELL_BEGINS = Buffer.from('8601111a', 'hex');
 
-/** Opens a port as a host does; `heard` grows. */
+/** Opens a port as a host agent does. Received bytes accumulate in `heard`. */
 function open(port: string) {
   const file = fs.openSync(port, fs.constants.O_RDWR | fs.constants.O_NOCTTY);
   const stream = new tty.ReadStream(file);
@@ -27,7 +27,7 @@ function open(port: string) {
   return host;
 }
 
-it('two hosts hear the same, and each is answered', { skip: missing('board') }, async () => {
+it('both ports receive the same messages, and each gets its response', { skip: missing('board') }, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const hosts = supervisor.ports.map(open);

@@ -1,4 +1,4 @@
-/** What a builder sees on the table: hw/try.js with a supervisor at a serial port. */
+/** The bench test for a newly built supervisor: hw/try.js on a serial port. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -15,7 +15,7 @@ import { Program, until } from '../helpers/system/processes.ts';
 const TRY = path.join(REPO_DIR, 'hw/try.js');
 const tried = (...args: readonly string[]) => new Program(process.execPath, [TRY, ...args]);
 
-it('shows what is measured, and switches a board', { skip: missing('board') }, async () => {
+it('shows the measurements and switches a board', { skip: missing('board') }, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const [port = ''] = supervisor.ports;
@@ -35,7 +35,7 @@ it('shows what is measured, and switches a board', { skip: missing('board') }, a
   }
 });
 
-it('says at each step of the table test what the manual has', {
+it('prints what the manual shows at each step of the bench test', {
   skip: missing('board'),
 }, async () => {
   const supervisor = await SupervisorBoard.start({ isBare: true });
@@ -44,10 +44,10 @@ it('says at each step of the table test what the manual has', {
     for (const board of [1, 2, 3, 4, 5, 6]) {
       await shown.waitFor(new RegExp(`board ${board}: not connected`));
     }
-    // A regular status may come before the answer to the greeting, or after it.
+    // A periodic status may arrive before or after the response to the hello.
     await until('the answer', 30_000, () => shown.output.includes('the supervisor hears us'));
     const known = shown.output.length;
-    // The free end of the first resistor at 5 V, in the air, and at the ground strip.
+    // The free end of the first resistor is connected to 5 V, left open, and then grounded.
     supervisor.mendWire(1);
     await shown.waitFor(/board 1: 5\.\d\d V, has power\n/);
     supervisor.breakWire(1);
@@ -55,7 +55,7 @@ it('says at each step of the table test what the manual has', {
     supervisor.volts(1, 0);
     supervisor.mendWire(1);
     await shown.waitFor(/board 1: 0\.00 V, has lost its power\n/);
-    // Nothing flickers on the pins that stay free.
+    // The unconnected pins do not flicker.
     assert.doesNotMatch(shown.output.slice(known), /^board [2-6]: /m);
     await shown.stop();
   } finally {
@@ -63,7 +63,7 @@ it('says at each step of the table test what the manual has', {
   }
 });
 
-it('switches a board from each of two hosts at once', { skip: missing('board') }, async () => {
+it('switches a board from each of the two ports concurrently', { skip: missing('board') }, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const [first = '', second = ''] = supervisor.ports;
@@ -77,7 +77,7 @@ it('switches a board from each of two hosts at once', { skip: missing('board') }
   }
 });
 
-it('says what is wrong with its arguments and with a port', async () => {
+it('reports invalid arguments and unusable ports', async () => {
   const failsWith = async (message: RegExp, ...args: readonly string[]) => {
     const shown = tried(...args);
     assert.equal((await shown.ended).code, 1);
@@ -96,7 +96,7 @@ it('says what is wrong with its arguments and with a port', async () => {
   }
 });
 
-describe('with a supervisor that has faults', { skip: NO_SOCAT, timeout: 60_000 }, () => {
+describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => {
   let cable: SerialCable;
   let supervisor: PretendedSupervisor;
 
@@ -107,11 +107,11 @@ describe('with a supervisor that has faults', { skip: NO_SOCAT, timeout: 60_000 
   });
   afterEach(() => cable.dispose());
 
-  it('repeats a command until it is answered, and says when it never is', async () => {
+  it('retransmits a command until it is answered, and reports when it never is', async () => {
     supervisor.deafTo = 3;
     const shown = tried(cable.path, 'off', '3');
     await shown.waitFor(/board 3: 0\.00 V, switched off/);
-    // A further repetition may cross the answer on its way.
+    // One more retransmission may cross the response.
     assert.ok(supervisor.commands.length >= 4);
     assert.deepEqual(supervisor.switched, [[3, 1]]);
     await shown.stop();
@@ -122,11 +122,11 @@ describe('with a supervisor that has faults', { skip: NO_SOCAT, timeout: 60_000 
     assert.match(unheard.output, /^no answer: look whether board 4 was switched/m);
   });
 
-  it('shows nothing of another version, and survives what is no message', async () => {
+  it('ignores statuses of another version, and survives invalid messages', async () => {
     const shown = tried(cable.path);
     await shown.waitFor(/board 1: 5\.00 V, has power/);
     supervisor.isSilent = true;
-    // Of version 1, but with an item of eight bytes.
+    // Version 1, but with an eight-byte item.
     cable.send(encodeFrame(Buffer.from('8401101b0000000100000000', 'hex')));
     supervisor.say([2, 16, 0, 0, 7, 7, 0, ...Array.from({ length: 6 }, () => [3, 99, 0]).flat()]);
     await shown.waitFor(/its firmware is of another version/);
@@ -134,7 +134,7 @@ describe('with a supervisor that has faults', { skip: NO_SOCAT, timeout: 60_000 
     await shown.stop();
   });
 
-  it('ends with a message when the cable is pulled', async () => {
+  it('exits with a message when the cable is pulled', async () => {
     const shown = tried(cable.path);
     await shown.waitFor(/the supervisor hears us/);
     await cable.pull();

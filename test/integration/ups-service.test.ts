@@ -1,6 +1,4 @@
-/**
- * What a host makes of a UPS service, on real sockets: its words, and everything it may do wrong.
- */
+/** The host agent's UPS client on real sockets: valid responses and protocol errors. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
@@ -39,7 +37,7 @@ afterEach(async () => {
   await service.stop();
 });
 
-/** What the peer is told, in words. */
+/** Polls, and returns the readings sent to the server as text. */
 async function says(): Promise<string[]> {
   await sense.look();
   return told.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
@@ -51,7 +49,7 @@ async function status(text: string): Promise<string> {
 }
 
 describe('a UPS', () => {
-  it('has mains or not, and a battery', async () => {
+  it('reports its mains state and battery charge', async () => {
     assert.deepEqual(await says(), ['mains known: there', 'battery known: 84 %']);
     assert.equal(await status('OB DISCHRG'), 'mains known: lost');
     assert.equal(await status('OL CHRG LB'), 'mains known: there');
@@ -59,7 +57,7 @@ describe('a UPS', () => {
     assert.equal(service.connections, 1, 'one connection is enough');
   });
 
-  it('may not say what it has left', async () => {
+  it('may omit its charge', async () => {
     service.variables = { 'ups.status': 'OL' };
     assert.equal((await says())[1], 'battery unsupported: the UPS does not say what it has left');
     for (const charge of ['', '-1', '400', 'full']) {
@@ -68,7 +66,7 @@ describe('a UPS', () => {
     }
   });
 
-  it('ends the peer when it is nearly empty, told twice in a row, and only once', async () => {
+  it('halts the server once, after two consecutive reports that it is nearly empty', async () => {
     await status('OB LB');
     await status('OB');
     await status('OB LB');
@@ -78,7 +76,7 @@ describe('a UPS', () => {
     assert.deepEqual(reasons, ['the mains are lost, and the UPS is nearly empty']);
   });
 
-  it('is no reason while it is charged or measures its battery', async () => {
+  it('does not halt the server while it is charging or calibrating', async () => {
     for (const text of ['OL LB', 'OL CHRG LB', 'OB OL LB', 'OB CAL LB', 'LB']) {
       await status(text);
       await status(text);
@@ -86,17 +84,17 @@ describe('a UPS', () => {
     assert.deepEqual(reasons, []);
   });
 
-  it('has mains during a calibration', async () => {
+  it('has mains power during a calibration', async () => {
     assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: there');
   });
 
-  it('is critical whenever upsmon finds it so', async () => {
+  it('is critical whenever upsmon considers it critical', async () => {
     const texts = ['OB CHRG LB', 'OL OB LB', 'ob lb', 'FSD OB LB CAL'];
     for (const text of texts) for (const next of [text, text, 'OL']) await status(next);
     assert.equal(reasons.length, texts.length);
   });
 
-  it('keeps its alarm until it reports something else, or for 30 s', async () => {
+  it('keeps its alarm until it reports another state, or for 30 s', async () => {
     const readings = new HostReadings(timers);
     const alarmAfter = async (text: string): Promise<number | undefined> => {
       await status(text);
@@ -112,7 +110,7 @@ describe('a UPS', () => {
     assert.equal(readings.alarm, undefined);
   });
 
-  it('may be shut down by its service, with or without mains', async () => {
+  it('can be shut down by its service, with or without mains power', async () => {
     await status('FSD OL');
     await status('FSD OL');
     assert.deepEqual(reasons, ['the service of the UPS has announced a shutdown']);
@@ -122,7 +120,7 @@ describe('a UPS', () => {
 describe('a UPS service', () => {
   const none = 'mains unknown: no service of Network UPS Tools answers there';
 
-  it('that hangs is waited for a while, and asked anew', async () => {
+  it('that hangs times out, and is queried again on a new connection', async () => {
     service.says = '';
     const asked = says();
     await eventually('it is asked', () => service.connections === 1);
@@ -135,7 +133,7 @@ describe('a UPS service', () => {
     assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ answers again$/), 1);
   });
 
-  it('that dies is found again when it is back, and logged once', async () => {
+  it('that dies is logged once, and reconnected when it is back', async () => {
     const { port } = service.ups;
     await says();
     await service.stop();
@@ -155,7 +153,7 @@ describe('a UPS service', () => {
     'VAR board ups.status OB LB\n',
     'x'.repeat(5000),
   ]) {
-    it(`that says ${JSON.stringify(garbage.slice(0, 45))} is none`, async () => {
+    it(`that responds ${JSON.stringify(garbage.slice(0, 45))} is rejected`, async () => {
       service.says = garbage;
       assert.equal((await says())[0], none);
       assert.equal((await says())[0], none);
@@ -163,7 +161,7 @@ describe('a UPS service', () => {
     });
   }
 
-  it('that has lost its UPS says so', async () => {
+  it('that has lost its UPS reports an error', async () => {
     assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service says DATA-STALE');
     service.says = 'ERR UNKNOWN-UPS\n';
     assert.equal((await says())[0], 'mains unknown: the service knows no UPS of that name');

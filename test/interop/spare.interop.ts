@@ -1,6 +1,6 @@
 /**
- * `picket spare` in the middle of a migration or an upgrade. Apache's servers, and peers of
- * version 0.1.0, cannot say whether a board can be spared: each is asked for itself.
+ * `picket spare` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 cannot report whether
+ * a board is safe to take down, so each server is queried individually.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -14,7 +14,9 @@ import { interopTest, onApache, withEnsemble } from './harness.ts';
 
 const WAIT_MS = 20_000;
 
-/** Server 3 is asked; one of the others is taken away, after which no further one may go. */
+/**
+ * Queries server 3 and kills one of the others, after which no further server is safe to take down.
+ */
 async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
   const { clientPort } = ensemble.server(3);
   const rest = 3 - lost;
@@ -51,7 +53,7 @@ if (!onApache) {
 }
 
 for (const release of RELEASES) {
-  test(`picket spare beside servers of ${release.version}, one of which leads`, {
+  test(`picket spare with servers of ${release.version}, one of which is the leader`, {
     skip: releasedMissing(release) ?? false,
   }, async () => {
     const released = buildReleased(release);

@@ -1,4 +1,7 @@
-/** A host asks Network UPS Tools, whose own driver plays a UPS from a file. */
+/**
+ * The host agent against the real Network UPS Tools, whose dummy driver simulates a UPS from a
+ * file.
+ */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,7 +13,7 @@ import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 import { interopTest, withTempDir } from './harness.ts';
 
 const WAIT_MS = 30_000;
-/** The service reads its configuration in /etc/nut. Here that is a folder of the test. */
+/** The service reads its configuration from /etc/nut, so a test directory is mounted there. */
 const START = `
   mount --make-rprivate / && mount --bind "$1" /etc/nut || exit 1
   mount -t tmpfs tmpfs /run && mkdir /run/nut || exit 1

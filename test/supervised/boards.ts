@@ -1,7 +1,7 @@
 /**
- * Boards under a supervisor, as people build them: each with a peer and a host, its 5 V on the
- * firmware's pin and its supply behind the firmware's relay. A board that loses its power is silent
- * from one moment to the next: nothing says goodbye, as the kernel of a killed process would.
+ * Simulated boards under a supervisor. Each runs a server and a host agent, has its 5 V rail on a
+ * pin of the firmware, and gets its power through the firmware's relay. A board that loses power
+ * becomes unreachable instantly, without the TCP resets that follow a killed process.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -27,9 +27,9 @@ const ANSWER_MS = 1000;
 const RESTART_MS = 1000;
 
 export interface BoardsOptions {
-  /** The peer is started beside its host, as systemd does it; else by the host. */
+  /** The server is started separately, as under systemd, instead of by the host agent. */
   readonly hasOwnPeer?: boolean;
-  /** The sid of a board whose relay no `zoo.cfg` names. */
+  /** The sid of a board whose relay is not configured in any `zoo.cfg`. */
   readonly unwired?: number;
 }
 
@@ -72,7 +72,7 @@ export class SupervisedBoard {
     this.host = this.spawn('host', ...how);
   }
 
-  /** As a service of systemd, it is started again whatever has ended it. */
+  /** Like a systemd service, the server is restarted however it exits. */
   private startPeer(): void {
     this.spawn('server').once('exit', () => {
       setTimeout(() => {
@@ -87,8 +87,8 @@ export class SupervisedBoard {
   }
 
   /**
-   * The board is silent at once, and its processes are gone a little later. `onSilent` runs between
-   * the two: a real board is dead before anybody can have measured that its 5 V have fallen.
+   * The board stops responding immediately, and its processes are killed slightly later. `onSilent`
+   * runs in between, because a real board is dead before its voltage drop can be measured.
    */
   losePower(onSilent: () => void = () => undefined): void {
     const pids = [this.peerPid, this.host?.pid].filter((pid) => pid !== undefined);
@@ -132,7 +132,7 @@ export class SupervisedBoards {
   readonly supervisor: SupervisorBoard;
   private readonly root: string;
 
-  /** All boards have power; resolves when they are an ensemble. */
+  /** Powers all boards, and resolves when they have formed an ensemble. */
   static async start(options: BoardsOptions = {}): Promise<SupervisedBoards> {
     const supervisor = await SupervisorBoard.start();
     const boards = new SupervisedBoards(supervisor, options);
@@ -168,7 +168,7 @@ export class SupervisedBoards {
     await this.board(sid).boot();
   }
 
-  /** The sid of the leader, once all boards with power serve. */
+  /** Resolves to the leader's sid once all powered boards are serving. */
   async together(): Promise<number> {
     return await until('a leader and its followers', START_MS, async () => {
       const boards = this.boards.filter(({ isPlugged }) => isPlugged);
@@ -183,7 +183,7 @@ export class SupervisedBoards {
     await this.supervisor.stop();
   }
 
-  /** The firmware has moved a relay, so the board behind it has power now, or none. */
+  /** The firmware has switched a relay, so its board gains or loses power. */
   private switched(sid: number, isOn: boolean): void {
     const board = this.boards[sid - 1];
     if (board === undefined || board.isPlugged === isOn) return;
@@ -191,7 +191,7 @@ export class SupervisedBoards {
     else board.losePower();
   }
 
-  /** The supervisor's line reaches two boards. */
+  /** The supervisor's serial line is connected to two boards. */
   private configOf({ sid, dataDir }: SupervisedBoard, unwired?: number): string {
     const port = this.supervisor.ports[sid - 1];
     const wired = this.boards.filter((board) => board.sid !== unwired);

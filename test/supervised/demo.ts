@@ -1,7 +1,7 @@
 /**
- * `npm run demo`: three boards on one machine, each with a peer and a host, and the supervisor's
- * firmware in a simulated chip. The leader loses its power while clients write; then whoever
- * watches may pull plugs by hand.
+ * `npm run demo`: three simulated boards, each with a server and a host agent, and the supervisor's
+ * firmware on a simulated chip. The leader loses power while clients write; afterwards the user can
+ * unplug boards interactively.
  */
 import path from 'node:path';
 import readline from 'node:readline/promises';
@@ -17,7 +17,7 @@ const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 2, dataBytes: 100 };
-/** In the supervisor's messages: the 5 V of a board have just fallen. */
+/** The kind of the supervisor's message for a power loss. */
 const FELL = 17;
 
 function say(text: string): void {
@@ -38,7 +38,7 @@ async function writeAt(boards: readonly SupervisedBoard[]): Promise<readonly Fai
   return await startWriters(connectString, servers, LOAD);
 }
 
-/** Pulls the plug of the leader's board while others write, and says what came of it. */
+/** Unplugs the leader's board while clients write, and prints the result. */
 async function loseLeader(all: SupervisedBoards): Promise<void> {
   const leader = await all.together();
   const others = all.boards.filter(({ sid }) => sid !== leader);

@@ -1,7 +1,7 @@
 /**
- * `npm run test:supervised`: real boards, hosts and a supervisor under random faults, which may
- * come together. Whatever happens, no living peer is ever announced as dead, none is killed for
- * being busy, and the ensemble works when all is over.
+ * `npm run test:supervised`: real servers, host agents and supervisor firmware under random,
+ * possibly concurrent faults. No live server may be announced as dead, none may be killed for being
+ * busy, and the ensemble must work at the end.
  */
 import { parseArgs } from 'node:util';
 import { createRequest } from '../../node/client/create-request.ts';
@@ -14,7 +14,7 @@ import { Lives } from './lives.ts';
 import { enter, missing } from './space.ts';
 
 const CLIENT_PORT = 2181;
-/** A peer has no time for anything else meanwhile. */
+/** Enough to block a server's event loop for a while. */
 const BUSY_CREATES = 5000;
 const NOISE_BYTES = 200;
 
@@ -58,7 +58,7 @@ const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       });
       await client.multi(creates);
     } catch {
-      // Another fault has come in between.
+      // A concurrent fault interrupted the request.
     } finally {
       await client.close().catch(() => undefined);
     }
@@ -86,7 +86,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Faults take time by nature; nothing is concluded from how long. */
+/** Only sets the duration of a fault; no assertion depends on it. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -100,7 +100,7 @@ async function run(seed: number, faults: number): Promise<void> {
   for (let done = 0; done < faults; ) {
     await all.together();
     await lives.note();
-    // Two boards of three: a majority may be away for a moment, and comes back.
+    // With two of three boards affected, the quorum may be lost briefly.
     const boards = random.oneIn(3) ? 2 : 1;
     const first = random.below(all.boards.length);
     const under = Array.from({ length: boards }, async (_, index) => {

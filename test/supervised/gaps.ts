@@ -1,7 +1,7 @@
 /**
- * `npm run bench:unplug`: how long nobody can write when a board ends, with a host on each board
- * and a supervisor that sees their power. All ends take turns in one run, so that they can be
- * compared.
+ * `npm run bench:unplug`: measures the write outage when a board fails, with a host agent on each
+ * board and a supervisor that monitors their power. The failure kinds alternate within one run, so
+ * that they are comparable.
  */
 import { parseArgs } from 'node:util';
 import { gapOf } from '../bench/failover-gap.ts';
@@ -25,7 +25,7 @@ interface End {
   readonly isOver: (all: SupervisedBoards, sid: number) => Promise<void>;
 }
 
-/** A peer that is gone is started again by itself. */
+/** A server that exits is restarted automatically. */
 async function nothing(): Promise<void> {}
 
 const ENDS: readonly End[] = [

@@ -1,6 +1,6 @@
 /**
- * Which run of which peer has ended, and when, beside what the hosts have said of it. Peers tell
- * the name of their run at the socket that they keep for their host.
+ * Tracks when each server incarnation ended, and checks the host agents' dying gasps against that.
+ * Servers report their incarnation id on their host agent socket.
  */
 import assert from 'node:assert/strict';
 import net from 'node:net';
@@ -10,13 +10,13 @@ import type { SupervisedBoard, SupervisedBoards } from './boards.ts';
 
 interface Life {
   readonly sid: number;
-  /** Milliseconds since 1970; Infinity while it goes on. */
+  /** Milliseconds since 1970; Infinity while it is running. */
   endedMs: number;
-  /** Somebody has done something to it for which a host may kill it. */
+  /** A fault was injected for which the host agent may kill it. */
   mayEnd: boolean;
 }
 
-/** What a host logs, and the clocks of two processes that round. */
+/** The host agent's log messages, and a tolerance for clock rounding between two processes. */
 const ANNOUNCED = 'the others were told that peer';
 const KILLED = 'the peer was killed';
 const ROUNDING_MS = 2;
@@ -30,7 +30,7 @@ export class Lives {
     this.all = all;
   }
 
-  /** Call it when all peers work: notes their names. */
+  /** Records the current incarnations. Call when all servers are online. */
   async note(): Promise<void> {
     for (const board of this.all.boards) {
       const boot = await nameOf(board);
@@ -41,7 +41,7 @@ export class Lives {
     }
   }
 
-  /** The peer is about to be killed. */
+  /** The server is about to be killed. */
   ends(sid: number): void {
     const life = this.lifeOf(sid);
     if (life !== undefined) life.endedMs = Math.min(life.endedMs, Date.now());
@@ -52,7 +52,10 @@ export class Lives {
     if (life !== undefined) life.mayEnd = true;
   }
 
-  /** How many runs were announced. Fails for one that lived, or was killed without a reason. */
+  /**
+   * Returns the number of announced incarnations. Fails if one was alive, or was killed without
+   * cause.
+   */
   judge(): number {
     let announced = 0;
     for (const { sid, log } of this.all.boards) {

@@ -1,7 +1,7 @@
 /**
- * A network of boards that needs no hardware and mostly no root: this process gets namespaces of
- * its own, in which it may do everything, and nothing that it makes there can be seen outside or is
- * left when it ends. Each board is a namespace behind a cable that can be pulled.
+ * A virtual network of boards that needs no hardware and usually no root. The process runs with
+ * full privileges in private namespaces, which are invisible outside and disappear when it exits.
+ * Each board is a network namespace with a cable that can be pulled.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -9,12 +9,12 @@ import { inNewNetwork } from '../../node/lab/boards/virtual/network.ts';
 import { missing as missingPrograms } from '../helpers/boards/supervisor-programs.ts';
 import { endWithUs, SOURCE_MAPS } from '../helpers/system/processes.ts';
 
-/** In the environment of a process that is in there. */
+/** Set in the environment of a process inside the namespaces. */
 const MARK = 'PICKET_IN_SPACE';
 
 export const BOARDS = 3;
 
-/** What this machine lacks, as a remedy; undefined where all is there. */
+/** Returns how to install what this machine lacks, or undefined if nothing is missing. */
 export function missing(): string | undefined {
   const programs = missingPrograms('board');
   if (programs !== false) return programs;
@@ -25,8 +25,8 @@ export function missing(): string | undefined {
 }
 
 /**
- * Runs `script` again in namespaces of its own. Resolves to its exit code, or to null when this
- * process is in there already.
+ * Reruns `script` in new namespaces. Resolves to its exit code, or to null if this process is
+ * already inside them.
  */
 export async function enter(script: string, args: readonly string[]): Promise<number | null> {
   if (process.env[MARK] !== undefined) return null;

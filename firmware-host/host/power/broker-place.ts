@@ -1,8 +1,8 @@
-/** Finds out whether a relay is switched through an MQTT broker on the very board that it powers. */
+/** Detects a relay that is switched through an MQTT broker on the board that it powers. */
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
 import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
 
-/** The URL of that broker; null if the relay uses none, or one elsewhere. */
+/** Returns that broker's URL, or null if the relay uses no broker or one on another machine. */
 export async function brokerOnBoard(
   { power, servers }: Pick<PeerConfig, 'power' | 'servers'>,
   sid: number,
@@ -17,6 +17,6 @@ export async function brokerOnBoard(
   const [broker = [], board = []] = await Promise.all(
     hosts.map((host) => names.lookUp(host).catch((): readonly string[] => [host])),
   );
-  // A loopback address is the board of this host agent, which stays up.
+  // A loopback address refers to this host agent's board, which stays up.
   return broker.some((address) => !isLoopback(address) && board.includes(address)) ? url : null;
 }

@@ -1,4 +1,7 @@
-/** Where `picket power` speaks to the host of its board: a socket that only its owner can open. */
+/**
+ * The Unix socket on which the host agent accepts `picket power` commands. Only its owner can open
+ * it.
+ */
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
@@ -16,7 +19,7 @@ import {
 } from './orders.ts';
 
 export interface CommandPortOptions {
-  /** The peer's dataDir, where this host is the only one. */
+  /** The server's dataDir. No other host agent uses it. */
   readonly directory: string;
   readonly timers: Timers;
   readonly carryOut: (order: Order, say: Say) => Promise<Outcome>;
@@ -37,7 +40,7 @@ export class CommandPort {
 
   async start(): Promise<void> {
     const address = localAddress(this.options.directory, POWER_SOCKET);
-    // One that a killed host has left.
+    // Remove a socket left by a host agent that was killed.
     fs.rmSync(address, { force: true });
     await new Promise<void>((resolve, reject) => {
       this.server.once('error', reject);

@@ -1,6 +1,6 @@
 /**
- * Where every order about power arrives, from a person at this board or from another host. It is
- * done here, or passed on to the host that reaches the relay.
+ * Dispatches power commands from local users and from other host agents. A command is executed here
+ * or forwarded to a host agent that can reach the relay.
  */
 import type { Log } from '../../../node/core/log-sink.ts';
 import type { HostContext } from '../part.ts';
@@ -22,14 +22,14 @@ import { switchOn } from './switch-on.ts';
 import { type Asker, whyNot } from './who-may.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
 
-/** A cycle whose host dies in between ends by itself so much later. */
+/** If the host agent dies during a power cycle, power is restored with this extra delay. */
 const CYCLE_RESERVE_MS = 60_000;
 
 export class Desk {
   private readonly context: HostContext;
   private readonly bench: Workbench;
   private readonly log: Log;
-  /** One board is switched at a time. */
+  /** Only one board is switched at a time. */
   private running: { readonly job: Job; readonly result: Promise<Outcome> } | null = null;
 
   constructor(context: HostContext, bench: Workbench) {
@@ -55,12 +55,15 @@ export class Desk {
       return result;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      this.log.error(`power ${deed} of board ${sid} has failed: ${why}`);
-      return outcome('failed', `It has failed: ${why}.`);
+      this.log.error(`power ${deed} of board ${sid} failed: ${why}`);
+      return outcome('failed', `The command failed: ${why}.`);
     }
   }
 
-  /** Here, or at the first other host that reaches the relay. An order is passed on once. */
+  /**
+   * Executes the command here, or on the first other host agent that reaches the relay. A command
+   * is forwarded at most once.
+   */
   private async pass(order: Order, asker: Asker, say: Say): Promise<Outcome> {
     // A board cannot cut its own power once it is down.
     const others = this.bench.others.sids.filter((sid) => sid !== order.sid);
@@ -112,18 +115,22 @@ export class Desk {
     }
   }
 
-  /** Cancels the earlier command and waits for its end. Null if `job` still has work to do. */
+  /**
+   * Cancels the earlier command and waits for it to finish. Returns null if `job` still has work to
+   * do.
+   */
   private async takeOver(
     earlier: Job,
     result: Promise<Outcome>,
     job: Job,
   ): Promise<Outcome | null> {
     const { sid, deed } = job.order;
-    job.say(`Cancelling \`picket power ${earlier.order.deed} ${sid}\`.`);
+    job.say(`Canceling \`picket power ${earlier.order.deed} ${sid}\`.`);
     earlier.cancel();
-    const ended = await job.during('waiting for it to end.', () => result.catch(() => null));
+    const ended = await job.during('waiting for it to finish.', () => result.catch(() => null));
     if (deed !== 'on') return null;
-    // The board has power, and its server will not return by itself: there is nothing to wait for.
+    // The board has power and its server will not restart by itself, so there is nothing to wait
+    // for.
     if (earlier.isLeftRunning && ended !== null) return outcome('done', ended.text);
     // After a shorter cut, a halted board might not start.
     const offForMs = this.bench.times.of(sid)?.offForMs ?? OFF_MS_MIN;
@@ -131,15 +138,17 @@ export class Desk {
     return null;
   }
 
-  /** Why another host has to do it, in a sentence; null when this one can. */
+  /**
+   * Returns the reason why another host agent must execute the command, or null if this one can.
+   */
   private async obstacleHere({ sid, deed, isNow }: Order): Promise<string | null> {
     const { others, ownSid, relays } = this.bench;
     try {
       const { relay } = await relays.reach(sid);
       if (sid !== ownSid || deed === 'on' || (isNow && relay.hasTimer)) return null;
-      const what = isNow ? 'give itself power again' : 'cut its own power once it is down';
-      const how = others.sids.length > 0 ? '' : ', which takes picket.cluster.keyFile on both';
-      return `Board ${sid} cannot ${what}: another board has to do it${how}.`;
+      const what = isNow ? 'restore its own power' : 'cut its own power once it is down';
+      const how = others.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
+      return `Board ${sid} cannot ${what}: another board must do it${how}.`;
     } catch (error) {
       return `From board ${ownSid}: ${error instanceof Error ? error.message : error}.`;
     }
@@ -152,7 +161,7 @@ export class Desk {
     if (deed === 'off') return await switchOff(order, this.bench, job);
     const longerMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
     const { paces, times } = this.bench;
-    // The others see that it is gone while its time runs, and need not have seen it when that ends.
+    // A cycle does not last longer just because the other servers have not noticed the outage yet.
     const quick = { ...paces, seenMsMax: Math.min(paces.seenMsMax, forMs) };
     const off = await switchOff(
       { ...order, forMs: longerMs },
@@ -163,14 +172,14 @@ export class Desk {
     job.say(`Board ${sid} is off for ${inWords(forMs)}.`);
     const leftMs = Math.max(0, forMs - (times.of(sid)?.offForMs ?? 0));
     await job.during(`board ${sid} is off. ${howToCancel(sid)}`, () => job.pause(leftMs));
-    if (job.isCancelled) return outcome('failed', `Cancelled by another command for board ${sid}.`);
+    if (job.isCancelled) return outcome('failed', `Canceled by another command for board ${sid}.`);
     return await switchOn(sid, this.bench, job);
   }
 
   private async status(asker: Asker): Promise<Outcome> {
     const { others, relays } = this.bench;
     const asked = asker === 'host' ? [] : others.sids;
-    // All at once: a device that is silent keeps each host waiting.
+    // Query in parallel: an unresponsive device delays every host agent.
     const told = await Promise.all([
       ...relays.sids.map(async (sid) => [await this.stateOf(sid)]),
       ...asked.map((sid) => this.statesAt(sid)),
@@ -190,7 +199,7 @@ export class Desk {
     const since = { offForMs: time?.offForMs ?? null, returnsInMs: time?.returnsInMs ?? null };
     try {
       const { relay, isOn } = await relays.reach(sid);
-      // Who cannot say is believed to be as it was switched last.
+      // If the relay cannot report its state, assume the last state that was set.
       const state = isOn ?? (time === null ? null : false);
       const isOff = state === false ? since : { offForMs: null, returnsInMs: null };
       return { sid, relay: relay.name, isOn: state, ...isOff, problem: '' };
@@ -211,14 +220,17 @@ export class Desk {
   }
 }
 
-/** For an order whose host agent has fallen silent. */
+/** Advice for a command whose host agent stopped responding. */
 function doubtText({ sid, deed, isNow }: Order): string {
   const see = 'See `picket power status`.';
   if (deed === 'on' || isNow) return see;
-  return `${see} Board ${sid} may be halted with its power on: then ${restartText(sid)}.`;
+  return `${see} Board ${sid} may be halted with its power on; if so, ${restartText(sid)}.`;
 }
 
-/** Who reaches the relay knows more, and most of all who has switched it. */
+/**
+ * Ranks reports: best is one from the host agent that switched the relay, then from any that
+ * reaches it.
+ */
 function worthOf({ problem, returnsInMs }: PowerState): number {
   return (problem === '' ? 2 : 0) + (returnsInMs === null ? 0 : 1);
 }

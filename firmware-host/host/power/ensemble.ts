@@ -1,21 +1,21 @@
-/** What the ensemble says of its boards; whoever makes a host brings it along. */
+/** The ensemble's view of its boards, supplied by the code that creates the host agent. */
 export interface Ensemble {
-  /** The answer of `picket spare`. */
+  /** The result of `picket spare`. */
   maySpare(sid: number): Promise<SpareWord>;
   lookAt(sid: number): Promise<Sight>;
 }
 
 export interface SpareWord {
   readonly isSpare: boolean;
-  /** Who would be left, or why the board is needed, in sentences for people. */
+  /** User-facing sentences: which servers would remain, or why the board is needed. */
   readonly text: string;
 }
 
-/** How a board looks from outside. */
+/** The state of a board as observed over the network. */
 export interface Sight {
-  /** Its own peer answers. */
+  /** Its server responds. */
   readonly answers: boolean;
-  /** It works, as the others say; null while none of them has a leader. */
+  /** Whether the other servers report it as online; null while none of them has a leader. */
   readonly isAtWork: boolean | null;
   /** All other servers that are offline. */
   readonly away: readonly number[];

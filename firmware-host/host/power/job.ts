@@ -9,9 +9,11 @@ const POLLS_PER_LINE = 20;
 export class Job {
   readonly order: Order;
   readonly say: Say;
-  /** Cancellation is a request: a step honours it only where that leaves no board halted. */
+  /** Cancellation is a request: a step honors it only if that leaves no board halted. */
   isCancelled = false;
-  /** It was cancelled when its board had been told to shut down, but still answered. */
+  /**
+   * The job was canceled after the board was asked to shut down, while the board still responded.
+   */
   isLeftRunning = false;
   private readonly bench: Workbench;
   private wake: () => void = () => undefined;

@@ -1,4 +1,7 @@
-/** Whether a board still runs: its kernel answers for as long, also when no program does. */
+/**
+ * Checks whether a board is still running. Its kernel answers TCP connection attempts even when no
+ * program is listening.
+ */
 import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { systemNames } from '../../../node/net/names.ts';
@@ -9,10 +12,13 @@ export interface Machine {
 }
 
 const PATIENCE_MS = 1000;
-/** The kernel at the other end has said this. */
+/** These errors come from the remote kernel. */
 const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
-/** Its name is looked up now: a board that shuts down stops answering for its name early. */
+/**
+ * Resolves the host name immediately, because a board stops answering name queries early in its
+ * shutdown.
+ */
 export async function findMachine({ host, port }: HostPort): Promise<Machine> {
   const addresses = await systemNames.lookUp(host).catch(() => [host]);
   const answers = async (): Promise<boolean> => {

@@ -1,7 +1,7 @@
 /**
- * When the power of each board returns that this host has switched off. The times are on disk
- * before the power is cut, so that a host that was killed switches on what is due when it starts
- * again.
+ * Tracks when to restore power to each board that this host agent has switched off. The times are
+ * written to disk before the power is cut, so a host agent that was killed restores overdue boards
+ * after a restart.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -10,20 +10,20 @@ import type { Log } from '../../../node/core/log-sink.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 
 export interface OffTimesOptions {
-  /** The peer's dataDir. */
+  /** The server's dataDir. */
   readonly directory: string;
   readonly clock: Clock;
   readonly log: Log;
-  /** Switches a board on. It is tried again while it rejects. */
+  /** Switches a board on. Retried until it succeeds. */
   readonly restore: (sid: number) => Promise<void>;
 }
 
 interface OffTime {
   readonly sid: number;
-  /** On the wall clock, for it has to outlast this process. */
+  /** Wall-clock time, because it must outlive this process. */
   readonly sinceMs: number;
   readonly forMs: number;
-  /** The device itself switches on again; this is only remembered. */
+  /** The relay restores power by itself; the entry is only informational. */
   readonly hasTimer: boolean;
 }
 
@@ -45,10 +45,10 @@ export class OffTimes {
     this.options = options;
   }
 
-  /** Takes up what an earlier run has left. */
+  /** Resumes the timers of the previous incarnation. */
   start(): void {
     for (const time of this.read()) {
-      // The clock of a board without a battery may stand in the past after a start.
+      // After a boot, the clock of a board without a battery may be in the past.
       const goneMs = Math.max(0, this.options.clock.wallMs() - time.sinceMs);
       this.schedule(time, Math.max(0, time.forMs - goneMs));
     }
@@ -59,26 +59,26 @@ export class OffTimes {
     this.pending.clear();
   }
 
-  /** To be called before the power is cut. Throws when the time cannot be kept. */
+  /** Call before cutting the power. Throws if the time cannot be stored. */
   note(sid: number, forMs: number, hasTimer: boolean): void {
     const time = { sid, sinceMs: this.options.clock.wallMs(), forMs, hasTimer };
     this.write([...this.times().filter((each) => each.sid !== sid), time]);
     this.schedule(time, forMs);
   }
 
-  /** The board has its power again, or never lost it. */
+  /** Call when the board has power again, or never lost it. */
   forget(sid: number): void {
     this.pending.get(sid)?.cancel();
     if (!this.pending.delete(sid)) return;
     try {
       this.write(this.times());
     } catch (error) {
-      // To switch on what is on does no harm.
-      this.options.log.warn(`${FILE} cannot be written: ${messageOf(error)}`);
+      // A stale entry is harmless: it only switches on a board that is already on.
+      this.options.log.warn(`cannot write ${FILE}: ${messageOf(error)}`);
     }
   }
 
-  /** Null when the board was not switched off here. */
+  /** Returns null if this host agent did not switch the board off. */
   of(sid: number): { readonly offForMs: number; readonly returnsInMs: number } | null {
     const pending = this.pending.get(sid);
     if (pending === undefined) return null;
@@ -109,10 +109,10 @@ export class OffTimes {
       if (!pending.time.hasTimer) await restore(sid);
       if (this.pending.get(sid) !== pending) return;
       this.forget(sid);
-      log.info(`board ${sid} has its power again: its time was over`);
+      log.info(`restored power to board ${sid}: its off time has elapsed`);
     } catch (error) {
       if (this.pending.get(sid) !== pending) return;
-      log.error(`board ${sid} should have its power again: ${messageOf(error)}`);
+      log.error(`cannot restore power to board ${sid}: ${messageOf(error)}`);
       pending.cancel = clock.after(AGAIN_MS, () => void this.due(sid));
     }
   }
@@ -124,13 +124,13 @@ export class OffTimes {
       const items: unknown = JSON.parse(fs.readFileSync(file, 'utf8'));
       return Array.isArray(items) ? items.flatMap(timeOf) : [];
     } catch (error) {
-      const remedy = 'look with `picket power status` whether every board has its power';
-      this.options.log.error(`${file} cannot be read (${messageOf(error)}); ${remedy}`);
+      const remedy = 'check with `picket power status` that every board has power';
+      this.options.log.error(`cannot read ${file} (${messageOf(error)}); ${remedy}`);
       return [];
     }
   }
 
-  /** Whole or not at all, also when this board loses its power. */
+  /** Atomic, even if this board loses power. */
   private write(times: readonly OffTime[]): void {
     const file = path.join(this.options.directory, FILE);
     const fd = fs.openSync(`${file}.tmp`, 'w', 0o600);

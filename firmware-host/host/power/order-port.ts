@@ -1,6 +1,7 @@
 /**
- * Where other hosts give orders: a TCP port that is open only on boards with a cluster key. A
- * stranger gets 32 random bytes and two seconds, and is the first to go when too many come.
+ * The TCP port for commands from other host agents, open only on boards with a cluster key. An
+ * unauthenticated connection receives a 32-byte challenge and has two seconds to answer. If there
+ * are too many of them, the oldest is closed.
  */
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';
@@ -21,7 +22,7 @@ import { FrameCutter, newChallenge, ORDER_BYTES_MAX, openOrder, sealWord } from 
 export interface OrderPortOptions {
   readonly sid: number;
   readonly key: Uint8Array;
-  /** Empty: every address. */
+  /** Empty means all addresses. */
   readonly listenHost: string;
   readonly listenPort: number;
   readonly listenPolicy?: ListenPolicy;
@@ -32,12 +33,12 @@ export interface OrderPortOptions {
 
 const STRANGER_MS = 2000;
 const STRANGERS_MAX = 16;
-/** Orders that may be carried out at a time. */
+/** Maximum number of concurrent commands. */
 const ORDERS_MAX = 8;
-/** The latest orders, whose outcome is kept for a sender that dials again. */
+/** Number of recent commands whose outcome is kept for a sender that reconnects. */
 const RESUMABLE_MAX = 64;
 
-/** An order with an id, and the connection that receives its words. */
+/** A command with an id, and the connection that receives its responses. */
 interface Resumable {
   readonly result: Promise<Outcome>;
   send: (word: Word) => void;
@@ -48,7 +49,7 @@ export class OrderPort {
   private readonly options: OrderPortOptions;
   private readonly bursts: LogBurst;
   private readonly listener: Listener;
-  /** Connections without a valid order, oldest first. */
+  /** Connections that have not sent a valid command, oldest first. */
   private readonly strangers = new Set<net.Socket>();
   private readonly known = new Set<net.Socket>();
   private readonly resumable = new Map<number, Resumable>();
@@ -97,7 +98,7 @@ export class OrderPort {
       if (contents?.length === 0 && !this.known.has(socket)) return;
       const { sid, key } = this.options;
       const opened = content === undefined ? null : openOrder(content, sid, challenge, key);
-      // One connection, one order.
+      // Each connection carries one command.
       if (opened === null || this.known.has(socket)) return this.refuse(socket);
       cancel();
       this.strangers.delete(socket);
@@ -113,7 +114,7 @@ export class OrderPort {
     const hidden = this.bursts.open('refused');
     if (hidden === null) return;
     const { log } = this.options;
-    log.warn(`${from} gave an order that is none under this cluster's key`, { hidden });
+    log.warn(`${from} sent a command that is not valid under the cluster key`, { hidden });
   }
 
   private async obey(socket: net.Socket, order: Order, mac: Buffer): Promise<void> {
@@ -131,7 +132,7 @@ export class OrderPort {
     const result = await this.outcomeOf(order, socket, send);
     cancel();
     send({ type: 'outcome', outcome: result });
-    // A sender that has lost its power never closes its end, and must not keep its slot.
+    // A sender that has lost power never closes its end, and must not keep its slot.
     socket.destroySoon();
   }
 
@@ -145,7 +146,7 @@ export class OrderPort {
       return earlier.result;
     }
     if (this.known.size > ORDERS_MAX) {
-      const text = 'This host has too many orders at a time; try it again.';
+      const text = 'The host agent has too many commands in progress; try again.';
       return Promise.resolve(outcome('failed', text));
     }
     const receiver = { socket, send };

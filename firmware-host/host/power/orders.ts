@@ -1,67 +1,68 @@
 /**
- * What a host is asked to do about power, and what it says while it does it. The words are the same
- * for a person's command, over a socket on the board, and for another host, over the network.
+ * Power commands and the host agent's responses. The same messages are used on the local socket of
+ * `picket power` and between host agents over the network.
  */
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 import type { Fields } from '../../../node/net/local/local-link.ts';
 
 /**
- * busy: which board is being switched there. shutDown: a board ends before its power is cut. Both
- * are asked by hosts only.
+ * Only host agents send the last two: `busy` queries which board is being switched, and `shutDown`
+ * shuts a board down before its power is cut.
  */
 export const DEEDS = ['status', 'on', 'off', 'cycle', 'busy', 'shutDown'] as const;
 export type Deed = (typeof DEEDS)[number];
 
-/** The socket at which a host listens for commands, in the dataDir of its peer. */
+/** The host agent's command socket, in the server's dataDir. */
 export const POWER_SOCKET = 'picket-power.sock';
 
-/** As long as the supervisor allows. */
+/** The maximum that the supervisor allows. */
 export const OFF_MS_MAX = 24 * 3_600_000;
-/** A board has no power for a moment at least, or it does not start anew. */
+/** After a shorter cut, a board might not restart. */
 export const OFF_MS_MIN = 5000;
 
 export interface Order {
   readonly deed: Deed;
-  /** The number of the board's server. `status` and `busy` are about all, and ignore it. */
+  /** The id of the board's server. Ignored by `status` and `busy`. */
   readonly sid: number;
-  /** After how long the power returns. */
+  /** How long the power stays off. */
   readonly forMs: number;
-  /** Pull the plug: nothing is shut down before. */
+  /** Cut the power without shutting down first. */
   readonly isNow: boolean;
-  /** The number that a refusal gave, from somebody who means it. */
+  /** The confirmation number from an earlier refusal, to override it. */
   readonly anyway: number | null;
   /**
-   * Between host agents: names an order, so that its sender can resume it on a new connection, by
-   * sending `busy` with the same id. 0.2.0 ignores the field, and answers `busy` without a text.
+   * Identifies a command between host agents. The sender can resume it on a new connection by
+   * sending `busy` with the same id. Version 0.2.0 ignores the field and answers `busy` with an
+   * empty text.
    */
   readonly id?: number;
 }
 
-/** How the power of one board is. Null: not known. */
+/** The power state of one board. Null means unknown. */
 export interface PowerState {
   readonly sid: number;
-  /** The device, for people. */
+  /** Display name of the device. */
   readonly relay: string;
   readonly isOn: boolean | null;
   /** How long it has been off. */
   readonly offForMs: number | null;
   readonly returnsInMs: number | null;
-  /** Why nothing is known; empty when something is. */
+  /** Why the state is unknown, or empty. */
   readonly problem: string;
 }
 
 /**
- * needed: the ensemble cannot do without the board. notHere: this host does not reach the relay,
- * and another one may.
+ * - `needed`: the board is not safe to take down.
+ * - `notHere`: this host agent cannot reach the relay, but another one might.
  */
 export const ENDS = ['done', 'needed', 'failed', 'notHere'] as const;
 export type End = (typeof ENDS)[number];
 
 export interface Outcome {
   readonly end: End;
-  /** For people, in sentences. */
+  /** User-facing sentences. */
   readonly text: string;
-  /** With `needed`: who comes back with it has his way. */
+  /** With `needed`: the confirmation number that overrides the refusal. */
   readonly number: number | null;
   /** With `status`. */
   readonly boards: readonly PowerState[];
@@ -70,22 +71,27 @@ export interface Outcome {
 }
 
 export type Word =
-  /** What is being done now, for people. */
+  /** A user-facing description of the current step. */
   | { readonly type: 'step'; readonly text: string }
-  /** It is still being done. Progress travels here, because 0.2.0 hangs up on a new type. */
+  /**
+   * A heartbeat. It also carries progress reports, because 0.2.0 disconnects on an unknown type.
+   */
   | { readonly type: 'beat'; readonly text?: string }
   | { readonly type: 'outcome'; readonly outcome: Outcome };
 
-/** `isProgress`: the text repeats what is being waited for, and is no new step. */
+/** `isProgress` marks a progress report on the current step, as opposed to a new step. */
 export type Say = (text: string, isProgress?: boolean) => void;
 
-/** How often a host that is at work says so, and after how long silence means that it hangs. */
+/**
+ * The heartbeat interval during a command, and the timeout after which the host agent counts as
+ * hung.
+ */
 export const BEAT_MS = 1000;
 export const SILENCE_MS = 5000;
 
 const TEXT_MAX = 600;
 
-/** One that needs nothing said but its board. */
+/** Builds a command without options. */
 export function plainOrder(deed: Deed, sid = 0): Order {
   return { deed, sid, forMs: 0, isNow: false, anyway: null };
 }
@@ -98,12 +104,12 @@ export function wordOf(text: string, isProgress = false): Word {
   return { type: isProgress ? 'beat' : 'step', text };
 }
 
-/** Passes on the text of a step or of a progress report. */
+/** Forwards the text of a step or progress report. */
 export function forward(word: Word, say: Say): void {
   if (word.type !== 'outcome' && word.text !== undefined) say(word.text, word.type === 'beat');
 }
 
-/** Null for an order that is none, or that a later version has. */
+/** Returns null for an invalid command, or one from a later version. */
 export function decodeOrder(fields: Fields): Order | null {
   const deed = DEEDS.find((known) => known === fields.get('deed'));
   const sid = countOf(fields.get('sid'), SID_MAX);
@@ -118,7 +124,7 @@ export function decodeOrder(fields: Fields): Order | null {
   return id === null ? order : { ...order, id };
 }
 
-/** Null for a word of another version. */
+/** Returns null for a message type that this version does not know. */
 export function decodeWord(fields: Fields): Word | null {
   switch (fields.get('type')) {
     case 'beat':
@@ -164,7 +170,7 @@ function countOf(value: unknown, max = Number.MAX_SAFE_INTEGER): number | null {
   return isCount && value >= 0 && value <= max ? value : null;
 }
 
-/** Without characters that control a terminal. */
+/** Replaces terminal control characters. */
 function textOf(value: unknown): string {
   return typeof value === 'string'
     ? value.slice(0, TEXT_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')

@@ -1,4 +1,4 @@
-/** Gives orders to the hosts of other boards. Only a host with the cluster key has any. */
+/** Sends commands to the host agents of other boards. Requires the cluster key. */
 
 import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';
@@ -18,26 +18,26 @@ import { CHALLENGE_BYTES, FrameCutter, openWord, sealOrder, WORD_BYTES_MAX } fro
 export interface OtherHostsOptions {
   readonly sid: number;
   readonly key: Uint8Array | undefined;
-  /** Of all other boards, by sid. */
+  /** Addresses of all other host agents, by sid. */
   readonly places: ReadonlyMap<number, HostPort>;
   readonly timers: Timers;
 }
 
-/** For what is only looked up: a board that is off must not hold the others up. */
+/** Timeout for read-only queries, so that a board that is off does not delay the others. */
 export const LOOK_MS_MAX = 2000;
 
-/** How often one order is resumed on a new connection. */
+/** Maximum number of reconnections for one command. */
 const REDIALS_MAX = 3;
 
 const REFUSES =
-  'refuses orders from this board: the file of picket.cluster.keyFile has to hold the same on both';
+  'rejects commands from this board: the file in picket.cluster.keyFile must be identical on both';
 
-/** No answer, or none any more. */
+/** The host agent did not respond, or stopped responding. */
 export class HostSilentError extends Error {
   override readonly name = 'HostSilentError';
-  /** It may have begun: nobody knows how far it came. */
+  /** The command may have started, and its progress is unknown. */
   readonly hasBegun: boolean;
-  /** It runs, and has closed the connection on the order. */
+  /** The host agent is running, but closed the connection on receiving the command. */
   readonly isRefused: boolean;
 
   constructor(message: string, { hasBegun = false, isRefused = false } = {}) {
@@ -59,7 +59,10 @@ export class OtherHosts {
     return this.options.key === undefined ? [] : [...this.options.places.keys()];
   }
 
-  /** The board that host agent `sid` is switching; null if none, or if it is silent. */
+  /**
+   * Returns the board that host agent `sid` is switching; null if there is none or it does not
+   * respond.
+   */
   async switchingAt(sid: number): Promise<number | null> {
     try {
       return (await this.ask(sid, plainOrder('busy'), undefined, LOOK_MS_MAX)).switching;
@@ -70,8 +73,8 @@ export class OtherHosts {
   }
 
   /**
-   * As `ask`, for an order that switches a board. If the connection falls silent, it dials again
-   * and resumes the order, which is never sent twice.
+   * Like `ask`, for a command that switches a board. If the connection times out, it reconnects and
+   * resumes the command, which is never sent twice.
    */
   async command(sid: number, order: Order, say: Say): Promise<Outcome> {
     const id = randomInt(2 ** 32);
@@ -80,10 +83,10 @@ export class OtherHosts {
     } catch (error) {
       if (!(error instanceof HostSilentError && error.hasBegun)) throw error;
       for (let redial = 0; redial < REDIALS_MAX; redial += 1) {
-        say(`${error.message} Dialling it again.`, true);
+        say(`${error.message} Reconnecting.`, true);
         await new Promise<void>((resolve) => this.options.timers.after(BEAT_MS, resolve));
         const resumed = await this.ask(sid, { ...plainOrder('busy'), id }, say).catch(() => null);
-        // No text: it has restarted, never got the order, or is of version 0.2.0.
+        // An empty text means that it restarted, never received the command, or runs version 0.2.0.
         if (resumed?.text === '') break;
         if (resumed !== null) return resumed;
       }
@@ -92,8 +95,8 @@ export class OtherHosts {
   }
 
   /**
-   * Rejects with a HostSilentError, when the host has not begun after `patienceMs` or hangs
-   * later: one that works says so every second.
+   * Rejects with a HostSilentError if the host agent does not respond within `patienceMs`, or later
+   * stops sending its heartbeat.
    */
   ask(
     sid: number,
@@ -104,7 +107,7 @@ export class OtherHosts {
     const { sid: ownSid, key, places, timers } = this.options;
     const place = places.get(sid);
     if (key === undefined || place === undefined) {
-      return Promise.reject(new HostSilentError(`The host of board ${sid} is not known.`));
+      return Promise.reject(new HostSilentError(`The host agent of board ${sid} is unknown.`));
     }
     return new Promise((resolve, reject) => {
       const socket = dial(place);
@@ -134,17 +137,17 @@ export class OtherHosts {
       socket.on('close', () => {
         cancel();
         const isRefused = answer.isAsked && !hasBegun && !isGivenUp;
-        // An order that was sent may have arrived although no answer did.
+        // A command that was sent may have arrived even if no response did.
         hasBegun ||= answer.isAsked && !isRefused;
-        const what = isRefused ? REFUSES : `does not answer${hasBegun ? ' any more' : ''}`;
-        const message = `The host of board ${sid} ${what}.`;
+        const what = isRefused ? REFUSES : `${hasBegun ? 'has stopped responding' : 'does not respond'}`;
+        const message = `The host agent of board ${sid} ${what}.`;
         reject(new HostSilentError(message, { hasBegun, isRefused }));
       });
     });
   }
 }
 
-/** One conversation: a challenge comes, the order goes, words come. */
+/** One exchange: receives the challenge, sends the command, and reads the responses. */
 class Answer {
   private readonly route: readonly [number, number];
   private readonly order: Order;
@@ -160,12 +163,12 @@ class Answer {
     this.key = key;
   }
 
-  /** The order was sent. */
+  /** The command was sent. */
   get isAsked(): boolean {
     return this.mac !== null;
   }
 
-  /** Null when this is not the host that was asked, or has another key. */
+  /** Returns null if the remote end is not the intended host agent or has a different key. */
   read(
     chunk: Buffer,
     send: (frame: Buffer) => void,

@@ -1,9 +1,9 @@
 /**
- * The part of a host that switches the power of boards. Orders come in from `picket power` on
- * this board and from the hosts of the others; the relays that this board reaches are switched.
+ * The host agent's power control. It accepts commands from the local `picket power` and from other
+ * host agents, and switches the relays that this board can reach.
  *
- * Must never leave a board off for longer than was said, nor obey anybody who is not in
- * `who-may.ts`.
+ * It must never leave a board off for longer than requested, or execute a command that `whyNot`
+ * rejects.
  */
 import type { HostContext, HostPart } from '../part.ts';
 import { brokerOnBoard } from './broker-place.ts';
@@ -21,7 +21,7 @@ import { PACES, type Paces } from './workbench.ts';
 export interface PowerOptions {
   readonly relays: RelayOpeners;
   readonly ensemble: Ensemble;
-  /** The board of server `sid`, to see whether it still runs; as the network says unless given. */
+  /** Returns a liveness probe for the board of server `sid`. The default probes over TCP. */
   readonly findMachine?: (sid: number) => Promise<Machine>;
   readonly paces?: Partial<Paces>;
 }
@@ -30,7 +30,7 @@ export class PowerPart implements HostPart {
   private readonly relays: RelayBank;
   private readonly times: OffTimes;
   private readonly commands: CommandPort;
-  /** Null without a key: then no other host is heard. */
+  /** Null without a key: commands from other host agents are then not accepted. */
   private readonly orders: OrderPort | null;
 
   constructor(context: HostContext, options: PowerOptions) {
@@ -83,7 +83,7 @@ export class PowerPart implements HostPart {
           });
   }
 
-  /** What is due gets its power first, whatever else goes wrong. */
+  /** Overdue boards get their power back first, even if a later step fails. */
   async start(): Promise<void> {
     this.times.start();
     await this.commands.start();

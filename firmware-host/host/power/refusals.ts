@@ -1,7 +1,6 @@
 /**
- * A refused *off* can be had all the same by a person who has read why it was refused: it has to
- * come back with the number that the refusal gave. A script that repeats its command overrides
- * nothing.
+ * Confirmation numbers for overriding a refused `off`. The user must repeat the command with the
+ * number from the refusal, so a script that merely retries cannot override it.
  */
 import { randomInt } from 'node:crypto';
 import type { Timers } from '../../../node/core/clock.ts';
@@ -15,21 +14,21 @@ interface Refusal {
 
 export class Refusals {
   private readonly timers: Timers;
-  /** The last one of each board. */
+  /** The latest refusal for each board. */
   private readonly refusals = new Map<number, Refusal>();
 
   constructor(timers: Timers) {
     this.timers = timers;
   }
 
-  /** A new number for board `sid`; an earlier one has no effect any more. */
+  /** Issues a new number for board `sid`, which invalidates the previous one. */
   refuse(sid: number): number {
     const number = randomInt(1000, 10_000);
     this.refusals.set(sid, { number, untilMs: this.timers.nowMs() + NUMBER_MINUTES * 60_000 });
     return number;
   }
 
-  /** Whether `number` is the one that the last refusal gave. One guess is all that there is. */
+  /** Checks `number` against the latest refusal. Only one attempt is allowed. */
   isOverridden(sid: number, number: number | null): boolean {
     const refusal = this.refusals.get(sid);
     if (number === null || refusal === undefined) return false;

@@ -1,12 +1,12 @@
-/** The relays that this host can reach, each opened when it is first needed. */
+/** The relays that this host agent can reach. Each is opened on first use. */
 import { type Relay, RelayError } from '../../relays/relay.ts';
 
-/** By the number of the server whose power each one switches. */
+/** Keyed by the id of the server that the relay powers. */
 export type RelayOpeners = ReadonlyMap<number, () => Promise<Relay>>;
 
 export interface Reached {
   readonly relay: Relay;
-  /** Null where the device cannot say. */
+  /** Null if the device cannot report its state. */
   readonly isOn: boolean | null;
 }
 
@@ -22,7 +22,7 @@ export class RelayBank {
     return [...this.openers.keys()].sort((a, b) => a - b);
   }
 
-  /** Asks the device how it is. Rejects with a RelayError when it does not answer. */
+  /** Queries the device's state. Rejects with a RelayError if it does not respond. */
   async reach(sid: number): Promise<Reached> {
     const relay = await this.open(sid);
     return { relay, isOn: await relay.isOn() };
@@ -41,9 +41,9 @@ export class RelayBank {
     if (known !== undefined) return known;
     const open = this.openers.get(sid);
     if (open === undefined) {
-      const remedy = `say in zoo.cfg what does, in a line picket.power.${sid}`;
+      const remedy = `add a line picket.power.${sid} to zoo.cfg`;
       return Promise.reject(
-        new RelayError(`nothing is known that switches board ${sid}: ${remedy}`),
+        new RelayError(`no relay is configured for board ${sid}: ${remedy}`),
       );
     }
     const relay = open();

@@ -1,10 +1,11 @@
 /**
- * Messages between hosts, which obey nobody but each other. The one who is asked begins with a
- * challenge of 32 random bytes. The order comes with an HMAC-SHA256 under the cluster key over the
- * challenge and itself; each word of the answer with one over the HMAC of the order, its own number
- * and itself. So a recorded order fits no other challenge, and a recorded answer no other order.
+ * Authenticated messages between host agents. The receiver first sends a challenge of 32 random
+ * bytes. The command carries an HMAC-SHA256, under the cluster key, of the challenge and the
+ * command. Each response carries an HMAC of the command's HMAC, a sequence number and the response.
+ * Neither a command nor a response can therefore be replayed.
  *
- * Frame: length in four bytes, HMAC in 32, then CBOR. Nothing is decoded before its HMAC is right.
+ * A frame is a 4-byte length, the 32-byte HMAC, and CBOR. Nothing is decoded until the HMAC is
+ * verified.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { Encoder } from 'cbor-x/encode';
@@ -18,7 +19,7 @@ export const WORD_BYTES_MAX = 65_536;
 const MAC_BYTES = 32;
 const LENGTH_BYTES = 4;
 const NONCE_BYTES = 16;
-/** They keep an order from being taken for an answer, and for one of another version. */
+/** The labels distinguish commands from responses, and one protocol version from another. */
 const ORDER_LABEL = 'picket host order 1\0';
 const WORD_LABEL = 'picket host answer 1\0';
 
@@ -26,7 +27,7 @@ const codec = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Ar
 
 export interface SealedOrder {
   readonly frame: Buffer;
-  /** Names this order: the answer is bound to it. */
+  /** Identifies this command. The responses are bound to it. */
   readonly mac: Buffer;
 }
 
@@ -40,21 +41,21 @@ export function newChallenge(): Buffer {
   return randomBytes(CHALLENGE_BYTES);
 }
 
-/** `toSid` is who has to obey: nobody can pass the order on to another host. */
+/** `toSid` names the receiver, so the command cannot be redirected to another host agent. */
 export function sealOrder(
   order: Order,
   [fromSid, toSid]: readonly [number, number],
   challenge: Uint8Array,
   key: Uint8Array,
 ): SealedOrder {
-  // Two equal orders to one challenge would have the same answers.
+  // Without the nonce, two equal commands for one challenge would have interchangeable responses.
   const nonce = randomBytes(NONCE_BYTES).toString('base64');
   const body = codec.encode({ ...order, fromSid, toSid, nonce });
   const mac = macOf(key, ORDER_LABEL, challenge, body);
   return { frame: frameOf(mac, body), mac };
 }
 
-/** Null for everything that no holder of the key has sent to `ownSid` for this challenge. */
+/** Returns null unless a holder of the key sent the command to `ownSid` for this challenge. */
 export function openOrder(
   content: Buffer,
   ownSid: number,
@@ -69,13 +70,13 @@ export function openOrder(
   return { order, fromSid, mac };
 }
 
-/** `count` numbers the words of one answer from 0 on. */
+/** `count` is the sequence number of the response, starting at 0. */
 export function sealWord(word: Word, count: number, order: Uint8Array, key: Uint8Array): Buffer {
   const body = codec.encode(word);
   return frameOf(macOf(key, WORD_LABEL, order, countBytes(count), body), body);
 }
 
-/** Null for everything that is not exactly this word of the answer to this order. */
+/** Returns null unless this is response number `count` to this command. */
 export function openWord(
   content: Buffer,
   count: number,
@@ -88,7 +89,7 @@ export function openWord(
   return fields === null ? null : decodeWord(fields);
 }
 
-/** Cuts frames out of a stream. */
+/** Splits a stream into frames. */
 export class FrameCutter {
   private readonly bytesMax: number;
   private rest: Buffer = Buffer.alloc(0);
@@ -97,7 +98,10 @@ export class FrameCutter {
     this.bytesMax = bytesMax;
   }
 
-  /** What frames hold that are complete now; null when one is too long, and the stream is lost. */
+  /**
+   * Returns the payloads of all complete frames, or null if a frame is too long and the stream is
+   * unusable.
+   */
   cut(chunk: Buffer): readonly Buffer[] | null {
     let bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
     const contents: Buffer[] = [];

@@ -1,35 +1,35 @@
-/** Shuts the board of this host down: first its peer in good order, then everything else. */
+/** Shuts this board down: stops the server gracefully, then the operating system. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { HostContext } from '../part.ts';
 import { type Outcome, outcome } from './orders.ts';
 
 const PROGRAM_MS_MAX = 30_000;
-/** As docs/host-agent.md names the service. */
-const START = 'start it there, as with `sudo systemctl start picket`';
+/** The service name is the one in docs/host-agent.md. */
+const START = 'start it on that board, for example with `sudo systemctl start picket`';
 
 export async function shutDown({ config, log, peer }: HostContext): Promise<Outcome> {
   const { sid, host } = config;
   const [program, ...args] = host.poweroff;
   if (program === undefined) {
-    const remedy = 'name the program that does in picket.host.poweroff';
-    return outcome('failed', `With picket.trial=true, nothing shuts board ${sid} down: ${remedy}.`);
+    const remedy = 'set picket.host.poweroff to a shutdown command';
+    return outcome('failed', `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`);
   }
-  // A leader lets another lead before it ends.
+  // A leader transfers leadership before it exits.
   await peer.stop();
   const command = host.poweroff.join(' ');
-  log.warn(`the peer has stopped, and the board shuts down: ${command}`);
+  log.warn(`the server has stopped; shutting down the board: ${command}`);
   try {
     await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX, killSignal: 'SIGKILL' });
-    return outcome('done', `Board ${sid} shuts down.`);
+    return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
     const [why = ''] = (error instanceof Error ? error.message : String(error))
       .split('\n')
       .slice(-2);
-    const fate = peer.startAgain() ? 'Its peer starts again.' : `Its peer has stopped: ${START}.`;
-    log.error(`the board does not shut down: ${why}. ${fate}`);
-    const remedy = 'let the user of its host run that';
-    const text = `Board ${sid} does not shut down: ${command} has failed (${why}); ${remedy}.`;
+    const fate = peer.startAgain() ? 'Its server is restarting.' : `Its server has stopped: ${START}.`;
+    log.error(`cannot shut down the board: ${why}. ${fate}`);
+    const remedy = "allow the host agent's user to run it";
+    const text = `Board ${sid} cannot shut down: ${command} failed (${why}); ${remedy}.`;
     return outcome('failed', `${text} ${fate}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * One *off*, from the order to what the ensemble sees of it. `switchOff` has the steps in their
- * order.
+ * Executes an `off` command, from the safety checks to verifying its effect. `switchOff` lists the
+ * steps.
  */
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
@@ -11,20 +11,21 @@ import { HostSilentError } from './other-hosts.ts';
 import { contradiction, exchangedText } from './wiring.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
 
-const PULL = 'Its power is not cut; --now would pull the plug.';
-/** So long the next pause and look may take. */
+const PULL = 'Its power was not cut; --now cuts it without a shutdown.';
+/** Upper bound for the next pause plus poll. */
 const NEXT_LOOK_MS = 2500;
 /** Polls between two attempts to cut the power: two seconds. */
 const RETRY_POLLS = 4;
 
-/** Each step but the last says why it ends here, or null to go on. */
+/** Each step except the last returns an outcome to stop, or null to continue. */
 export async function switchOff(order: Order, bench: Workbench, job: Job): Promise<Outcome> {
   const { relay, isOn } = await bench.relays.reach(order.sid);
   const before = await bench.ensemble.lookAt(order.sid);
   const wrong = contradiction(order.sid, isOn, before);
   if (wrong !== null) return wrong;
   const off = new Off(order, bench, job, relay, before);
-  // A relay that cannot say is as it was switched last, unless somebody has plugged the board in.
+  // If the relay cannot report its state, assume the last state that was set, unless the server
+  // responds.
   const wasOff = isOn === null ? bench.times.of(order.sid) !== null : !isOn;
   if (wasOff && !before.answers) return (await off.cut()) ?? (await off.effect());
   return (
@@ -57,14 +58,14 @@ class Off {
     this.runBefore = bench.runOf(order.sid);
   }
 
-  /** Two boards of which each could be spared cannot always both be. */
+  /** Two boards may each be safe to take down, but not both at once. */
   async isAnotherSwitched(): Promise<Outcome | null> {
-    // The host of this very board, too: it may just be switching the one on which this host runs.
+    // Include the target board's host agent: it may be switching the board that this one runs on.
     const { sids } = this.bench.others;
     const busy = await Promise.all(sids.map((sid) => this.bench.others.switchingAt(sid)));
     const found = busy.findIndex((each) => each !== null);
     if (found === -1) return null;
-    const what = `Just now the host of board ${sids[found]} switches board ${busy[found]}`;
+    const what = `The host agent of board ${sids[found]} is switching board ${busy[found]}`;
     return outcome('failed', `${what}. Try again when that is done.`);
   }
 
@@ -74,13 +75,13 @@ class Off {
     const isOverridden = refusals.isOverridden(sid, anyway);
     const { isSpare, text } = await ensemble.maySpare(sid);
     if (isSpare || isOverridden) {
-      this.job.say(isSpare ? text : `The ensemble needs board ${sid}, and you want it off anyway.`);
+      this.job.say(isSpare ? text : `The ensemble needs board ${sid}; switching it off anyway.`);
       return null;
     }
     return outcome('needed', text, { number: refusals.refuse(sid) });
   }
 
-  /** A board that has halted starts again only if its power is cut, so that has to be possible. */
+  /** A halted board restarts only after a power cut, so verify that the cut is possible. */
   async wouldStrand(): Promise<Outcome | null> {
     const { sid, isNow } = this.order;
     if (isNow) return null;
@@ -88,22 +89,22 @@ class Off {
     if (broker !== null) {
       const why = `its relay is switched through the broker ${broker}, which runs on that board`;
       const remedy = `Use url=… or another broker in picket.power.${sid}.`;
-      return outcome('failed', `Board ${sid} is not shut down: ${why}. ${remedy} ${PULL}`);
+      return outcome('failed', `Board ${sid} was not shut down: ${why}. ${remedy} ${PULL}`);
     }
     try {
       await this.relay.checkOff?.();
       return null;
     } catch (error) {
-      return outcome('failed', `Board ${sid} is not shut down: ${errorMessage(error)}.`);
+      return outcome('failed', `Board ${sid} was not shut down: ${errorMessage(error)}.`);
     }
   }
 
   isCancelled(): Outcome | null {
     if (!this.job.isCancelled) return null;
-    return outcome('failed', `Cancelled: board ${this.order.sid} keeps running.`);
+    return outcome('failed', `Canceled: board ${this.order.sid} keeps running.`);
   }
 
-  /** Kept before anything happens: a board must not stay off because a disk is full. */
+  /** Stores the restore time first, so that a full disk cannot leave a board off. */
   timeIsLost(): Outcome | null {
     const { paces, times } = this.bench;
     const { sid, forMs } = this.order;
@@ -112,16 +113,16 @@ class Off {
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const what = 'when to switch it on again cannot be written down';
+      const what = 'cannot store the time to switch it on again';
       return outcome('failed', `Board ${sid} stays on: ${what} (${why}).`);
     }
   }
 
-  /** In good order: the lead goes to another board, the file systems are written. */
+  /** Shuts down gracefully: leadership is transferred and the file systems are flushed. */
   async shutDown(): Promise<Outcome | null> {
     const { sid, isNow } = this.order;
     if (isNow) return null;
-    this.job.say(`Board ${sid} is asked to shut down.`);
+    this.job.say(`Asking board ${sid} to shut down.`);
     const limit = inWords(this.bench.paces.downMsMax);
     const what = `waiting up to ${limit} for board ${sid} to halt. ${howToCancel(sid)}`;
     const problem = await this.job.during(what, () => this.shutDownProblem());
@@ -133,7 +134,7 @@ class Off {
     return outcome('failed', problem);
   }
 
-  /** Retries for a halted board, which would otherwise stay down. */
+  /** Retries if the board is halted, because it would otherwise stay down. */
   async cut(): Promise<Outcome | null> {
     const { clock, paces, times } = this.bench;
     const { sid, forMs } = this.order;
@@ -142,11 +143,11 @@ class Off {
       try {
         times.note(sid, forMs, this.relay.hasTimer);
         await this.relay.off(forMs);
-        this.job.say(`The power of board ${sid} is cut, by ${this.relay.name}.`);
+        this.job.say(`Cut the power to board ${sid} with ${this.relay.name}.`);
         return null;
       } catch (error) {
-        // The time stays: the relay may have switched without saying so.
-        const what = `The power of board ${sid} is not cut: ${errorMessage(error)}.`;
+        // Keep the restore time: the relay may have switched without confirming it.
+        const what = `Could not cut the power to board ${sid}: ${errorMessage(error)}.`;
         if (!this.isShutDown) return outcome('failed', what);
         if (clock.nowMs() >= untilMs) {
           const remedy = `${restartText(sid)}, or unplug it and plug it in again`;
@@ -159,8 +160,8 @@ class Off {
   }
 
   /**
-   * The relay has said that it is done. What do the others see? A peer that answers shows that the
-   * relay had no effect, but only before the power returns, and only the run that was there before.
+   * Verifies the cut from the ensemble's point of view. A responding server proves that the relay
+   * had no effect, but only before power is restored, and only if it is still the same incarnation.
    */
   effect(): Promise<Outcome> {
     const what = `waiting for the other servers to see that board ${this.order.sid} is off.`;
@@ -177,24 +178,24 @@ class Off {
       if (returnsInMs === 0) {
         return outcome(
           'done',
-          `Board ${sid} was off for ${inWords(forMs)}. Its power returns now.`,
+          `Board ${sid} was off for ${inWords(forMs)}. Its power is being restored.`,
         );
       }
       if (!sight.answers && sight.isAtWork !== true) return this.isOff(sight, returnsInMs);
       if (this.hasNewRun()) {
-        const text = `Board ${sid} was off, and has power again already`;
-        return outcome('done', `${text}: its peer has started anew.`);
+        const text = `Board ${sid} was off and already has power again`;
+        return outcome('done', `${text}: its server has restarted.`);
       }
       const leftMs = Math.min(untilMs - clock.nowMs(), returnsInMs);
       if (sight.answers && leftMs < NEXT_LOOK_MS) return await this.noEffect(sight);
-      // Beside Apache's servers, the others take as long as syncLimit to miss it.
+      // ZooKeeper servers can take up to syncLimit to notice the outage.
       if (leftMs <= 0) return this.isOff(sight, returnsInMs);
       await pause(clock, paces.lookMs);
     }
   }
 
   private isOff({ isAtWork }: Sight, returnsInMs: number): Outcome {
-    const who = isAtWork === false ? 'The others see that it is gone' : 'Nothing answers there';
+    const who = isAtWork === false ? 'The other servers see it as offline' : 'Its server does not respond';
     const text = `Board ${this.order.sid} is off. ${who}.`;
     return outcome('done', `${text} Its power returns in ${inWords(returnsInMs)}.`);
   }
@@ -207,20 +208,22 @@ class Off {
   private async noEffect({ away }: Sight): Promise<Outcome> {
     const { times } = this.bench;
     const { sid } = this.order;
-    const what = `The relay says that board ${sid} is off, and yet its peer goes on answering`;
+    const what = `The relay reports that board ${sid} is off, but its server still responds`;
     const wrong = away.filter((each) => !this.before.away.includes(each));
     if (wrong.length > 0) {
       await this.relay.on();
       times.forget(sid);
-      const text = `${what}; instead, board ${wrong.join(', ')} has gone, and has its power again.`;
-      return outcome('failed', `${text} Correct the lines picket.power.N: they are exchanged.`);
+      const text = `${what}; board ${wrong.join(', ')} went offline instead, and its power was restored.`;
+      return outcome('failed', `${text} Correct the picket.power.N lines: they are swapped.`);
     }
-    // What the relay calls on would take the power from a board that has it now.
+    // With inverted wiring, switching the relay on later would cut the power to a running board.
     times.forget(sid);
-    return outcome('failed', `${what}. ${exchangedText(sid)} The relay stays as it is.`);
+    return outcome('failed', `${what}. ${exchangedText(sid)} The relay was left as it is.`);
   }
 
-  /** Null when the board is down, else what is wrong, in sentences. */
+  /**
+   * Returns null once the board is down, or else user-facing sentences that describe the problem.
+   */
   private async shutDownProblem(): Promise<string | null> {
     const { clock, findMachine, others, paces } = this.bench;
     const { sid } = this.order;
@@ -230,8 +233,8 @@ class Off {
       if (end !== 'done') return `${text} ${PULL}`;
     } catch (error) {
       if (!(error instanceof HostSilentError)) throw error;
-      // A host ends with its board, perhaps before it has said so.
-      if (error.isRefused) return `${error.message} Its power is not cut.`;
+      // The host agent exits during the shutdown, possibly before it has responded.
+      if (error.isRefused) return `${error.message} Its power was not cut.`;
       if (!error.hasBegun) return `${error.message} ${PULL}`;
     }
     const untilMs = clock.nowMs() + paces.downMsMax;
@@ -241,13 +244,13 @@ class Off {
       if (isUp) silentSinceMs = null;
       else silentSinceMs ??= nowMs;
       if (silentSinceMs !== null && nowMs - silentSinceMs >= paces.haltMs) return null;
-      // A board that has gone silent is halting, and needs the cut whatever else happens.
+      // A board that stopped responding is halting, and needs the cut regardless of cancellation.
       if (!isUp) continue;
-      const what = `Board ${sid} was told to shut down, and still runs, without its peer.`;
-      const restart = `To restart it, also if it halts later, ${restartText(sid)}.`;
+      const what = `Board ${sid} was asked to shut down and is still running, without its server.`;
+      const restart = `To restart it, even if it halts later, ${restartText(sid)}.`;
       if (this.job.isCancelled) {
         this.job.isLeftRunning = true;
-        return `Cancelled: the power is not cut. ${what} ${restart}`;
+        return `Canceled: the power was not cut. ${what} ${restart}`;
       }
       if (nowMs > untilMs) return `${what} ${PULL} ${restart}`;
     }

@@ -1,4 +1,4 @@
-/** Gives a board its power, and waits until the others see it at work. */
+/** Switches a board on and waits until the other servers see it online. */
 import type { Job } from './job.ts';
 import { type Outcome, outcome } from './orders.ts';
 import { contradiction } from './wiring.ts';
@@ -13,7 +13,7 @@ export async function switchOn(sid: number, bench: Workbench, job: Job): Promise
   times.forget(sid);
   const patience = inWords(paces.startMsMax);
   job.say(
-    `Board ${sid} has power, by ${relay.name}. Its peer may take up to ${patience} to start.`,
+    `Switched board ${sid} on with ${relay.name}. Its server may take up to ${patience} to start.`,
   );
   return await job.during(`waiting for server ${sid} to start.`, () => started(sid, bench, job));
 }
@@ -23,14 +23,14 @@ async function started(sid: number, bench: Workbench, job: Job): Promise<Outcome
   const untilMs = clock.nowMs() + paces.startMsMax;
   for (;;) {
     const { answers, isAtWork } = await ensemble.lookAt(sid);
-    if (isAtWork === true) return outcome('done', `Board ${sid} is on, and its peer is at work.`);
+    if (isAtWork === true) return outcome('done', `Board ${sid} is on, and its server is online.`);
     if (clock.nowMs() > untilMs) {
-      const what = answers ? 'its peer has no leader yet' : 'nothing is heard of its peer';
+      const what = answers ? 'its server has no leader yet' : 'its server does not respond';
       const after = `after ${inWords(paces.startMsMax)} ${what}`;
-      return outcome('failed', `The relay says that board ${sid} is on, but ${after}.`);
+      return outcome('failed', `The relay reports that board ${sid} is on, but ${after}.`);
     }
     if (job.isCancelled) {
-      return outcome('failed', `Cancelled by another command before server ${sid} had started.`);
+      return outcome('failed', `Canceled by another command before server ${sid} started.`);
     }
     await job.pause(paces.lookMs);
   }

@@ -1,16 +1,18 @@
-/** Who may have done what: the one place that says so. */
+/** The authorization table for power commands. */
 import type { Deed } from './orders.ts';
 
 /**
- * person: whoever may open the socket in the data directory, which is the peer's user and root.
- * host: another host, which has proved that it has the cluster key.
+ * - `person`: a user who can open the socket in the data directory (the server's user or root).
+ * - `host`: another host agent that has authenticated with the cluster key.
  */
 export type Asker = 'person' | 'host';
 
-/** Of which boards. */
+/** The boards for which an action is allowed. */
 type Reach = 'every' | 'own' | 'none';
 
-/** Without a cluster key no other host is heard, and this one answers for its own board alone. */
+/**
+ * Without a cluster key, other host agents are rejected and only the local board can be switched.
+ */
 const MAY: Readonly<Record<Deed, Readonly<Record<Asker | 'personWithoutKey', Reach>>>> = {
   status: /*  */ { person: 'every', personWithoutKey: 'every', host: 'every' },
   on: /*      */ { person: 'every', personWithoutKey: 'own', host: 'every' },
@@ -26,17 +28,17 @@ const SEE = 'see docs/host-agent.md, "Authorization"';
 export interface Question {
   readonly asker: Asker;
   readonly deed: Deed;
-  /** The board that it is about. */
+  /** The target board. */
   readonly sid: number;
   readonly ownSid: number;
   readonly hasKey: boolean;
 }
 
-/** Null when it may be done, else why not, in a sentence for people. */
+/** Returns null if the command is allowed, or else a user-facing reason. */
 export function whyNot({ asker, deed, sid, ownSid, hasKey }: Question): string | null {
   const reach = MAY[deed][asker === 'person' && !hasKey ? 'personWithoutKey' : asker];
   if (reach === 'every' || (reach === 'own' && sid === ownSid)) return null;
   return hasKey
-    ? `The host of board ${ownSid} does not do this for board ${sid}.`
-    : `${NO_KEY}, the host of board ${ownSid} switches no other board: ${SEE}.`;
+    ? `The host agent of board ${ownSid} does not accept this command for board ${sid}.`
+    : `${NO_KEY}, the host agent of board ${ownSid} cannot switch other boards: ${SEE}.`;
 }

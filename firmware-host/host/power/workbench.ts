@@ -1,4 +1,4 @@
-/** What the steps of switching work with. */
+/** The dependencies and timeouts shared by the steps of a power command. */
 import type { Clock } from '../../../node/core/clock.ts';
 import type { Ensemble } from './ensemble.ts';
 import type { Machine } from './machine.ts';
@@ -18,23 +18,26 @@ export interface Workbench {
   readonly findMachine: (sid: number) => Promise<Machine>;
   /** The URL of the MQTT broker that switches a board, if it runs on that board. */
   readonly brokerOn: (sid: number) => Promise<string | null>;
-  /** The name of the last run of a board's peer, as the peer of this board knows it. */
+  /** The id of a server's latest incarnation, as known to the local server. */
   readonly runOf: (sid: number) => string | null;
   readonly paces: Paces;
 }
 
 export interface Paces {
-  /** Between two looks. */
+  /** The polling interval. */
   readonly lookMs: number;
-  /** How long a board must have been silent before it counts as down: it writes its last blocks. */
+  /**
+   * How long a board must be unreachable before it counts as halted, to allow for its last disk
+   * writes.
+   */
   readonly haltMs: number;
   /** systemd gives a service 90 seconds to stop. */
   readonly downMsMax: number;
   /** How long the cut of a halted board is retried. */
   readonly cutMsMax: number;
-  /** How long the ensemble may take to see that a board has gone. */
+  /** How long the ensemble may take to notice that a board is offline. */
   readonly seenMsMax: number;
-  /** From power to a peer at work. */
+  /** Timeout from power-on until the server is online. */
   readonly startMsMax: number;
 }
 

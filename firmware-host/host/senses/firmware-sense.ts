@@ -1,11 +1,11 @@
-/** What only the firmware of a Raspberry Pi knows: its input voltage, and throttling. */
+/** Reads the input voltage and throttling state from the Raspberry Pi firmware. */
 import { readBoardModel } from '../../signals/board-model.ts';
 import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
 import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
 import { findThrottling } from '../../signals/sources/throttling.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
-/** Resolves to a function that asks the firmware once. `root` is where `sys` and `proc` stand. */
+/** Resolves to a function that queries the firmware once. `root` contains `sys` and `proc`. */
 export async function findFirmwareSense(
   root: string,
   run: RunProgram,

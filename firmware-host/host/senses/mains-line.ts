@@ -1,7 +1,7 @@
 /**
- * Watches the GPIO line on which a HAT says that the mains are lost, through `gpiomon` of libgpiod,
- * versions 1 and 2. It prints a line for each change and runs as long as the host; one that ends is
- * started again.
+ * Watches the GPIO line on which a UPS HAT signals a mains outage, using `gpiomon` from libgpiod 1
+ * or 2. `gpiomon` prints one line per edge, runs as long as the host agent, and is restarted if it
+ * exits.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { LineConfig } from '../../../node/config/peer-config.ts';
@@ -14,9 +14,9 @@ import { known, unknown } from '../../signals/sources/source.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 
 const AGAIN_MS = 10_000;
-const NO_PROGRAM = 'there is no gpiomon or no setpriv: apt-get install gpiod util-linux';
+const NO_PROGRAM = 'gpiomon or setpriv is not installed: apt-get install gpiod util-linux';
 
-/** The chip behind the header of a Raspberry Pi; its number differs from kernel to kernel. */
+/** The GPIO chip of the Raspberry Pi's pin header. Its number depends on the kernel. */
 const HEADER = /^(gpiochip\d+) \[pinctrl-(?:bcm2835|bcm2711|rp1)\]/m;
 
 export interface MainsLineOptions {
@@ -29,7 +29,7 @@ export interface MainsLineOptions {
 
 export class MainsLine {
   private readonly options: MainsLineOptions;
-  private said: Reading = unknown('gpiomon has not said anything yet');
+  private said: Reading = unknown('gpiomon has not reported yet');
   private child: ChildProcess | null = null;
   private isStopped = false;
   private cancel: Cancel | null = null;
@@ -39,7 +39,7 @@ export class MainsLine {
     this.options = options;
   }
 
-  /** Whether the mains are there. */
+  /** Whether mains power is present. */
   get reading(): Reading {
     return this.said;
   }
@@ -62,22 +62,23 @@ export class MainsLine {
   }
 
   /**
-   * `gpiomon` tells changes only, and nobody else can read a line that it holds. So the level is
-   * read before; a change in the milliseconds between goes unseen until the next one.
+   * `gpiomon` reports only edges, and holds the line exclusively, so the level is read first. An
+   * edge in the few milliseconds between the two steps is missed until the next edge.
    */
   private async open(): Promise<{ level: boolean; child: ChildProcess }> {
     const { run, line } = this.options;
     const isFirstVersion = /\bv1\./.test(await run('gpiomon', ['--version']));
     const [, chip] = HEADER.exec(await run('gpiodetect', [])) ?? [];
-    if (chip === undefined) throw new Error('gpiodetect finds no header of a Raspberry Pi');
+    if (chip === undefined) throw new Error('gpiodetect found no Raspberry Pi GPIO header');
     const offset = String(line.offset);
     const place = isFirstVersion ? [chip, offset] : ['--chip', chip, offset];
     const level = (
       await run('gpioget', [...(isFirstVersion ? [] : ['--numeric']), ...place])
     ).trim();
-    if (level !== '0' && level !== '1') throw new Error('gpioget tells no level');
+    if (level !== '0' && level !== '1') throw new Error('gpioget did not print a level');
     const flags = [...(isFirstVersion ? ['--line-buffered'] : []), '--format=%e'];
-    // Left behind by a host that was killed, it would keep the line from the next one.
+    // An orphaned gpiomon would keep the line from the next host agent, so it must die with its
+    // parent.
     const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...place];
     const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'ignore'] });
     return { level: level === '1', child };
@@ -89,29 +90,29 @@ export class MainsLine {
     child.stdout?.setEncoding('latin1').on('data', (chunk: string) => {
       const lines = `${rest}${chunk}`.split('\n');
       rest = lines.pop()?.slice(0, 100) ?? '';
-      // 1 is a rising edge in both versions; a falling one is 0 in the first and 2 in the second.
+      // A rising edge is 1 in both versions; a falling edge is 0 in version 1 and 2 in version 2.
       const edge = lines.findLast((line) => /^[012]$/.test(line));
       if (edge === undefined) return;
       this.problem = '';
       this.set(edge === '1');
     });
     child.once('error', () => this.fail(NO_PROGRAM));
-    child.once('exit', (code, signal) => this.fail(`gpiomon has ended with ${code ?? signal}`));
+    child.once('exit', (code, signal) => this.fail(`gpiomon exited with ${code ?? signal}`));
   }
 
   private set(isHigh: boolean): void {
     const isLost = isHigh === this.options.line.isLostWhenHigh;
-    this.said = isLost ? known(0, 'lost') : known(1, 'there');
+    this.said = isLost ? known(0, 'lost') : known(1, 'present');
     this.options.onChange();
   }
 
-  /** Tries again after a while, and says once why. */
+  /** Schedules a retry, and logs each distinct problem once. */
   private fail(problem: string): void {
     if (this.isStopped) return;
     const { line, log, timers } = this.options;
-    this.said = unknown('gpiomon does not run');
+    this.said = unknown('gpiomon is not running');
     if (problem !== this.problem)
-      log.warn(`cannot watch gpio${line.offset} for the mains: ${problem}`);
+      log.warn(`cannot watch gpio${line.offset} for mains power: ${problem}`);
     this.problem = problem;
     this.cancel?.();
     this.cancel = timers.after(AGAIN_MS, () => void this.start());

@@ -1,14 +1,14 @@
 /**
- * What this board is, for people. `systeminformation` starts programs and blocks its process for
- * some 100 ms, so nobody may call this in a peer, nor often.
+ * Reads the board's hardware description for display. `systeminformation` starts subprocesses and
+ * blocks for hundreds of milliseconds, so call this rarely and never in a server.
  */
 import { type BoardFacts, boardFactsOf } from '../../../node/core/boards/board-facts.ts';
 
-/** Of disks and network cards, so many are named. */
+/** Maximum number of disks and of network interfaces to list. */
 const ITEMS_MAX = 3;
 
 export async function readFacts(): Promise<BoardFacts> {
-  // A module in the old format has its functions there, also in a bundle.
+  // A CommonJS module exposes its functions on the default export, including in a bundle.
   const { default: information } = await import('systeminformation');
   const { manufacturer, model, raspberry } = await information.system();
   const { total, available } = await information.mem();
@@ -19,7 +19,7 @@ export async function readFacts(): Promise<BoardFacts> {
     model: raspberry === undefined ? `${manufacturer} ${model}`.trim() : model,
     memory: sizeText(total, available),
     disk: listText(disks.map((disk) => `${disk.mount} ${sizeText(disk.size, disk.available)}`)),
-    // Without addresses: whoever reaches the client port may ask for these facts.
+    // Omit the addresses: anyone who can reach the client port can read these facts.
     network: listText(
       cards
         .filter(({ internal, virtual, ip4, ip6 }) => !internal && !virtual && `${ip4}${ip6}` !== '')
@@ -37,7 +37,7 @@ function gigabytes(bytes: number): string {
   return count < 10 ? count.toFixed(1) : String(Math.round(count));
 }
 
-/** A card without a link tells -1, a virtual one nothing. */
+/** An interface without a link reports -1, and a virtual one reports no speed. */
 function speedText(megabits: number | null): string {
   return megabits === null || megabits <= 0 ? '' : ` ${megabits} Mbit/s`;
 }

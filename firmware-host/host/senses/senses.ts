@@ -1,7 +1,7 @@
 /**
- * The part of a host that finds out for its peer what takes a program or another service: signals
- * of the board, the power behind it, and what the board is. The peer judges the signals. The host
- * acts only when the power is about to go, because then seconds count.
+ * The host agent's sensors: board signals, the UPS state and the hardware description, all of which
+ * need a subprocess or another service. The server evaluates the readings. The host agent acts by
+ * itself only on an imminent power failure, when seconds matter.
  */
 import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
@@ -13,12 +13,12 @@ import { readFacts } from './read-facts.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySense } from './supply-sense.ts';
 
-/** As often as a peer reads a UPS that the kernel knows. */
+/** The same interval at which a server polls a UPS that has a kernel driver. */
 const SUPPLY_EVERY_MS = 2000;
 const FACTS_EVERY_MS = 3_600_000;
 
 export interface SensesOptions {
-  /** Where the board's `sys` and `proc` stand. */
+  /** The directory that contains the board's `sys` and `proc`. */
   readonly root?: string;
   readonly run?: RunProgram;
   readonly readFacts?: () => Promise<BoardFacts>;
@@ -59,7 +59,7 @@ export class Senses implements HostPart {
     const readFirmware = await findFirmwareSense(this.options.root, this.options.run);
     this.repeat(PROGRAM_EVERY_MS, async () => {
       peer.tell({ type: 'readings', readings: await readFirmware() });
-      // Again and again, since the peer may have been started anew.
+      // Resent on every poll, because the server may have restarted.
       peer.tell({ type: 'facts', facts: { ...this.facts } });
     });
     this.repeat(FACTS_EVERY_MS, () => this.learnFacts());
@@ -75,12 +75,12 @@ export class Senses implements HostPart {
     try {
       this.facts = await this.options.readFacts();
     } catch (error) {
-      this.context.log.info(`cannot find out what this board is: ${error}`);
+      this.context.log.info(`cannot read the board's hardware description: ${error}`);
     }
     this.context.peer.tell({ type: 'facts', facts: { ...this.facts } });
   }
 
-  /** Looks at once, and again so long after each look has ended. */
+  /** Polls immediately, and then `everyMs` after each poll completes. */
   private repeat(everyMs: number, look: () => Promise<void>): void {
     const round = async (): Promise<void> => {
       await look();

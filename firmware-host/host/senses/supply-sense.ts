@@ -1,7 +1,6 @@
 /**
- * The mains and the battery behind a board, where the kernel knows no UPS: from a service of
- * Network UPS Tools, from a GPIO line, or from both. Then the line speaks for the mains, because it
- * is the quicker of the two.
+ * Reads the mains and battery state of a UPS without a kernel driver, from Network UPS Tools, a
+ * GPIO line, or both. With both, the GPIO line determines the mains state, because it is faster.
  */
 
 import type { SupplyConfig } from '../../../node/config/peer-config.ts';
@@ -21,7 +20,7 @@ export interface SupplySenseOptions {
   readonly log: Log;
   readonly run: RunProgram;
   readonly tell: (readings: readonly ToldReading[]) => void;
-  /** Called once each time that the end of the power is near. */
+  /** Called once for each imminent power failure. */
   readonly powerFails: (reason: string) => void;
 }
 
@@ -31,7 +30,7 @@ export class SupplySense {
   private readonly line: MainsLine | null;
   private ups: UpsReadings | null = null;
   private problem: string | null = null;
-  /** Answers in a row that have said so. */
+  /** Consecutive responses that reported an imminent power failure. */
   private endings = 0;
   private hasAlarmed = false;
 
@@ -53,7 +52,7 @@ export class SupplySense {
     this.service?.close();
   }
 
-  /** Asks the service, and tells the peer what is known. */
+  /** Queries the UPS service and sends the readings to the server. */
   async look(): Promise<void> {
     if (this.service !== null) {
       this.ups = await readUps(this.service);
@@ -81,18 +80,18 @@ export class SupplySense {
     this.endings = end === null ? 0 : this.endings + 1;
     this.hasAlarmed ||= end !== null;
     if (end === null || this.endings !== ALARM_CONFIRMED) return;
-    this.options.log.warn(`the power is about to go: ${end}`);
+    this.options.log.warn(`power failure is imminent: ${end}`);
     this.options.powerFails(end);
   }
 
-  /** Each trouble with the service is logged once, and its end. */
+  /** Logs each problem with the service once, and the recovery. */
   private note(problem: string | null): void {
     const { log, supplies } = this.options;
     if (problem === this.problem) return;
     this.problem = problem;
     const { name = '', host = '', port = 0 } = supplies.ups ?? {};
     const ups = printable(`${name}@${host}:${port}`);
-    if (problem === null) log.info(`the UPS ${ups} answers again`);
-    else log.warn(`nothing is known of the UPS ${ups} (picket.ups): ${problem}`);
+    if (problem === null) log.info(`the UPS ${ups} responds again`);
+    else log.warn(`cannot read the UPS ${ups} (picket.ups): ${problem}`);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Asks a service of Network UPS Tools (`upsd`) about one UPS, over a connection that is kept.
- * Reading needs no password there. Whatever the service does wrong ends the connection, and the
- * next question opens another.
+ * Queries one UPS at a Network UPS Tools service (`upsd`) over a persistent connection. Reading
+ * requires no password. Any protocol error closes the connection, and the next request reconnects.
  */
 import net from 'node:net';
 import type { UpsConfig } from '../../../node/config/peer-config.ts';
@@ -9,9 +8,9 @@ import type { Timers } from '../../../node/core/clock.ts';
 
 export type UpsAnswer =
   | { readonly kind: 'value'; readonly text: string }
-  /** A word like `DATA-STALE`. */
+  /** An error code such as `DATA-STALE`. */
   | { readonly kind: 'error'; readonly word: string }
-  /** Nothing that can be understood came in time. */
+  /** No valid response arrived in time. */
   | { readonly kind: 'none' };
 
 const PATIENCE_MS = 1500;
@@ -35,7 +34,7 @@ export class UpsService {
     this.timers = timers;
   }
 
-  /** `variable` is like `ups.status`. Ask one at a time. */
+  /** `variable` is a name such as `ups.status`. Only one request may be outstanding. */
   ask(variable: string): Promise<UpsAnswer> {
     return new Promise((resolve) => {
       const cancel = this.timers.after(PATIENCE_MS, () => this.close());
@@ -50,7 +49,7 @@ export class UpsService {
     });
   }
 
-  /** Whoever still waits for an answer gets none. */
+  /** A pending request resolves without a response. */
   close(): void {
     this.socket?.destroy();
     this.socket = null;
@@ -79,7 +78,7 @@ export class UpsService {
     if (line !== undefined) {
       const { question } = this;
       const given = question === null ? NONE : this.parse(line.trimEnd(), question.variable);
-      // One line for one question: what says more than it was asked is no such service.
+      // A real `upsd` sends exactly one line per request.
       if (given.kind === 'none' || more.length > 0) return this.close();
       question?.answer(given);
     }

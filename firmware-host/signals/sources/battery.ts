@@ -1,6 +1,6 @@
 /**
- * What a UPS has left, in percent. Whether it carries the board or is being loaded is another
- * signal, `mains`.
+ * The remaining UPS charge in percent. The `mains` signal tells whether the UPS is charging or
+ * discharging.
  */
 import path from 'node:path';
 import { readNumber } from '../kernel-files.ts';

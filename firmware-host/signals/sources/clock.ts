@@ -1,11 +1,11 @@
 /**
- * How far the wall clock was set within the last minute, in milliseconds. A board without a clock
- * of its own starts with the time of its last stop, and jumps when it hears the right one.
+ * The size of any wall-clock jump in the last minute, in milliseconds. A board without a real-time
+ * clock boots with the time of its last shutdown, and jumps when it synchronizes.
  */
 import type { Timers } from '../../../node/core/clock.ts';
 import { known, type Source } from './source.ts';
 
-/** What is less may be the time between reading one clock and the other. */
+/** A smaller difference may just be the delay between reading the two clocks. */
 const STEP_MS = 500;
 const SHOWN_MS = 60_000;
 

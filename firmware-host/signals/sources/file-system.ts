@@ -1,7 +1,6 @@
 /**
- * How many errors ext4 has counted since the board was started, and whether it takes no writes any
- * more, which counts as an error, too. The count outlives a restart until the file system is
- * checked, so old ones say nothing about the present.
+ * The number of ext4 errors since boot. A read-only file system also counts as an error. The
+ * kernel's counter persists across reboots until the next fsck, so older errors are ignored.
  */
 import path from 'node:path';
 import type { BlockDevice } from '../flash-device.ts';
@@ -13,11 +12,11 @@ export async function findFileSystem(
   medium: BlockDevice | null,
   wallMs: () => number,
 ): Promise<Found> {
-  if (medium === null) return unsupported('the journal is on no block device');
+  if (medium === null) return unsupported('the journal is not on a block device');
   const { partition } = medium;
   const counters = path.join(root, 'sys/fs/ext4', partition);
   const first = await readNumber(path.join(counters, 'errors_count'));
-  if (first === null) return unsupported(`${partition} is no ext4: only that counts its errors`);
+  if (first === null) return unsupported(`${partition} is not ext4, and only ext4 counts errors`);
   const lastError = await readNumber(path.join(counters, 'last_error_time'));
   const isRecent = (lastError ?? 0) * 1000 >= (await startOf(root, wallMs));
   const old = isRecent ? 0 : first;
@@ -27,7 +26,7 @@ export async function findFileSystem(
       const count = await readNumber(path.join(counters, 'errors_count'));
       const readOnly = await isReadOnly(root, medium);
       if (count === null || readOnly === null) return unknown();
-      // A check sets the counter back.
+      // fsck resets the counter.
       const errors = Math.max(0, count - old);
       const counted = errors === 1 ? '1 new error' : `${errors || 'no'} new errors`;
       const text = `${partition}, ${counted}`;
@@ -37,17 +36,17 @@ export async function findFileSystem(
   };
 }
 
-/** Null where the file system is no ext4. */
+/** Resolves to null if the file system is not ext4. */
 export async function isReadOnly(
   root: string,
   { partition }: BlockDevice,
 ): Promise<boolean | null> {
   const options = await readText(path.join(root, 'proc/fs/ext4', partition, 'options'));
-  // After an error, newer kernels leave `rw` in its place and add a word.
+  // After an error, newer kernels keep `rw` and add `emergency_ro`.
   return options === null ? null : /^(?:ro|emergency_ro)$/m.test(options);
 }
 
-/** When the board was started, on the wall clock; never, where the kernel does not say. */
+/** The wall-clock time of the boot; infinity if unknown. */
 async function startOf(root: string, wallMs: () => number): Promise<number> {
   const [seconds] = (await readText(path.join(root, 'proc/uptime')))?.split(' ') ?? [];
   return seconds === undefined ? Number.POSITIVE_INFINITY : wallMs() - Number(seconds) * 1000;

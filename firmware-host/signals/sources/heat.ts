@@ -1,4 +1,4 @@
-/** The temperature of the processor, and the one at which the kernel switches the board off. */
+/** The processor temperature, and the temperature at which the kernel shuts the board down. */
 import path from 'node:path';
 import { devicesIn, readNumber, readText } from '../kernel-files.ts';
 import { known, type Source, type Unsupported, unknown, unsupported } from './source.ts';
@@ -13,7 +13,7 @@ export async function findHeat(root: string): Promise<HeatSource | Unsupported> 
   const zone =
     zones.find(({ kind }) => kind === 'cpu-thermal') ??
     zones.find(({ kind }) => /cpu|soc/i.test(kind));
-  if (zone === undefined) return unsupported('the kernel shows no temperature of the processor');
+  if (zone === undefined) return unsupported('the kernel does not report a processor temperature');
   const temperature = path.join(zone.directory, 'temp');
   return {
     everyMs: 2000,
@@ -27,14 +27,14 @@ export async function findHeat(root: string): Promise<HeatSource | Unsupported> 
   };
 }
 
-/** The other trip points switch fans on or hold the processor back. */
+/** The other trip points only start fans or throttle the processor. */
 async function criticalTripOf(zone: string): Promise<number | null> {
   for (let index = 0; ; index += 1) {
     const trip = path.join(zone, `trip_point_${index}`);
     const kind = await readText(`${trip}_type`);
     if (kind === null) return null;
     const millidegrees = kind === 'critical' ? await readNumber(`${trip}_temp`) : null;
-    // The kernel takes no other for a trip point either.
+    // The kernel also ignores trip points that are not positive.
     if (millidegrees !== null && millidegrees > 0) return millidegrees / 1000;
   }
 }

@@ -1,16 +1,19 @@
 /**
- * Signals that the host of this board reads for its peer, because they take a program or another
- * service. They are used wherever the kernel has no known reading of its own.
+ * Signals that the host agent reads for the server, because they need a subprocess or another
+ * service. They are used when the kernel provides no known reading.
  */
 import type { Timers } from '../../../node/core/clock.ts';
 import { READING_EXPIRES_MS, type Reading, type UpsAlarm } from '../signal.ts';
 import { known, unknown, unsupported } from './source.ts';
 
-/** What a host can tell. It has no say about any other signal. */
+/** The signals that a host agent may report. Any other is ignored. */
 export const HOST_READS = ['inputVoltage', 'throttling', 'battery', 'mains'] as const;
 export type HostSignal = (typeof HOST_READS)[number];
 
-/** A reading as it comes from the host; `text` is the value for people, or why there is none. */
+/**
+ * A reading as sent by the host agent. `text` is the value for display, or the reason why there is
+ * none.
+ */
 export interface ToldReading {
   readonly signal: string;
   readonly state: Reading['state'];
@@ -21,7 +24,7 @@ export interface ToldReading {
 /** Sent like a signal, so that earlier versions skip it. Its value is `UpsAlarm.count`. */
 const ALARM = 'upsAlarm';
 
-const SILENT = unknown('the host of this board has stopped telling it');
+const SILENT = unknown('the host agent has stopped reporting it');
 
 export class HostReadings {
   private readonly timers: Timers;
@@ -68,7 +71,7 @@ export function toldAlarm({ reason, count }: UpsAlarm): ToldReading {
   return { signal: ALARM, state: 'known', value: count, text: reason };
 }
 
-/** For the way from the host to its peer. */
+/** Converts a reading for sending from the host agent to the server. */
 export function told(signal: HostSignal, reading: Reading): ToldReading {
   const { state } = reading;
   if (state === 'known') return { signal, state, value: reading.value, text: reading.text };

@@ -1,4 +1,7 @@
-/** Volts at the input of a Raspberry Pi 5, behind its protection: a good supply may show 4.9. */
+/**
+ * The input voltage of a Raspberry Pi 5, measured after its protection circuit: a good supply may
+ * show 4.9 V.
+ */
 import type { BoardModel } from '../board-model.ts';
 import { type Found, known, unsupported } from './source.ts';
 import {
@@ -12,7 +15,7 @@ import {
 const QUESTION = ['pmic_read_adc', 'EXT5V_V'];
 
 export function findInputVoltage(model: BoardModel, run: RunProgram | undefined): Found {
-  const lack = model.isKnown ? model.lacks.get('inputVoltage') : 'this is no Raspberry Pi 5';
+  const lack = model.isKnown ? model.lacks.get('inputVoltage') : 'this is not a Raspberry Pi 5';
   if (lack !== undefined) return unsupported(lack);
   const ask = vcgencmdOf(run);
   if (typeof ask !== 'function') return ask;

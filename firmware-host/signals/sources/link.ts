@@ -1,26 +1,26 @@
 /**
- * How many network cards have a link. Bridges, tunnels and the cards of containers are made by
- * programs and say nothing about a cable.
+ * The number of physical network interfaces with a link. Bridges, tunnels and container interfaces
+ * are virtual and ignored.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';
 import { type Found, known, unknown, unsupported } from './source.ts';
 
-/** Some drivers never say more than `unknown`. */
+/** Some drivers only ever report `unknown`. */
 const HAS_LINK = / (?:up|unknown)$/;
 
 export async function findLink(root: string): Promise<Found> {
   const directory = path.join(root, 'sys/class/net');
   const names = await namesIn(directory);
   const cards = names.filter((name) => fs.existsSync(path.join(directory, name, 'device')));
-  if (cards.length === 0) return unsupported('there is no network card to be seen');
+  if (cards.length === 0) return unsupported('no physical network interface is visible');
   return {
     everyMs: 5000,
     read: async () => {
       const states: string[] = [];
       for (const card of cards) {
-        // `carrier` cannot be read while a card is switched off.
+        // `carrier` is unreadable while an interface is down.
         const state = await readText(path.join(directory, card, 'operstate'));
         if (state !== null) states.push(`${card} ${state}`);
       }

@@ -1,10 +1,10 @@
-/** Whether the mains behind a UPS are there (1) or the UPS carries the board (0). */
+/** Whether the UPS has mains power (1) or runs on battery (0). */
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';
 import { type Found, known, unknown, unsupported } from './source.ts';
 
-/** What a battery says of itself; `Unknown` stands for nothing. */
+/** Maps the battery's status to whether mains power is present. `Unknown` has no entry. */
 const ARE_THERE: Readonly<Record<string, boolean>> = {
   Charging: true,
   Full: true,
@@ -17,19 +17,19 @@ export async function findMains(root: string): Promise<Found> {
   if (battery === undefined) return NO_UPS;
   const status = path.join(battery, 'status');
   if (chargers.length === 0 && !(await namesIn(battery)).includes('status')) {
-    return unsupported('the UPS does not say whether it carries the board');
+    return unsupported('the UPS does not report whether it runs on battery');
   }
   return {
     everyMs: 2000,
     read: async () => {
       const said = ARE_THERE[(await readText(status)) ?? ''] ?? (await isAnyOnline(chargers));
       if (said === null) return unknown();
-      return said ? known(1, 'there') : known(0, 'lost');
+      return said ? known(1, 'present') : known(0, 'lost');
     },
   };
 }
 
-/** Null when none is, and one of them does not answer. */
+/** Resolves to null if no charger is online and one of them is unreadable. */
 async function isAnyOnline(chargers: readonly string[]): Promise<boolean | null> {
   let isKnown = chargers.length > 0;
   for (const charger of chargers) {

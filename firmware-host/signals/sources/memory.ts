@@ -1,4 +1,4 @@
-/** In how much of the last ten seconds everything waited for memory, in percent. */
+/** Memory pressure: the percentage of the last ten seconds in which all processes were stalled. */
 import path from 'node:path';
 import { readText } from '../kernel-files.ts';
 import { type Found, known, unknown, unsupported } from './source.ts';

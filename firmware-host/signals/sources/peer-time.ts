@@ -1,17 +1,17 @@
 /**
- * What only a running peer can say of its board: how long it could not run at a stretch, and how
- * long its journal waited for the medium, each in milliseconds.
+ * Signals that only a running server can measure: its longest event-loop pause and its longest
+ * journal flush, in milliseconds.
  */
 import { type Found, known, unsupported } from './source.ts';
 
 /**
- * The longest time since it was last asked. What is still under way counts: else a medium that
- * never answers would look like a good one.
+ * Returns the longest duration since the previous call. An operation in progress counts too, or a
+ * disk that never responds would look healthy.
  */
 export type LongestMs = () => number;
 
 export function findPeerTime(longestMs: LongestMs | undefined): Found {
-  if (longestMs === undefined) return unsupported('only a running peer knows');
+  if (longestMs === undefined) return unsupported('only a running server measures it');
   return {
     everyMs: 0,
     needsNoFile: true,

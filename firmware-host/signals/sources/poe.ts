@@ -1,6 +1,6 @@
 /**
- * Whether a PoE+ HAT feeds the board (1) or something else does (0). Its file `health` is left
- * alone: reading it clears what the HAT has noted, for everybody.
+ * Whether a PoE+ HAT powers the board (1) or not (0). Its `health` file is not read, because
+ * reading it clears the HAT's flags for all readers.
  */
 import path from 'node:path';
 import { readNumber, readText } from '../kernel-files.ts';
@@ -10,7 +10,7 @@ import { type Found, known, unknown, unsupported } from './source.ts';
 export async function findPoe(root: string): Promise<Found> {
   const hat = path.join(suppliesIn(root), 'rpi-poe');
   if ((await readText(path.join(hat, 'type'))) === null) {
-    return unsupported('the kernel knows of no PoE+ HAT');
+    return unsupported('the kernel reports no PoE+ HAT');
   }
   const online = path.join(hat, 'online');
   return {
@@ -18,7 +18,7 @@ export async function findPoe(root: string): Promise<Found> {
     read: async () => {
       const isOnline = await readNumber(online);
       if (isOnline === null) return unknown();
-      return isOnline === 0 ? known(0, 'feeds nothing') : known(1, 'feeds the board');
+      return isOnline === 0 ? known(0, 'no power') : known(1, 'powers the board');
     },
   };
 }

@@ -1,23 +1,23 @@
-/** The supplies that the kernel knows: batteries of a UPS on the board, chargers, PoE. */
+/** Finds the kernel's power supply devices: UPS batteries, chargers and PoE. */
 import path from 'node:path';
 import { devicesIn, readText } from '../kernel-files.ts';
 import { unsupported } from './source.ts';
 
-export const NO_UPS = unsupported('the kernel knows of no UPS: a host would ask picket.ups');
+export const NO_UPS = unsupported('the kernel reports no UPS: a host agent can read one with picket.ups');
 
 export interface PowerSupplies {
-  /** What carries the board when the mains are lost. */
+  /** The battery that powers the board during a mains outage. */
   readonly battery: string | undefined;
-  /** What feeds the board or loads the battery. */
+  /** Supplies that power the board or charge the battery. */
   readonly chargers: readonly string[];
 }
 
-/** Directories, each with files like `online` and `capacity`. */
+/** Resolves to sysfs directories with files such as `online` and `capacity`. */
 export async function findPowerSupplies(root: string): Promise<PowerSupplies> {
   const batteries: string[] = [];
   const chargers: string[] = [];
   for (const { directory, kind } of await devicesIn(suppliesIn(root), 'type')) {
-    // The battery of a keyboard or a mouse carries no board.
+    // Skip the batteries of peripherals such as keyboards and mice.
     if ((await readText(path.join(directory, 'scope'))) === 'Device') continue;
     if (kind === 'Battery' || kind === 'UPS') batteries.push(directory);
     else chargers.push(directory);

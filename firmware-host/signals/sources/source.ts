@@ -1,24 +1,24 @@
-/** What every source of signals is, and the three kinds of answers it can give. */
+/** The interface of a signal source, and constructors for the three kinds of reading. */
 import type { Reading } from '../signal.ts';
 
 export interface Source {
-  /** Asking more often tells nothing new; 0: ask at every look. */
+  /** The minimum useful interval between reads; 0 reads on every poll. */
   readonly everyMs: number;
-  /** It reads what this process knows anyway, so it cannot hang. */
+  /** The source reads only in-process state, so it cannot hang. */
   readonly needsNoFile?: true;
   read(): Promise<Reading>;
 }
 
 export type Unsupported = Extract<Reading, { state: 'unsupported' }>;
 
-/** What looking for a source finds: a source, or the reason why this board has none. */
+/** The result of discovery: a source, or the reason why this board has none. */
 export type Found = Source | Unsupported;
 
 export function unsupported(why: string): Unsupported {
   return { state: 'unsupported', why };
 }
 
-export function unknown(why = 'the sensor does not answer'): Reading {
+export function unknown(why = 'the sensor does not respond'): Reading {
   return { state: 'unknown', why };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Whether the firmware holds the processor back, for heat or for low voltage. The gentle limit of a
- * Raspberry Pi 3+ at 60 °C does not count: such a board is as it should be.
+ * Whether the firmware throttles the processor because of heat or undervoltage. The soft limit of a
+ * Raspberry Pi 3+ at 60 °C is normal and does not count.
  */
 import type { BoardModel } from '../board-model.ts';
 import { type Found, known, unsupported } from './source.ts';
@@ -12,13 +12,13 @@ import {
   vcgencmdOf,
 } from './vcgencmd.ts';
 
-/** A further argument would clear what the firmware has noted, and others read that, too. */
+/** An additional argument would clear the firmware's flags, which other programs read too. */
 const QUESTION = ['get_throttled'];
-/** The frequency is capped, or the processor is throttled, at this moment. */
+/** The frequency is currently capped, or the processor is currently throttled. */
 const HELD_BACK = 0x2 | 0x4;
 
 export function findThrottling(model: BoardModel, run: RunProgram | undefined): Found {
-  if (!model.isKnown) return unsupported('this is no Raspberry Pi that Picket knows');
+  if (!model.isKnown) return unsupported('this is not a known Raspberry Pi model');
   const ask = vcgencmdOf(run);
   if (typeof ask !== 'function') return ask;
   return {
@@ -28,7 +28,7 @@ export function findThrottling(model: BoardModel, run: RunProgram | undefined): 
       if (typeof output !== 'string') return output;
       const word = parseThrottled(output);
       if (word === null) return SILENT;
-      return (word & HELD_BACK) === 0 ? known(0, 'full speed') : known(1, 'held back');
+      return (word & HELD_BACK) === 0 ? known(0, 'full speed') : known(1, 'throttled');
     },
   };
 }

@@ -1,29 +1,26 @@
 /**
- * What only the firmware of a Raspberry Pi knows, and its program `vcgencmd` tells. A running peer
- * starts no program, so it has no `RunProgram`, and these signals are unsupported there.
+ * Queries the Raspberry Pi firmware with `vcgencmd`. A running server starts no subprocesses, so it
+ * has no `RunProgram`, and these signals are unsupported there.
  */
 import { errorCode } from '../../../node/core/system-error.ts';
 import type { Reading } from '../signal.ts';
 import { type Unsupported, unknown, unsupported } from './source.ts';
 
-/**
- * Resolves to what the program prints. Rejects when it fails, takes too long, or is not there
- * (ENOENT).
- */
+/** Resolves to the program's output. Rejects if it fails, times out, or does not exist (ENOENT). */
 export type RunProgram = (program: string, args: readonly string[]) => Promise<string>;
 
-/** Starting a program takes so much that nobody should do it often. */
+/** Starting a subprocess is expensive, so poll rarely. */
 export const PROGRAM_EVERY_MS = 10_000;
 
-export const SILENT = unknown('vcgencmd does not answer');
-const NO_PROGRAM = unsupported('there is no vcgencmd: apt-get install raspi-utils');
+export const SILENT = unknown('vcgencmd does not respond');
+const NO_PROGRAM = unsupported('vcgencmd is not installed: apt-get install raspi-utils');
 
-/** What the firmware prints, or a reading that says why it prints nothing. */
+/** Resolves to the output, or to a reading that explains the failure. */
 export type Vcgencmd = (...args: readonly string[]) => Promise<string | Reading>;
 
-/** `run` is undefined for a peer. */
+/** `run` is undefined in a server. */
 export function vcgencmdOf(run: RunProgram | undefined): Vcgencmd | Unsupported {
-  if (run === undefined) return unsupported('only vcgencmd knows: a host would ask it');
+  if (run === undefined) return unsupported('requires vcgencmd, which the host agent runs');
   return async (...args) => {
     try {
       return await run('vcgencmd', args);
@@ -33,13 +30,13 @@ export function vcgencmdOf(run: RunProgram | undefined): Vcgencmd | Unsupported 
   };
 }
 
-/** From `throttled=0x50005`; null for anything else. */
+/** Parses `throttled=0x50005`; returns null for anything else. */
 export function parseThrottled(output: string): number | null {
   const [, word] = /^throttled=(0x[\da-f]+)\s*$/i.exec(output) ?? [];
   return word === undefined ? null : Number(word);
 }
 
-/** From a line `EXT5V_V volt(24)=5.14300000V`, in volts; null where there is none. */
+/** Parses the volts from the line `EXT5V_V volt(24)=5.14300000V`; returns null if it is missing. */
 export function parseInputVoltage(output: string): number | null {
   const [, volts] = /^\s*EXT5V_V volt\(\d+\)=(\d+(?:\.\d+)?)V\s*$/m.exec(output) ?? [];
   return volts === undefined ? null : Number(volts);

@@ -1,6 +1,6 @@
 /**
- * Low voltage, as a Raspberry Pi's own detector sees it: 1 when it was low at some moment of the
- * last two seconds, after which the kernel forgets it.
+ * The Raspberry Pi's undervoltage detector: 1 if the voltage was low at any time in the last two
+ * seconds.
  */
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
@@ -8,12 +8,12 @@ import { devicesIn, readNumber } from '../kernel-files.ts';
 import { type Found, known, unknown, unsupported } from './source.ts';
 
 export async function findVoltage(root: string, model: BoardModel): Promise<Found> {
-  // The kernel has the file for these models, too. It always says 0.
+  // The file also exists on these models, but always reads 0.
   const lack = model.lacks.get('voltage');
   if (lack !== undefined) return unsupported(lack);
   const monitors = await devicesIn(path.join(root, 'sys/class/hwmon'), 'name');
   const monitor = monitors.find(({ kind }) => kind === 'rpi_volt');
-  if (monitor === undefined) return unsupported('the kernel shows no detector for low voltage');
+  if (monitor === undefined) return unsupported('the kernel reports no undervoltage detector');
   const alarmFile = path.join(monitor.directory, 'in0_lcrit_alarm');
   return {
     everyMs: 0,

@@ -1,6 +1,6 @@
 /**
- * `picket board`: says how the board is on which it runs, also without a peer and on a machine
- * without sensors. Its exit code tells a script the same. It changes nothing, but for `--clear`.
+ * `picket board`: reports the local board's health, in its output and its exit code. It needs
+ * neither a running server nor sensors, and changes nothing except with `--clear`.
  */
 import process from 'node:process';
 import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
@@ -19,7 +19,7 @@ import { boardLines } from './board-text.ts';
 
 export interface BoardOptions {
   readonly json: boolean;
-  /** Forget why peers of this board have stopped. */
+  /** Clear the recorded faults of this board's servers. */
   readonly clear: boolean;
 }
 
@@ -29,7 +29,10 @@ const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
   failed: ExitCode.boardFailed,
 };
 
-/** Resolves to the exit code. `file` is a zoo.cfg, for its rules and the place of its journal. */
+/**
+ * Resolves to the exit code. `file` is a zoo.cfg, which supplies the fault rules and the journal
+ * directory.
+ */
 export async function runBoard(
   file: string | undefined,
   { json, clear }: BoardOptions,
@@ -60,14 +63,14 @@ function clearFaults(): number {
     faults = clearFaultsOfBoard();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    process.stderr.write(`the record of a fault cannot be removed: ${reason}; try it with sudo\n`);
+    process.stderr.write(`cannot remove a fault record: ${reason}; try again with sudo\n`);
     return ExitCode.unexpected;
   }
-  const lines = faults.map(({ reason }) => printable(`forgotten: ${reason}`));
-  if (faults.length === 0) lines.push('no peer of this board has stopped for a fault');
-  else lines.push('no peer of this board waits for that any more');
+  const lines = faults.map(({ reason }) => printable(`cleared: ${reason}`));
+  if (faults.length === 0) lines.push('no server on this board has halted for a fault');
+  else lines.push('the servers on this board no longer wait because of these faults');
   for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
-    lines.push('if the reading is still critical, the server stays out; to override it,');
+    lines.push('if the reading is still critical, the server does not rejoin; to override that,');
     lines.push(overrideText(cause));
   }
   process.stdout.write(`${lines.join('\n')}\n`);

@@ -1,4 +1,4 @@
-/** What `picket board` finds out by looking at its board once. */
+/** Polls the board once and builds the report of `picket board`. */
 import { readUps } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { UpsService } from '../../../firmware-host/host/senses/ups-service.ts';
 import { Board } from '../../../firmware-host/signals/board.ts';
@@ -21,40 +21,40 @@ import { deviceOf } from './device-of.ts';
 import { policyLines } from './policy-lines.ts';
 
 export interface BoardLook {
-  /** failed: no peer can go on here. */
+  /** `failed` means that no server can run on this board. */
   readonly health: Health;
   readonly model: string;
-  /** Only on boards that Picket knows does anything follow from a signal. */
+  /** Signals trigger actions only on known board models. */
   readonly isKnown: boolean;
   readonly facts: BoardFacts;
-  /** What the journal is on: `mmcblk0`; null where the kernel does not say. */
+  /** The journal's disk, such as `mmcblk0`; null if unknown. */
   readonly medium: string | null;
-  /** A peer cannot write to it. */
+  /** A server cannot write to that disk. */
   readonly isReadOnly: boolean;
   readonly signals: Readonly<Partial<Record<SignalName, Reading>>>;
-  /** What is bad now, and what follows when that lasts. */
+  /** The signals that are bad now, and the actions if they stay bad. */
   readonly findings: readonly BoardFinding[];
-  /** Why peers of this board have stopped since it was started. */
+  /** The faults for which this board's servers have halted since boot. */
   readonly lastFaults: readonly Fault[];
-  /** What a peer does when. */
+  /** The fault policy, as lines of text. */
   readonly policy: readonly string[];
 }
 
 export interface BoardFinding extends Omit<Finding, 'sinceMs' | 'endsInMs'> {
-  /** False for what a peer hears only from a host. */
+  /** False for a signal that a server receives only from a host agent. */
   readonly isActedOn: boolean;
 }
 
 export interface Asked {
   readonly rules: FaultRules;
-  /** Of the journal; it need not be there yet. */
+  /** The journal directory, which need not exist yet. */
   readonly directory: string;
   readonly run?: RunProgram;
   readonly readFacts?: () => Promise<BoardFacts>;
   readonly supplies?: SupplyConfig;
-  /** Where the board's `sys` and `proc` stand. */
+  /** The directory that contains the board's `sys` and `proc`. */
   readonly root?: string;
-  /** The number of the device that the directory is on. */
+  /** The device number of the directory's file system. */
   readonly device?: number;
 }
 
@@ -89,7 +89,10 @@ export async function askBoard(asked: Asked): Promise<BoardLook> {
   };
 }
 
-/** What the service of `picket.ups` says now. A GPIO line belongs to the host alone. */
+/**
+ * Queries the service in `picket.ups`. A GPIO line is not read, because the host agent holds it
+ * exclusively.
+ */
 async function askUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;

@@ -1,4 +1,4 @@
-/** What `picket board` prints for people: how the board is, each signal, and what follows when. */
+/** The text output of `picket board`: the health, each signal, and the fault policy. */
 import os from 'node:os';
 import { whatFollows } from '../../../firmware-host/signals/policy-words.ts';
 import type { Reading } from '../../../firmware-host/signals/signal.ts';
@@ -22,18 +22,18 @@ export function boardLines(report: BoardLook): string[] {
 
 function* summaryOf(report: BoardLook): Generator<string> {
   const { health, model, isReadOnly, findings, lastFaults } = report;
-  if (health === 'sound') yield `nothing is known to be wrong with this ${model}`;
-  else yield `this ${model} ${health === 'failed' ? 'has failed' : 'is degraded'}:`;
-  if (isReadOnly) yield '  the medium of the journal is read-only: a peer ends with exit code 21';
+  if (health === 'sound') yield `this ${model} is healthy: no known faults`;
+  else yield `this ${model} is ${health === 'failed' ? 'unhealthy' : 'degraded'}:`;
+  if (isReadOnly) yield "  the journal's disk is read-only: a server exits with code 21";
   for (const finding of findings) {
     yield `  ${finding.reason}`;
-    const who = finding.isActedOn ? 'a peer here' : 'a peer here that has a host';
-    yield `  if that lasts, ${who} ${whatFollows(finding)}`;
+    const who = finding.isActedOn ? 'the server' : 'a server with a host agent';
+    yield `  if this persists, ${who} ${whatFollows(finding)}`;
   }
   for (const { reason, atSeconds, returnedAtSeconds } of lastFaults) {
     const ago = timeText(os.uptime() - atSeconds);
-    const since = returnedAtSeconds === null ? '' : '; it takes part again';
-    yield `a peer here stopped ${ago} ago: ${reason}${since}`;
+    const since = returnedAtSeconds === null ? '' : '; it has rejoined';
+    yield `a server on this board halted ${ago} ago: ${reason}${since}`;
   }
 }
 
@@ -44,5 +44,5 @@ function timeText(seconds: number): string {
 
 function now(reading: Reading): string {
   if (reading.state === 'known') return reading.text;
-  return `${reading.state === 'unknown' ? 'not known' : '–'}  ${reading.why}`;
+  return `${reading.state === 'unknown' ? 'unknown' : '–'}  ${reading.why}`;
 }

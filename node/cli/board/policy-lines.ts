@@ -1,4 +1,4 @@
-/** What a peer does when, on the board on which the command runs, as a table for the terminal. */
+/** Formats the fault policy for the local board as a table. */
 import { Board, type BoardOptions } from '../../../firmware-host/signals/board.ts';
 import { policyWords } from '../../../firmware-host/signals/policy-words.ts';
 import {
@@ -16,28 +16,28 @@ export interface PolicyQuestion extends Pick<BoardOptions, 'rules' | 'root' | 'd
 
 export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
   const { rules, supplies, ...place } = asked;
-  if (rules.isTrial) return ['signals of the board are only logged, because picket.trial is set'];
+  if (rules.isTrial) return ['board signals are only logged, because picket.trial is set'];
   const board = await Board.open({
     ...place,
     rules,
     timers: systemClock,
-    // A peer knows these two of itself.
+    // A server always measures these two itself.
     longestPauseMs: () => 0,
     longestFlushMs: () => 0,
   });
   const { model, policy, watched } = board;
   if (!model.isKnown) {
     return [
-      `signals are only logged on this board, whose limits Picket does not know: ${model.name}`,
+      `signals are only logged, because the limits of this board are unknown: ${model.name}`,
     ];
   }
   const rows = policy.rows.filter(({ signal, action }) => {
     return watched.has(signal) && action !== 'observe';
   });
   return [
-    `what a peer does on this board, a ${model.name}:`,
+    `fault policy for this ${model.name}:`,
     ...tableLines([
-      ['signal', 'bad from', 'for', 'the peer'],
+      ['signal', 'limit', 'for', 'the server'],
       ...rows.map(policyWords).map(({ signal, from, lasting, follows }) => {
         return [signal, from, lasting, follows];
       }),
@@ -46,7 +46,7 @@ export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
   ];
 }
 
-/** What a peer knows of this board only if a host tells it. */
+/** Lists the signals that the server receives only from a host agent. */
 function hostLine({ model, watched }: Board, supplies: SupplyConfig | undefined): string {
   const { ups, mainsLost } = supplies ?? {};
   const isThere: Readonly<Record<HostSignal, boolean>> = {
@@ -56,6 +56,6 @@ function hostLine({ model, watched }: Board, supplies: SupplyConfig | undefined)
     mains: ups !== undefined || mainsLost !== undefined,
   };
   const signals = HOST_READS.filter((signal) => isThere[signal] && !watched.has(signal));
-  const hint = isThere.mains || watched.has('mains') ? [] : ['a UPS that picket.ups names'];
-  return `with a host (picket host) also: ${[...signals, ...hint].join(', ')}`;
+  const hint = isThere.mains || watched.has('mains') ? [] : ['a UPS configured in picket.ups'];
+  return `a host agent (picket host) adds: ${[...signals, ...hint].join(', ')}`;
 }

@@ -1,8 +1,8 @@
-/** Lines whose columns stand below each other. */
+/** Formats rows as a table with aligned columns. */
 
 const GAP = '  ';
 
-/** The last column may be of any width. */
+/** The last column is not padded. */
 export function tableLines(rows: ReadonlyArray<readonly string[]>): string[] {
   const widths: number[] = [];
   for (const row of rows) {

@@ -1,4 +1,4 @@
-/** `picket host FILE`: the host of a board, in the foreground. */
+/** `picket host FILE`: runs the host agent in the foreground. */
 import process from 'node:process';
 import { Host } from '../../../firmware-host/host/host.ts';
 import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
@@ -17,13 +17,13 @@ import { setUpDaemon } from './daemon.ts';
 import { hostParts } from './host-parts.ts';
 
 export interface HostCommandOptions {
-  /** Somebody else starts the peer. */
+  /** Only watch the server, which is started externally. */
   readonly watch: boolean;
 }
 
 /**
- * After these, the peer waits for a person. A full card is not among them: it heals when there is
- * room again.
+ * Exit codes that need an operator, so the server is not restarted. A full disk is not one of them:
+ * the server recovers when space is freed.
  */
 const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
@@ -33,7 +33,7 @@ const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.cardFailed,
 ]);
 
-/** Resolves to the exit code when the host has ended. */
+/** Resolves to the exit code when the host agent has stopped. */
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
@@ -55,7 +55,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
       finalCodes: FINAL_CODES,
       parts: hostParts,
     });
-    // What init and UPS daemons send may reach the host alone.
+    // init and UPS daemons may send SIGPWR only to the host agent.
     process.on('SIGPWR', () => host.powerFails('SIGPWR'));
     await host.start();
     manager?.ready();

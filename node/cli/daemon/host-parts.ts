@@ -1,4 +1,4 @@
-/** What a host does beside looking after its peer. */
+/** The components that the host agent runs in addition to managing the server. */
 import type { Announcer } from '../../../firmware-host/host/announcer.ts';
 import type { HostContext, HostPart } from '../../../firmware-host/host/part.ts';
 import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
@@ -7,7 +7,7 @@ import { SupervisorPart } from '../../../firmware-host/host/supervisor-part.ts';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { ensembleOf } from '../spare/ensemble-eyes.ts';
 
-/** In the order of their start. */
+/** Returns them in start order. */
 export function hostParts(context: HostContext, announcer: Announcer): readonly HostPart[] {
   const { config, clock: timers } = context;
   const supervisor = new SupervisorPart(context, announcer);

@@ -1,4 +1,4 @@
-/** Gives an order to the host of this board, and hears what it says until it is done. */
+/** Sends a command to the local host agent and relays its progress until it completes. */
 import net from 'node:net';
 import path from 'node:path';
 import {
@@ -18,7 +18,7 @@ import { NotAllowedError } from './own-config.ts';
 
 type Place = Pick<PeerConfig, 'dataDir' | 'file'>;
 
-/** Rejects with an error for people. */
+/** Rejects with a user-facing error. */
 export function askOwnHost(place: Place, order: Order, say: Say): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const socket = net.connect(localAddress(place.dataDir, POWER_SOCKET));
@@ -36,7 +36,7 @@ export function askOwnHost(place: Place, order: Order, say: Say): Promise<Outcom
     socket.once('error', (error) => reject(explained(errorCode(error), place)));
     socket.once('close', () => {
       clearTimeout(timer);
-      reject(new Error('the host of this board does not answer any more; see its log'));
+      reject(new Error('the local host agent has stopped responding; see its log'));
     });
   });
 }
@@ -45,8 +45,8 @@ function explained(code: string, { dataDir, file }: Place): Error {
   const socket = path.join(dataDir, POWER_SOCKET);
   if (code === 'EACCES') return new NotAllowedError(socket);
   if (code === 'ENOENT' || code === 'ECONNREFUSED') {
-    const remedy = `start its service, or, as the user of the peer: picket host ${quoted(file)}`;
-    return new Error(`no host of this board listens at ${socket}; ${remedy}`);
+    const remedy = `start its service, or run as the server's user: picket host ${quoted(file)}`;
+    return new Error(`no host agent is listening on ${socket}; ${remedy}`);
   }
-  return new Error(`${socket} cannot be reached (${code}); see the log of the host`);
+  return new Error(`cannot connect to ${socket} (${code}); see the host agent's log`);
 }

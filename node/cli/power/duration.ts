@@ -1,4 +1,4 @@
-/** A time on the command line: `30s`, `10m`, `2h`. */
+/** Parses a duration on the command line: `30s`, `10m`, `2h`. */
 import { InvalidArgumentError } from 'commander';
 
 const UNITS: ReadonlyMap<string, number> = new Map([
@@ -13,6 +13,6 @@ export function duration(minMs: number, maxMs: number): (text: string) => number
     const ms = Number(count) * (UNITS.get(unit) ?? Number.NaN);
     if (ms >= minMs && ms <= maxMs) return ms;
     const range = `from ${minMs / 1000}s to ${maxMs / 3_600_000}h`;
-    throw new InvalidArgumentError(`It must be a time ${range}, like 30s, 10m or 2h.`);
+    throw new InvalidArgumentError(`It must be a duration ${range}, such as 30s, 10m or 2h.`);
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The configuration of this board's peer, for a command that takes the peer's user or root. Another
- * user is told so here, whichever file he may not read first: his configuration has no mistake.
+ * Loads the local server's configuration for a command that must run as the server's user or root.
+ * Any other user gets a permission error for the first unreadable file, not a configuration error.
  */
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -12,7 +12,7 @@ export class NotAllowedError extends Error {
   override readonly name = 'NotAllowedError';
 
   constructor(file: string) {
-    super(`${file} may not be opened by this user; try it with sudo`);
+    super(`permission denied for ${file}; try again with sudo`);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * `picket power`: gives an order to the host of this board, which carries it out or passes it on
- * to the host that reaches the relay. It switches nothing itself.
+ * `picket power`: sends a command to the local host agent, which executes it or forwards it to a
+ * host agent that can reach the relay. This process switches nothing itself.
  */
 import process from 'node:process';
 import {
@@ -32,7 +32,7 @@ export interface PowerOptions {
   readonly json: boolean;
 }
 
-/** Where its words go: standard output and standard error. */
+/** Standard output and standard error. */
 export interface Printer {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
@@ -78,7 +78,7 @@ export async function runPower(
   let outcome: Outcome;
   try {
     outcome = await askOwnHost(config, order, (text, isProgress) => {
-      // With --json, programs take the last line of standard error for the last step.
+      // With --json, programs treat the last line of standard error as the last step.
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
@@ -90,7 +90,7 @@ export async function runPower(
   return EXIT_CODES[outcome.end];
 }
 
-/** Or what is wrong with the arguments. */
+/** Returns the command, or an error message for invalid arguments. */
 function orderOf(
   action: Action,
   name: string | undefined,
@@ -99,7 +99,7 @@ function orderOf(
 ): Order | string {
   if (name === undefined) {
     if (action === 'status') return plainOrder(action);
-    return `say which board: picket power ${action} BOARD`;
+    return `specify a board: picket power ${action} BOARD`;
   }
   const board = boardNamed(name, servers);
   if (typeof board === 'string') return board;
@@ -126,6 +126,6 @@ function linesOf(
   }
   if (number === null) return [text];
   const typed = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
-  const how = `If you want it all the same, say so within ${NUMBER_MINUTES} minutes:`;
+  const how = `To override, run this command within ${NUMBER_MINUTES} minutes:`;
   return [text, how, `  ${repeatCommand(order, number, typed)}`];
 }

@@ -1,4 +1,4 @@
-/** What `picket power status` prints for people. */
+/** The text output of `picket power status`. */
 import type { PowerState } from '../../../firmware-host/host/power/orders.ts';
 import { inWords } from '../../../firmware-host/host/power/workbench.ts';
 
@@ -10,7 +10,7 @@ export interface Server {
 const HEADER = ['server', 'host', 'power', 'off for', 'returns in', 'relay'];
 const NOTHING = '–';
 
-/** A line for each server, also for those that nothing switches. */
+/** Returns one line per server, including servers without a relay. */
 export function powerLines(servers: readonly Server[], states: readonly PowerState[]): string[] {
   const rows = servers.map(({ sid, host }) => {
     const state = states.find((each) => each.sid === sid);
@@ -29,7 +29,7 @@ export function powerLines(servers: readonly Server[], states: readonly PowerSta
 function cellsOf(state: PowerState | undefined): readonly string[] {
   if (state === undefined) return [NOTHING, NOTHING, NOTHING, 'none in zoo.cfg'];
   const { isOn, offForMs, returnsInMs, relay, problem } = state;
-  const power = isOn === null ? 'not known' : isOn ? 'on' : 'off';
+  const power = isOn === null ? 'unknown' : isOn ? 'on' : 'off';
   const times = [offForMs, returnsInMs].map((ms) => (ms === null ? NOTHING : inWords(ms)));
   return [power, ...times, problem === '' ? relay : problem];
 }

@@ -1,12 +1,14 @@
-/** The command that a refusal prints: the same order again, with the number that overrides it. */
+/**
+ * Builds the command line that overrides a refusal: the same command plus the confirmation number.
+ */
 import process from 'node:process';
 import type { Order } from '../../../firmware-host/host/power/orders.ts';
 import { quoted } from '../../config/shell-word.ts';
 
 export interface Typed {
-  /** Undefined where the default was meant. */
+  /** Undefined for the default file. */
   readonly configFile: string | undefined;
-  /** The command was typed behind `sudo`. */
+  /** The command was run with `sudo`. */
   readonly isSudo: boolean;
 }
 
@@ -26,7 +28,7 @@ export function repeatCommand(
   return `${words.join(' ')} --anyway ${number}`;
 }
 
-/** Whether this process is root's by `sudo`, so that the next one has to be, too. */
+/** Whether this process runs as root through `sudo`, so that the repeated command needs it too. */
 export function isUnderSudo(uid = process.getuid?.(), env = process.env): boolean {
   const { SUDO_USER: user } = env;
   return uid === 0 && user !== undefined;

@@ -1,5 +1,6 @@
 /**
- * What the host of a board can ask its ensemble, by the words that `picket spare` and `status` use.
+ * Implements the host agent's view of the ensemble, with the same four-letter words as `picket
+ * spare` and `picket status`.
  */
 import type { Ensemble, Sight, SpareWord } from '../../../firmware-host/host/power/ensemble.ts';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -25,7 +26,7 @@ async function maySpare(sid: number, places: Places): Promise<SpareWord> {
   if (outcome?.kind === 'answered') {
     return { isSpare: outcome.answer.isSpare, text: spareText(outcome.answer) };
   }
-  const text = `No. No server could say whether the others can do without server ${sid}.`;
+  const text = `No. No server could confirm that server ${sid} is safe to take down.`;
   return { isSpare: false, text };
 }
 
@@ -48,7 +49,10 @@ async function lookAt(sid: number, places: Places): Promise<Sight> {
   };
 }
 
-/** Where each server serves clients; a line that does not say so has the port of this one. */
+/**
+ * The client address of each server. A server line without a client port uses the local server's
+ * port.
+ */
 function clientPlaces(config: PeerConfig): Places {
   const places = new Map<number, HostPort>();
   for (const { sid, host, clientHost, clientPort = config.clientPort } of config.servers) {

@@ -1,9 +1,15 @@
-/** What an ensemble would be without one of its boards: who is left, and what would then end it. */
+/**
+ * Computes the state of an ensemble without one of its boards: the remaining voters, and the
+ * failure that would then cost the quorum.
+ */
 import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, WORKING } from '../status/ensemble-status.ts';
 
-/** Servers that may not all fail, and what they share if that could fail: `power=ups1`. */
+/**
+ * Servers whose joint failure would cost the quorum, and their shared failure domain, if any:
+ * `power=ups1`.
+ */
 export interface FatalFailure {
   readonly sids: readonly number[];
   readonly domain: string | null;
@@ -11,17 +17,17 @@ export interface FatalFailure {
 
 export interface Outlook {
   readonly isObserver: boolean;
-  /** Other servers with a vote that are at work. */
+  /** The other voters that are online. */
   readonly left: readonly number[];
-  /** Other servers with a vote that are not. */
+  /** The other voters that are not online. */
   readonly missing: readonly number[];
-  /** How many servers make a majority; null where groups and weights decide. */
+  /** The size of a majority; null with groups and weights. */
   readonly needed: number | null;
-  /** Whether `left` is one; null where groups and weights decide. */
+  /** Whether `left` is a majority; null with groups and weights. */
   readonly isMajority: boolean | null;
-  /** How many of `left` may fail, whichever they are; null where groups and weights decide. */
+  /** How many arbitrary failures `left` tolerates; null with groups and weights. */
   readonly mayFail: number | null;
-  /** What must not fail then; null where nobody can say. */
+  /** A failure that would then cost the quorum; null if unknown. */
   readonly fatal: FatalFailure | null;
 }
 
@@ -50,7 +56,9 @@ export function outlookWithout(sid: number, status: EnsembleStatus): Outlook {
   };
 }
 
-/** Where several have to fail, some that share a supply, a rack or a site are the likeliest. */
+/**
+ * If several servers must fail, those that share a power supply, rack or site are the most likely.
+ */
 function fatalFailure(
   left: readonly number[],
   spares: number,

@@ -1,8 +1,7 @@
 /**
- * "May I unplug this board now?" There is one answer to it, for `picket spare`, for `picket
- * power` and for whoever asks one of them. The leader gives it where it can. Beside a leader that
- * cannot, Apache's or that of an earlier Picket, each server is asked for itself, and who is silent
- * does not count.
+ * Decides whether a board is safe to take down, for both `picket spare` and `picket power`. The
+ * leader decides if it can. If the leader runs ZooKeeper or an earlier Picket, each server is
+ * queried individually, and unreachable servers do not count.
  */
 import type { BoardsAnswer } from '../../admin/words/boards.ts';
 import type { HostPort } from '../../client/connect-string.ts';
@@ -20,22 +19,22 @@ import { type Outlook, outlookWithout } from './outlook.ts';
 export interface SpareAnswer extends Outlook {
   readonly sid: number;
   readonly host: string;
-  /** The others are a quorum in sync without it. */
+  /** The other servers form a synchronized quorum without it. */
   readonly isSpare: boolean;
-  /** What the board does at present, as far as anybody knows. */
+  /** The board's current role, if known. */
   readonly role: BoardRole | null;
   readonly leaderSid: number | null;
 }
 
 export type SpareOutcome =
   | { readonly kind: 'answered'; readonly answer: SpareAnswer }
-  /** `problem` is a sentence for people, without a full stop. */
+  /** `problem` is a user-facing sentence without a final period. */
   | { readonly kind: 'noSuchBoard'; readonly problem: string }
-  /** Somebody answers, but only for himself: Apache's, or an earlier Picket. */
+  /** A server responded, but reports only on itself: ZooKeeper or an earlier Picket. */
   | { readonly kind: 'notKnown' }
   | { readonly kind: 'silent' };
 
-/** `name` is what a person calls the board. */
+/** `name` is the board's name as the user typed it. */
 export async function askSpare(name: string, hosts: readonly HostPort[]): Promise<SpareOutcome> {
   const { server, answer } = await askAny(hosts);
   if (answer.kind === 'silent') return { kind: 'silent' };
@@ -53,7 +52,7 @@ interface Knowledge {
   readonly status: EnsembleStatus;
 }
 
-/** A follower's copy may be a moment old: the leader itself is asked. */
+/** A follower's copy may be slightly stale, so query the leader. */
 async function freshest(server: HostPort, first: BoardsAnswer): Promise<Knowledge> {
   const status = await ensembleStatus(first, server.port);
   const leader = status.boards.find(({ sid }) => sid === status.leaderSid);
@@ -63,7 +62,7 @@ async function freshest(server: HostPort, first: BoardsAnswer): Promise<Knowledg
     return { told: own.boards, status: await ensembleStatus(own.boards, server.port) };
   }
   if (own.kind === 'plain') return { told: first, status };
-  // It may have died since. Had it, the others know by now.
+  // The leader may have died since. If so, the other servers have noticed by now.
   const again = await askServer(server);
   if (again.kind !== 'boards') return { told: first, status: { ...status, leaderSid: null } };
   return { told: again.boards, status: await ensembleStatus(again.boards, server.port) };

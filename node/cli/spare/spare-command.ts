@@ -1,6 +1,6 @@
 /**
- * `picket spare BOARD`: says whether the board may be unplugged now. The exit code says the same,
- * for scripts that restart or upgrade boards one after the other.
+ * `picket spare BOARD`: reports whether the board is safe to take down. The exit code carries the
+ * same result, for rolling restarts and upgrades.
  */
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
@@ -33,7 +33,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
       return fail(silenceText(hosts), ExitCode.notAsked);
     case 'notKnown': {
       const names = hosts.map(formatHostPort).join(', ');
-      const message = `${names} cannot say who else is there; ask a server with this Picket`;
+      const message = `${names} cannot list the other servers; query a server that runs this version of Picket`;
       return fail(message, ExitCode.notAsked);
     }
     case 'noSuchBoard':

@@ -1,14 +1,14 @@
-/** The answer to "may I unplug it?" in sentences for people. */
+/** The text output of `picket spare`. */
 import { serversText } from '../../core/boards/domains.ts';
 import type { SpareAnswer } from './spare-answer.ts';
 
-/** What a person has to do before pulling the plug; empty for nothing. */
+/** What to do before unplugging the board; empty if nothing is needed. */
 export function adviceText({ isSpare, leaderSid, sid }: SpareAnswer): string {
   if (!isSpare || leaderSid !== sid) return '';
-  return `Server ${sid} leads now: stop its peer first, and another will.`;
+  return `Server ${sid} is the leader: stop it first, so that it transfers leadership.`;
 }
 
-/** It begins with `Yes` or `No`. */
+/** The text starts with `Yes` or `No`. */
 export function spareText(answer: SpareAnswer): string {
   const name = `server ${answer.sid} (${answer.host})`;
   return answer.isSpare ? `Yes. ${yes(answer, name)}` : `No. ${no(answer, name)}`;
@@ -17,36 +17,36 @@ export function spareText(answer: SpareAnswer): string {
 function yes(answer: SpareAnswer, name: string): string {
   const { isObserver, left, role } = answer;
   const who = serversText(left);
-  if (isObserver) return `${capital(name)} has no vote: ${who} ${go(left)} on without it.`;
-  const isAway = role === 'offline' ? `${capital(name)} is offline already: ` : '';
-  const others = `${isAway}${who} ${go(left)} on without ${isAway === '' ? name : 'it'}.`;
+  if (isObserver) return `${capital(name)} is an observer: ${who} ${go(left)} without it.`;
+  const isAway = role === 'offline' ? `${capital(name)} is already offline: ` : '';
+  const others = `${isAway}${who} ${go(left)} without ${isAway === '' ? name : 'it'}.`;
   return `${capital(others)} ${nextFailure(answer)}`;
 }
 
-/** Which other failure would be fatal then. */
+/** Describes which further failure would cost the quorum. */
 function nextFailure({ mayFail, fatal }: SpareAnswer): string {
-  if (mayFail === null || fatal === null) return 'Ask again before you take another one.';
-  if (mayFail === 0) return `The failure of ${anyOf(fatal.sids)} would be fatal then.`;
+  if (mayFail === null || fatal === null) return 'Check again before you take down another server.';
+  if (mayFail === 0) return `A failure of ${anyOf(fatal.sids)} would then cost the quorum.`;
   const more =
-    mayFail === 1 ? 'One more of them may fail then' : `Any ${mayFail} more may fail then`;
+    mayFail === 1 ? 'They tolerate 1 more failure' : `They tolerate ${mayFail} more failures`;
   const { sids, domain } = fatal;
   const what =
     domain === null ? `${serversText(sids)} together` : `${domain} (${serversText(sids)})`;
-  return `${more}; the failure of ${what} would be fatal.`;
+  return `${more}; a failure of ${what} would cost the quorum.`;
 }
 
 function no(answer: SpareAnswer, name: string): string {
   const { leaderSid, left, missing, needed, isMajority } = answer;
   const away =
-    missing.length === 0 ? '' : ` ${capital(serversText(missing))} ${isAre(missing)} away.`;
+    missing.length === 0 ? '' : ` ${capital(serversText(missing))} ${isAre(missing)} offline.`;
   if (leaderSid === null) {
-    return `No server leads now, so the ensemble needs every board that it can get.${away}`;
+    return `The ensemble has no leader, so it needs every board.${away}`;
   }
   if (isMajority === true) {
-    return `Not all of the others are in sync yet, and ${name} is needed until they are.`;
+    return `Some of the other servers are not in sync yet, and ${name} is needed until they are.`;
   }
   const rest = left.length === 0 ? 'no server' : `only ${serversText(left)}`;
-  const count = needed === null ? 'that is no quorum' : `${needed} are needed`;
+  const count = needed === null ? 'that is not a quorum' : `${needed} are needed`;
   return `Without ${name}, ${rest} would be left, and ${count}.${away}`;
 }
 
@@ -60,7 +60,7 @@ function isAre(sids: readonly number[]): string {
 }
 
 function go(sids: readonly number[]): string {
-  return sids.length === 1 ? 'goes' : 'go';
+  return sids.length === 1 ? 'continues' : 'continue';
 }
 
 function capital(text: string): string {

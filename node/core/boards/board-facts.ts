@@ -1,18 +1,21 @@
 /**
- * What a board is, in short texts for people: shown by `picket status` and the page. Its host finds
- * them out, and its peer adds the supply. Nothing in a peer depends on them.
+ * A board's hardware description, as short texts for `picket status` and the web UI. The host agent
+ * reads them, and the server adds the power supply. No server logic depends on them.
  */
 
 export const FACTS = ['model', 'memory', 'disk', 'network', 'supply'] as const;
 export type FactName = (typeof FACTS)[number];
 
-/** What is not known is missing. */
+/** Unknown facts are omitted. */
 export type BoardFacts = Readonly<Partial<Record<FactName, string>>>;
 
-/** They travel with every report of a board. */
+/** Kept short, because the facts are part of every board report. */
 const TEXT_CHARS_MAX = 120;
 
-/** The known facts in `fields`, which may come from a later version, or from anybody. */
+/**
+ * Extracts the recognized facts from `fields`, which is untrusted and may come from a later
+ * version.
+ */
 export function boardFactsOf(fields: unknown): BoardFacts {
   const facts: Partial<Record<FactName, string>> = {};
   if (typeof fields !== 'object' || fields === null) return facts;

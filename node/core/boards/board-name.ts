@@ -1,5 +1,5 @@
 /**
- * Which board a person means: the host of its server line, the first part of that, or its number.
+ * Resolves a board name: the host in its server line, that host's first label, or the server id.
  */
 import { serversText } from './domains.ts';
 
@@ -8,7 +8,7 @@ interface Named {
   readonly host: string;
 }
 
-/** A sentence for people, without a full stop, where the name is that of no board or of several. */
+/** Returns a user-facing error, without a final period, if the name matches no board or several. */
 export function boardNamed<T extends Named>(name: string, boards: readonly T[]): T | string {
   const wanted = name.trim().toLowerCase();
   const numbered = boards.find(({ sid }) => String(sid) === wanted);
@@ -17,19 +17,19 @@ export function boardNamed<T extends Named>(name: string, boards: readonly T[]):
   const found = whole.length > 0 ? whole : boards.filter(({ host }) => firstPart(host) === wanted);
   const [board, ...more] = found;
   if (board === undefined) {
-    const known = boards.length === 0 ? 'no server has a line in zoo.cfg' : listOf(boards);
-    return `there is no board ${name}: ${known}`;
+    const known = boards.length === 0 ? 'zoo.cfg has no server lines' : listOf(boards);
+    return `unknown board ${name}: ${known}`;
   }
   if (more.length === 0) return board;
   const servers = serversText(found.map(({ sid }) => sid));
-  return `${name} is the host of ${servers}; give the number of the server`;
+  return `${name} is the host of ${servers}; specify the server id`;
 }
 
-/** Of an address there is none: `10` names no board. */
+/** An IP address has no first label: `10` does not name a board. */
 function firstPart(host: string): string | undefined {
   return /^[\d.]+$|:/.test(host) ? undefined : host.toLowerCase().split('.')[0];
 }
 
 function listOf(boards: readonly Named[]): string {
-  return `there are ${boards.map(({ sid, host }) => `${sid} (${host})`).join(', ')}`;
+  return `the boards are ${boards.map(({ sid, host }) => `${sid} (${host})`).join(', ')}`;
 }

@@ -1,40 +1,47 @@
 /**
- * What boards say of themselves to each other, and the picture of the whole ensemble that one peer
- * can draw from it.
+ * The health reports that servers exchange, and the view of the ensemble that a server builds from
+ * them.
  */
 import type { Zxid } from '../zxid.ts';
 import type { BoardFacts } from './board-facts.ts';
 
-/** degraded: it serves, and another board should lead. failed: it has stopped, or has to. */
+/**
+ * - `sound` (healthy): no fault.
+ * - `degraded`: it serves, but should not be the leader.
+ * - `failed` (unhealthy): it has halted, or must halt.
+ */
 export const HEALTHS = ['sound', 'degraded', 'failed'] as const;
 export type Health = (typeof HEALTHS)[number];
 
-/** What a board said when it stopped. */
+/** The reason that a board gave when it halted. */
 export interface BoardEnd {
   readonly sid: number;
   readonly reason: string;
   readonly agoMs: number;
 }
 
-/** A peer's words about its own board. */
+/** A server's report on its own board. */
 export interface BoardReport {
   readonly sid: number;
-  /** The name of the peer's present run. */
+  /** The id of the server's current incarnation. */
   readonly boot: string;
   readonly health: Health;
-  /** A sentence for people; empty while the board is sound. */
+  /** A user-facing sentence; empty while the board is healthy. */
   readonly reason: string;
-  /** How long the board has been in this state: boards may have different clocks. */
+  /**
+   * How long the board has been in this state. A duration, because clocks may differ between
+   * boards.
+   */
   readonly forMs: number;
   readonly celsius: number | null;
-  /** The medium of the journal, for people: `mmcblk0, 3 % used`; empty where nothing is known. */
+  /** Describes the journal's disk, for example `mmcblk0, 3 % used`; empty if unknown. */
   readonly card: string;
   readonly facts: BoardFacts;
   /** The last transaction in its tree. */
   readonly zxid: Zxid;
-  /** The board wants to stop and asks whether the others can do without it. */
+  /** The board requests permission to halt. */
   readonly asksToGo: boolean;
-  /** Last words of others that this peer has heard: a new leader may not have. */
+  /** Dying gasps that this server has received, which a new leader may have missed. */
   readonly ends: readonly BoardEnd[];
 }
 
@@ -43,14 +50,14 @@ export const BOARD_ROLES = [
   'following',
   'observing',
   'looking',
-  /** It waits until its board is well again: see docs/failures.md. */
+  /** Waiting for its board to recover: see docs/failures.md. */
   'waiting',
-  /** Nothing is heard of it. */
+  /** Unreachable. */
   'offline',
 ] as const;
 export type BoardRole = (typeof BOARD_ROLES)[number];
 
-/** What a leader tells its learners of one board. Null: not known. */
+/** The leader's report to its learners on one board. Null means unknown. */
 export interface BoardNews {
   readonly sid: number;
   readonly role: BoardRole;
@@ -60,53 +67,57 @@ export interface BoardNews {
   readonly celsius: number | null;
   readonly card: string | null;
   readonly facts: BoardFacts;
-  /** Transactions that its tree lacks. */
+  /** The number of transactions by which it lags. */
   readonly behind: number | null;
-  /** The name of the peer's last run, by which others can announce its end. */
+  /** The id of the server's latest incarnation, needed to send a dying gasp on its behalf. */
   readonly boot: string | null;
-  /** Without it, the others are a quorum in sync. */
+  /** The other servers form a synchronized quorum without it. */
   readonly isSpare: boolean;
 }
 
-/** One server of the ensemble as the peer that is asked knows it. Null: not known. */
+/** One server of the ensemble, as known to the queried server. Null means unknown. */
 export interface BoardView {
   readonly sid: number;
   readonly host: string;
-  /** Where its clients connect, if the server line says so. */
+  /** Its client port, if the server line has one. */
   readonly clientPort: number | null;
   readonly isObserver: boolean;
   readonly role: BoardRole | null;
-  /** Null beside a server of Apache ZooKeeper or an earlier Picket: they do not say. */
+  /** Null for ZooKeeper and earlier Picket versions, which do not report health. */
   readonly health: Health | null;
   readonly reason: string;
-  /** When the present health began, milliseconds since 1970 on the clock of the peer asked. */
+  /**
+   * When the current health state started, in milliseconds since 1970 on the queried server's
+   * clock.
+   */
   readonly sinceMs: number | null;
   /**
-   * When a waiting server rejoins, on the same clock; null: not while its readings stay as they
-   * are. Only the waiting server itself reports this.
+   * When a waiting server will rejoin, on the same clock; null if it cannot with its current
+   * readings. Only the waiting server itself reports this.
    */
   readonly rejoinsAtMs?: number | null;
   readonly celsius: number | null;
   readonly card: string | null;
   readonly facts: BoardFacts;
-  /** Transactions that its tree lacks. */
+  /** The number of transactions by which it lags. */
   readonly behind: number | null;
   /**
-   * Whether the others are a quorum in sync without it, as their leader says; null without one.
+   * Whether the others form a synchronized quorum without it, according to the leader; null without
+   * a leader.
    */
   readonly isSpare: boolean | null;
 }
 
 export interface EnsembleView {
-  /** The peer that draws this picture. */
+  /** The server that built this view. */
   readonly askedSid: number;
-  /** Null while there is none. */
+  /** Null while there is no leader. */
   readonly leaderSid: number | null;
-  /** By sid. */
+  /** Ordered by sid. */
   readonly boards: readonly BoardView[];
   /**
-   * How many more boards may fail, whichever they are, and the rest is still a quorum. Null: this
-   * peer has no leader that could say.
+   * How many more arbitrary failures the quorum tolerates; null if this server has no leader that
+   * reports it.
    */
   readonly mayFail: number | null;
 }

@@ -1,4 +1,4 @@
-/** Words about boards that `picket status` and the page have in common. */
+/** Formatters shared by `picket status` and the web UI. */
 
 /** `40 s`, `12 min`, `3 h`, `2 days`. */
 export function durationText(ms: number): string {

@@ -1,26 +1,29 @@
 /**
- * Failure domains: which single power supply, rack, site or whatever else boards share would take
- * the majority with it, and what to do about that before it happens.
+ * Failure domains: finds each power supply, rack, site or other shared resource whose failure would
+ * cost the quorum, and suggests a remedy.
  */
 import type { QuorumVerifier } from '../zab/quorum-verifier.ts';
 import { findMoves, type Move, survivesLossOf } from './placement.ts';
 
-/** Where the servers stand: by sid, what they share by kind, as `power` → `ups1`. */
+/** Maps each sid to its failure domains by kind, such as `power` → `ups1`. */
 export type Domains = ReadonlyMap<number, ReadonlyMap<string, string>>;
 
 export interface LethalDomain {
   /** As in zoo.cfg: `power=ups1`. */
   readonly domain: string;
-  /** The voters that stand there. */
+  /** The voters in that domain. */
   readonly sids: readonly number[];
-  /** A clause for people: `move server 2 to power=ups3`. */
+  /** A user-facing clause, such as `move server 2 to power=ups3`. */
   readonly remedy: string;
 }
 
 export interface DomainFindings {
   /** The loss of any one of these leaves no quorum. */
   readonly lethal: readonly LethalDomain[];
-  /** Those that hold every voter, as the only site may: to be known, and no mistake. */
+  /**
+   * Domains that contain every voter, such as the only site. They are reported, but not as an
+   * error.
+   */
   readonly shared: readonly string[];
 }
 
@@ -49,17 +52,17 @@ export function serversText(sids: readonly number[]): string {
   return others.length === 0 ? `server ${last}` : `servers ${others.join(', ')} and ${last}`;
 }
 
-/** A sentence without a full stop. */
+/** Returns a sentence without a final period. */
 export function lethalText({ domain, sids, remedy }: LethalDomain): string {
-  return `if ${domain} fails, the majority fails with it (${serversText(sids)}): ${remedy}`;
+  return `if ${domain} fails, the quorum is lost (${serversText(sids)}): ${remedy}`;
 }
 
-/** A sentence without a full stop. */
+/** Returns a sentence without a final period. */
 export function sharedText(domain: string): string {
-  return `every server that votes stands in ${domain}: if it fails, so does the ensemble`;
+  return `all voters are in ${domain}: if it fails, so does the ensemble`;
 }
 
-/** For each kind of domain, where the voters stand, by sid. */
+/** For each kind of domain, maps each voter's sid to its domain. */
 function byKind(verifier: QuorumVerifier, domains: Domains): Map<string, Map<number, string>> {
   const kinds = new Map<string, Map<number, string>>();
   for (const sid of [...verifier.participants].sort((a, b) => a - b)) {
@@ -80,10 +83,10 @@ function remedyFor(
     return !survivesLossOf(verifier, new Set([sid]));
   });
   if (vital.length > 0) {
-    return `there is no majority without ${serversText(vital)}, so more servers have to vote`;
+    return `there is no quorum without ${serversText(vital)}, so add more voters`;
   }
   const moves = findMoves(verifier, placeOf);
-  return moves === null ? `spread them over more of ${kind}=…` : movesText(kind, moves);
+  return moves === null ? `spread them over more ${kind}=… domains` : movesText(kind, moves);
 }
 
 function movesText(kind: string, moves: readonly Move[]): string {

@@ -1,9 +1,10 @@
-/** The key that the boards of an ensemble share, in the forms in which they may know it. */
+/** The cluster key, in each of the forms in which servers may have read it. */
 
 export interface ClusterKey extends Uint8Array {
   /**
-   * The same file as peers of version 0.1.0 read it, with byte-order mark and blanks; only where
-   * that differs. Last words are sent and accepted under both, so they work during an upgrade.
+   * The key file as version 0.1.0 reads it, including a byte-order mark and whitespace; set only if
+   * that differs. Dying gasps are sent and accepted under both forms, so they work during an
+   * upgrade.
    */
   readonly verbatim?: Uint8Array;
 }

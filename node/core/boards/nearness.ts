@@ -1,7 +1,9 @@
-/** How many failure domains two boards share: the more, the likelier one fault takes both. */
+/**
+ * Counts the failure domains that two boards share: the more, the more likely they fail together.
+ */
 import type { Domains } from './domains.ts';
 
-/** A domain that holds every board says nothing about two of them. */
+/** A domain that contains every board is ignored. */
 export function nearness(domains: Domains, sids: readonly number[], a: number, b: number): number {
   let shared = 0;
   for (const [kind, name] of domains.get(a) ?? []) {

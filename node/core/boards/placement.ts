@@ -1,30 +1,31 @@
 /**
- * Which boards to move so that an ensemble survives the loss of any one place, be it a power
- * supply, a rack or a site. Two places are never enough: two quorums always have a board in common,
- * so at most one of the places holds a quorum, and without that one there is none.
+ * Finds the boards to move so that an ensemble survives the loss of any one failure domain (a power
+ * supply, rack or site). Two domains are never enough: any two quorums intersect, so at most one
+ * domain holds a quorum by itself, and losing that domain leaves none.
  */
 import type { QuorumVerifier } from '../zab/quorum-verifier.ts';
 
 export interface Move {
   readonly sid: number;
-  /** The name of a place, or 1, 2 and so on for one that has to be added. */
+  /** The name of a domain, or 1, 2 and so on for a domain that must be added. */
   readonly to: string | number;
 }
 
-/** Far more than ensembles need whose boards have equal weights. */
+/** Far more than an ensemble with equal weights needs. */
 const STEPS_MAX = 5000;
-/** With fewer, some place cannot be lost. */
+/** With fewer domains, the loss of one of them is always fatal. */
 const PLACES_MIN = 3;
 
-/** Whether the other voters are a quorum without these. */
+/** Whether the remaining voters form a quorum. */
 export function survivesLossOf(verifier: QuorumVerifier, lost: ReadonlySet<number>): boolean {
   const rest = [...verifier.participants].filter((sid) => !lost.has(sid));
   return verifier.containsQuorum(new Set(rest));
 }
 
 /**
- * The fewest moves between the places that there are, or else with as few new places as possible. A
- * voter that is missing in `placeOf` stands alone. Null: none was found in time.
+ * Returns the fewest moves between the existing domains or, failing that, with as few new domains
+ * as possible. A voter missing from `placeOf` shares no domain. Returns null if the search budget
+ * runs out.
  */
 export function findMoves(
   verifier: QuorumVerifier,
@@ -42,14 +43,17 @@ export function findMoves(
   return null;
 }
 
-/** Tries one move, then two, and so on, each out of a place that cannot be lost yet. */
+/**
+ * Iterative deepening: tries one move, then two, and so on, each out of a domain whose loss is
+ * still fatal.
+ */
 class Search {
   private readonly verifier: QuorumVerifier;
   private readonly places: readonly Move['to'][];
   private readonly budget: { steps: number };
-  /** Who stands there, in the order of `places`. */
+  /** The voters in each domain, in the order of `places`. */
   private readonly members: readonly Set<number>[];
-  /** None moves twice, since it could have gone at once to where it ends. */
+  /** No voter moves twice, because it could have moved directly to its final domain. */
   private readonly moved = new Set<number>();
 
   constructor(
@@ -91,7 +95,10 @@ class Search {
     return null;
   }
 
-  /** The last of each kind: voters of equal weight in one group can stand for each other. */
+  /**
+   * Voters of equal weight in one group are interchangeable, so only the last of each kind is
+   * tried.
+   */
   private candidates(from: ReadonlySet<number>): number[] {
     const kinds = new Map<string, number>();
     for (const sid of from) {
@@ -104,7 +111,7 @@ class Search {
     return [...kinds.values()];
   }
 
-  /** The same with the places exchanged takes a move back. */
+  /** Calling it again with the domains swapped undoes the move. */
   private move(sid: number, from: Set<number>, to: Set<number>): void {
     from.delete(sid);
     to.add(sid);

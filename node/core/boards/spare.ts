@@ -1,17 +1,17 @@
 /**
- * How many boards an ensemble can still lose, and whether it can do without a certain one. Every
- * part of Picket that lets a board go, or says whether it may, asks here.
+ * Computes how many failures an ensemble tolerates, and whether a given board is safe to take down.
+ * All such decisions in Picket use these functions.
  */
 import type { QuorumGroup, QuorumVerifier } from '../zab/quorum-verifier.ts';
 
 /**
- * The largest k such that the rest is a quorum whichever k of the voters in `present` are lost; -1
- * when `present` is no quorum. Only those count as present that are connected and in sync.
+ * Returns the largest k such that losing any k voters in `present` still leaves a quorum, or -1 if
+ * `present` is not a quorum. `present` must contain only connected, synchronized voters.
  */
 export function mayFail(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
   if (!verifier.containsQuorum(present)) return -1;
-  // The worst case: the heaviest boards are lost first, in the groups that fall soonest. One group
-  // of five boards, all there, falls with the third, so two may fail.
+  // Worst case: the heaviest boards fail first, in the groups closest to losing their majority. A
+  // single group of five loses it with the third failure, so it tolerates two.
   const losses = verifier.groups
     .map((group) => lossesUntilMinority(verifier, group, present))
     .filter((count) => count > 0)
@@ -21,8 +21,8 @@ export function mayFail(verifier: QuorumVerifier, present: ReadonlySet<number>):
 }
 
 /**
- * Whether the others could still lose one more, whichever it is, once `sid` has gone. A server
- * without a vote can always go.
+ * Whether the others still tolerate one arbitrary failure without `sid`. Always true for a
+ * non-voter.
  */
 export function canSpare(
   verifier: QuorumVerifier,
@@ -35,7 +35,7 @@ export function canSpare(
   return mayFail(verifier, others) >= 1;
 }
 
-/** Whether the others are a quorum without `sid`: it may be unplugged, and they go on. */
+/** Whether the others form a quorum without `sid`, so that it is safe to take down. */
 export function isQuorumWithout(
   verifier: QuorumVerifier,
   present: ReadonlySet<number>,
@@ -46,7 +46,9 @@ export function isQuorumWithout(
   return verifier.containsQuorum(others);
 }
 
-/** How few losses take the majority of its weight from a group; 0 when it has none now. */
+/**
+ * The fewest failures that cost a group the majority of its weight; 0 if it has already lost it.
+ */
 function lossesUntilMinority(
   verifier: QuorumVerifier,
   { members, weight }: QuorumGroup,

@@ -1,7 +1,7 @@
 /**
- * All that a peer does for its board's sake, in one place for the runtime: it watches the board,
- * tells the others, remembers why it stopped, and holds the peer back at the next start while the
- * cause lasts.
+ * The runtime's entry point for board health. It monitors the board, reports to the other servers,
+ * records the fault that halted the server, and delays rejoining after a restart while the fault
+ * persists.
  */
 import { mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import type { Finding } from '../../../firmware-host/signals/signal.ts';
@@ -21,7 +21,7 @@ import { Boards } from './boards.ts';
 import type { FaultCause } from './fault-memory.ts';
 import { type Stop, timesOf, WAY_BACK, WayBack } from './way-back.ts';
 
-/** What this part asks of the peer. */
+/** What this component needs from the server. */
 export interface BoardDutyPeer {
   readonly zab: ZabPeer;
   readonly boot: string;
@@ -30,7 +30,7 @@ export interface BoardDutyPeer {
   readonly step: (input: Input) => void;
   readonly send: (link: number, message: ZabMessage) => void;
   readonly handOver: (reason: string) => void;
-  /** Tells the others, and ends this peer. */
+  /** Sends a dying gasp and halts the server. */
   readonly failStop: (reason: string, cause: FaultCause) => void;
 }
 
@@ -87,13 +87,13 @@ export class BoardDuty {
     return this.boards.view();
   }
 
-  /** Why the board holds its peer back; null when it does not. */
+  /** Why the server has not joined the ensemble; null if it is not waiting for its board. */
   get waitsFor(): string | null {
     if (this.wayBack === null) return null;
-    return this.wayBack.wait?.reason ?? 'it waits for the first readings of its power supply';
+    return this.wayBack.wait?.reason ?? 'waiting for the first power supply readings';
   }
 
-  /** The name of each peer's last run. */
+  /** The id of each server's latest incarnation. */
   get runs(): ReadonlyMap<number, string> {
     return this.boards.runs;
   }
@@ -106,7 +106,7 @@ export class BoardDuty {
     return this.boards.ranks();
   }
 
-  /** Lets the peer take part, at once or when its board is well again. */
+  /** Joins the ensemble, immediately or once the board has recovered. */
   start(): void {
     const { clock } = this;
     const { board, log, wayBack: times = WAY_BACK } = this.options;
@@ -141,7 +141,7 @@ export class BoardDuty {
     this.boards.entered(role);
   }
 
-  /** Before the core takes it. */
+  /** Call before passing the input to the core. */
   hears(input: Input): void {
     if (input.type === 'notification') this.boards.notified(input.from, input.notification);
     else if (input.type === 'failStop') this.boards.announced(input.sid, input.boot, input.reason);
@@ -151,7 +151,7 @@ export class BoardDuty {
     this.boards.fromLearner(link, sid, message);
   }
 
-  /** As leader: the server cannot join, and status has to show why. */
+  /** As leader: records why a server cannot join, for `picket status`. */
   refused(sid: number, reason: string): void {
     if (this.boards.refused(sid, reason))
       this.options.log.error(`server ${sid} cannot join: ${reason}`);
@@ -161,12 +161,12 @@ export class BoardDuty {
     this.boards.fromLeader(message);
   }
 
-  /** The last that this peer says. */
+  /** Sends the final report before halting. */
   farewell(reason: string): void {
     this.boards.farewell(reason);
   }
 
-  /** For the next start of this peer. */
+  /** Records the fault for the server's next start. */
   remember(cause: FaultCause, reason: string): void {
     const { faults, wayBack = WAY_BACK } = this.options;
     if (faults === undefined) return;
@@ -183,7 +183,10 @@ export class BoardDuty {
     );
   }
 
-  /** The stop that the server has not come back from, unless its signal was overridden since. */
+  /**
+   * The halt from which the server has not rejoined yet, unless its signal has since been
+   * overridden.
+   */
   private lastStop(): Stop | null {
     const { faults: memory, config } = this.options;
     const fault = memory?.read() ?? null;

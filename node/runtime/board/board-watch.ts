@@ -1,8 +1,8 @@
 /**
- * Acts on what this board says of itself. Heat and low voltage hold snapshots back, because writing
- * one takes power and gives off heat, and unlike a transaction it can wait. A board that degrades
- * lets another lead. One that fails tells the others and stops. Where the fault leaves time, it
- * stops only if the others can do without it.
+ * Acts on the board's signals. Heat and undervoltage pause snapshots, because writing one draws
+ * power and generates heat, and unlike a transaction it can wait. A degraded board transfers
+ * leadership. An unhealthy board sends a dying gasp and halts; if the fault leaves time, it halts
+ * only when it is safe to take down.
  */
 import { LOOK_EVERY_MS } from '../../../firmware-host/signals/board.ts';
 import { whatFollows } from '../../../firmware-host/signals/policy-words.ts';
@@ -17,24 +17,27 @@ import type { Log } from '../../core/log-sink.ts';
 import type { Store } from '../../replica/store.ts';
 import type { Boards } from './boards.ts';
 
-/** Two warm boards must not pass the lead to and fro. */
+/** Keeps two warm boards from passing leadership back and forth. */
 const HAND_OVER_EVERY_MS = 600_000;
-/** Boards that fail together all say so within this time. */
+/** Boards with a common fault all report it within this time. */
 const TOGETHER_MS = 3000;
-const NEEDED = 'the others cannot spare it';
-const HOLD = 'the board is hot or its voltage low';
+const NEEDED = 'it is not safe to take down';
+const HOLD = 'the board is hot or its voltage is low';
 
-/** What can be asked how this board is. */
+/** The source of this board's readings and findings. */
 export interface BoardSource {
   look(): Promise<BoardState>;
   /** True if the server may start without waiting for `look`: no reading can be critical. */
   readonly isClear: boolean;
-  /** The peer had stopped because of this signal: it counts as bad until it has been good. */
+  /**
+   * The server had halted for this signal, so it counts as bad until it has been good for long
+   * enough.
+   */
   resume(signal: SignalName, reason: string): void;
 }
 
 export interface BoardWatchOptions {
-  /** Null: a board that says nothing. */
+  /** Null for a board without signals. */
   readonly source: BoardSource | null;
   readonly store: Pick<Store, 'holdSnapshots' | 'releaseSnapshots' | 'isSpaceShort'>;
   readonly boards: Pick<Boards, 'tell' | 'isAnyBetter'>;
@@ -42,9 +45,12 @@ export interface BoardWatchOptions {
   readonly log: Log;
   readonly isObserver: boolean;
   readonly isLeading: () => boolean;
-  /** It takes no part until its board is well, so it has nothing to hand over or to stop. */
+  /**
+   * The server is waiting for its board to recover, so there is no leadership to transfer and no
+   * need to halt.
+   */
   readonly isWaiting: () => boolean;
-  /** Whether this peer leads only where nobody else can. */
+  /** A degraded server becomes leader only if no other can. */
   readonly setDegraded: (isDegraded: boolean) => void;
   readonly handOver: (reason: string) => void;
   readonly halt: (finding: Finding) => void;
@@ -52,13 +58,13 @@ export interface BoardWatchOptions {
 }
 
 export class BoardWatch {
-  /** What the last look has found. */
+  /** The result of the last poll. */
   state: BoardState | null = null;
   private readonly options: BoardWatchOptions;
   private readonly actions = new Map<SignalName, FaultAction>();
   private isDegraded = false;
   private degradedSinceMs = 0;
-  /** This board has asked whether it may stop, and may not. */
+  /** The leader has denied this board's request to halt. */
   private isNeeded = false;
   private staysUntilMs = Number.NEGATIVE_INFINITY;
   private holdsSnapshots = false;
@@ -70,7 +76,7 @@ export class BoardWatch {
     this.options = options;
   }
 
-  /** Looks at once and then again and again. */
+  /** Polls immediately, and then periodically. */
   async start(): Promise<void> {
     const { source, timers, onLooked } = this.options;
     const state = source === null ? null : await source.look();
@@ -82,28 +88,28 @@ export class BoardWatch {
     this.cancel = timers.after(LOOK_EVERY_MS, () => void this.start());
   }
 
-  /** No look begins any more, and one that is under way changes nothing. */
+  /** Stops polling. A poll in progress has no effect. */
   stop(): void {
     this.isStopped = true;
     this.cancel?.();
   }
 
-  /** For so long this board does not ask to stop, though it may be failing. */
+  /** Suppresses requests to halt for this long, even if the board is unhealthy. */
   stayFor(ms: number): void {
     this.staysUntilMs = this.options.timers.nowMs() + ms;
   }
 
-  /** The leader has said whether this board may stop. */
+  /** Handles the leader's response to a request to halt. */
   answered(mayGo: boolean): void {
     const halt = this.state?.findings.find(wantsToStop);
     if (halt === undefined || this.isStopped) return;
-    // Not while the packet is still being read, or the last words would wait behind it.
+    // Defer until the packet has been processed, or the dying gasp would wait behind it.
     if (mayGo) return this.options.timers.afterTurn(() => this.options.halt(halt));
-    if (!this.isNeeded) this.options.log.warn(`this board goes on working: ${NEEDED}`);
+    if (!this.isNeeded) this.options.log.warn(`this board keeps running: ${NEEDED}`);
     this.isNeeded = true;
   }
 
-  /** For the metrics: nothing where the board says nothing. */
+  /** Yields metrics, but only for signals that the board supports. */
   *gauges(): Generator<readonly [name: string, value: number]> {
     const celsius = celsiusOf(this.state);
     if (celsius !== null) yield ['board_temperature_celsius', celsius];
@@ -119,7 +125,8 @@ export class BoardWatch {
     this.note(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
     this.hold(shouldHold && !this.options.store.isSpaceShort);
-    // Not only the gravest: a finding that has outlasted its cause must not hide a present one.
+    // Check all findings, not only the most severe: one that has outlasted its cause must not hide
+    // a current one.
     const urgent = findings.find((it) => it.action === 'halt' && this.stopsAtOnce(it));
     if (urgent !== undefined) return this.options.halt(urgent);
     const halt = findings.find(wantsToStop);
@@ -143,30 +150,30 @@ export class BoardWatch {
   }
 
   /**
-   * What is good again by now is no reason to stop, though the finding still lasts: the others may
-   * have called this peer back meanwhile.
+   * A signal that has recovered is no reason to halt, even if its finding persists: the server may
+   * have rejoined in the meantime because the others need it.
    */
   private stopsAtOnce({ asksFirst, isBadNow }: Finding): boolean {
     const { isObserver, isWaiting } = this.options;
     return isBadNow && (!asksFirst || isObserver) && !isWaiting();
   }
 
-  /** Each signal that is beyond its limit is logged once, and once more when that is over. */
+  /** Logs each finding once, and again when it clears. */
   private note(findings: readonly Finding[]): void {
     const { log } = this.options;
     for (const finding of findings) {
       const { signal, action, reason } = finding;
       if (this.actions.get(signal) === action) continue;
       this.actions.set(signal, action);
-      const follows = this.options.isWaiting() ? 'goes on waiting' : whatFollows(finding);
-      const text = `${reason}: this peer ${follows}`;
+      const follows = this.options.isWaiting() ? 'keeps waiting' : whatFollows(finding);
+      const text = `${reason}: this server ${follows}`;
       if (action === 'observe') log.info(text);
       else log.warn(text);
     }
     for (const signal of this.actions.keys()) {
       if (findings.some((finding) => finding.signal === signal)) continue;
       this.actions.delete(signal);
-      log.info(`the signal "${signal}" of this board is good again`);
+      log.info(`the board signal "${signal}" has recovered`);
     }
   }
 
@@ -176,7 +183,7 @@ export class BoardWatch {
     const { store, log } = this.options;
     if (holdsSnapshots) store.holdSnapshots(HOLD);
     else store.releaseSnapshots(HOLD);
-    log.info(holdsSnapshots ? `no snapshots while ${HOLD}` : 'snapshots are written again');
+    log.info(holdsSnapshots ? `snapshots are paused while ${HOLD}` : 'snapshots are resumed');
   }
 
   private letAnotherLead({ signal, reason }: Finding): void {
@@ -189,7 +196,7 @@ export class BoardWatch {
   }
 }
 
-/** Low voltage comes in bursts, so it counts between them. A critical reading does not. */
+/** Undervoltage comes in bursts, so it also counts between them. A critical reading does not. */
 function wantsToStop({ action, asksFirst, endsInMs }: Finding): boolean {
   return action === 'halt' && (asksFirst || endsInMs === undefined);
 }

@@ -1,9 +1,9 @@
 /**
- * What the boards of the ensemble tell each other. Each learner tells its leader how its board is;
- * the leader answers with its picture of all boards, so that any one peer can be asked. Servers
- * that do not understand this, Apache's among them, hear nothing of it.
+ * The exchange of board health within the ensemble. Each learner reports its board to the leader,
+ * and the leader responds with its view of all boards, so that any server can be queried. Servers
+ * without this extension, including ZooKeeper, receive none of these messages.
  *
- * Nothing here may decide who has a vote or what is committed.
+ * Nothing here may affect who votes or what is committed.
  */
 import type { PeerConfig, ServerSpec } from '../../config/peer-config.ts';
 import type { BoardFacts } from '../../core/boards/board-facts.ts';
@@ -28,14 +28,14 @@ import { counterOf, epochOf, type Zxid } from '../../core/zxid.ts';
 import { Permissions } from './permissions.ts';
 import type { Wait } from './way-back.ts';
 
-/** What this board says of itself. */
+/** The state of the local board. */
 export interface OwnBoard {
   readonly health: Health;
   readonly reason: string;
-  /** Monotonic; null while it is sound. */
+  /** Monotonic; null while the board is healthy. */
   readonly sinceMs: number | null;
   readonly celsius: number | null;
-  /** It wants to stop, if the others can do without it. */
+  /** The board requests permission to halt. */
   readonly asksToGo: boolean;
 }
 
@@ -43,34 +43,36 @@ export interface BoardsOptions {
   readonly config: Pick<PeerConfig, 'sid' | 'servers' | 'isObserver' | 'clientPort'>;
   readonly verifier: QuorumVerifier;
   readonly zab: Pick<ZabPeer, 'leading' | 'leaderSid' | 'isServing'>;
-  /** Names this run of the peer. */
+  /** The id of this incarnation. */
   readonly boot: string;
   readonly clock: Clock;
-  /** Of this peer's tree. */
+  /** The last zxid in this server's tree. */
   readonly lastZxid: () => Zxid;
-  /** The medium of the journal, for people. */
+  /** Describes the journal's disk. */
   readonly card: () => string;
-  /** What this board is, as far as its host has said. */
+  /** The board's hardware description, as reported by the host agent. */
   readonly facts: () => BoardFacts;
-  /** How near another server is to this one: the higher, the likelier both fail together. */
+  /** The number of failure domains shared with another server. */
   readonly nearness: (sid: number) => number;
   readonly toLeader: (message: ZabMessage) => void;
   readonly send: (link: number, message: ZabMessage) => void;
-  /** Whether the leader allows this board to stop, as it has asked. */
+  /** Called with the leader's response to a request to halt. */
   readonly onAnswer: (mayGo: boolean) => void;
-  /** The picture has changed. */
+  /** Called when the view changes. */
   readonly onChange: (view: EnsembleView) => void;
 }
 
 const LOOK_MS = 1000;
-/** Figures like the temperature are told so often; whatever matters, at once. */
+/**
+ * The interval for reporting figures such as the temperature. State changes are sent immediately.
+ */
 const TELL_MS = 5000;
-/** A peer that looks for a leader says so again within that time. */
+/** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_MS = 10_000;
 const AT_WORK: ReadonlySet<BoardRole> = new Set(['leading', 'following', 'observing']);
-/** No word of a peer is on its way for longer. */
+/** The maximum assumed delay of a message. */
 const LATE_MS = 1000;
-/** Below every nearness: a failing board leads only if all others fail, too. */
+/** Ranks after any `nearness` value: a degraded board leads only if all others are degraded too. */
 const DEGRADED_RANK = 1000;
 
 const SOUND: OwnBoard = {
@@ -91,28 +93,28 @@ interface Heard {
 interface LastWords {
   readonly reason: string;
   readonly atMs: number;
-  /** As leader: the link that the board had then. */
+  /** As leader: the board's link at that time. */
   readonly link: number | undefined;
 }
 
 export class Boards {
   private readonly options: BoardsOptions;
   private own = SOUND;
-  /** Why this peer does not take part yet; null when it does. */
+  /** Why this server has not joined yet; null once it has. */
   waitsFor: Wait | null = null;
   private toldAtMs = Number.NEGATIVE_INFINITY;
   /** As leader: the last report of each learner in this epoch. */
   private readonly heard = new Map<number, Heard>();
-  /** Boards that have said that they stop, with their reason. */
+  /** Boards that have announced a halt, with their reasons. */
   private readonly lastWords = new Map<number, LastWords>();
-  /** Peers that look for a leader, or wait, and when they last said so. */
+  /** Servers that are electing a leader or waiting, and the time of their last notification. */
   private readonly looking = new Map<number, { readonly role: BoardRole; readonly atMs: number }>();
-  /** When each other board was last seen at work. */
+  /** When each other board was last seen online. */
   private readonly leftAtMs = new Map<number, number>();
   private readonly permissions: Permissions;
-  /** As learner: what the leader has told last. */
+  /** As learner: the leader's latest message. */
   private news: { readonly message: BoardsMessage; readonly atMs: number } | null = null;
-  /** The name of each peer's last run, as far as anybody has said. */
+  /** The id of each server's latest known incarnation. */
   private readonly lastRuns: Map<number, string>;
   private shown = '';
   private shownFigures = '';
@@ -140,7 +142,7 @@ export class Boards {
     if (role !== 'looking') this.refresh();
   }
 
-  /** How this board is; whoever has to know is told at once. */
+  /** Sets the local board's state. A change is reported immediately. */
   tell(own: OwnBoard): void {
     const isNews = isChange(this.own, own);
     this.own = own;
@@ -148,13 +150,13 @@ export class Boards {
     if (isNews) this.refresh();
   }
 
-  /** The last that this peer says: it stops for this reason. */
+  /** Sends the final report, with the reason for halting. */
   farewell(reason: string): void {
     const health = 'failed';
     this.tell({ health, reason, sinceMs: this.nowMs, celsius: null, asksToGo: false });
   }
 
-  /** As leader: whether a board in sync is there that could lead and is not failing. */
+  /** As leader: whether a healthy, synchronized voter could take over. */
   isAnyBetter(): boolean {
     const { verifier } = this.options;
     return this.learners().some(
@@ -165,7 +167,7 @@ export class Boards {
     );
   }
 
-  /** Who should lead after this peer: the lower, the sooner. */
+  /** Ranks the candidates for a leadership transfer; lower is better. */
   ranks(): ReadonlyMap<number, number> {
     const { nearness } = this.options;
     const ranks = new Map<number, number>();
@@ -196,7 +198,7 @@ export class Boards {
     if (message.type !== 'boards') return;
     this.news = { message, atMs: this.nowMs };
     for (const board of message.news) {
-      // A leader that has not heard its last words says nothing of its health.
+      // A leader that missed the board's dying gasp reports no health for it.
       if (AT_WORK.has(board.role) || board.health !== null) this.noteEnd(board.sid, board);
       if (board.boot !== null && board.sid !== this.options.config.sid) {
         this.lastRuns.set(board.sid, board.boot);
@@ -211,7 +213,7 @@ export class Boards {
     if (this.own.asksToGo) this.options.onAnswer(message.mayGo.includes(sid));
   }
 
-  /** The run `boot` of a peer has announced that it stops. */
+  /** Handles a dying gasp from incarnation `boot` of a server. */
   announced(sid: number, boot: string, reason: string): void {
     const known = this.heard.get(sid)?.report.boot;
     if (known !== undefined && known !== boot) return;
@@ -232,19 +234,19 @@ export class Boards {
 
   notified(sid: number, { state, electionEpoch }: Notification): void {
     if (state !== PeerState.looking) return;
-    // What it said before its last words may arrive after them.
+    // A notification sent before the dying gasp may arrive after it.
     const endedMs = this.lastWords.get(sid)?.atMs ?? Number.NEGATIVE_INFINITY;
     if (this.nowMs - endedMs < LATE_MS) return;
     const role = electionEpoch === 0 ? 'waiting' : 'looking';
     this.looking.set(sid, { role, atMs: this.nowMs });
   }
 
-  /** The name of each peer's last run: whoever announces the end of a peer has to know it. */
+  /** The id of each server's latest incarnation, needed to send a dying gasp on its behalf. */
   get runs(): ReadonlyMap<number, string> {
     return this.lastRuns;
   }
 
-  /** All boards, as far as this peer knows. */
+  /** Returns this server's view of all boards. */
   view(): EnsembleView {
     const { config, zab } = this.options;
     const news = new Map(this.currentNews().map((board) => [board.sid, board]));
@@ -258,7 +260,7 @@ export class Boards {
     };
   }
 
-  /** What a board says when it fails is kept for the time when it says nothing any more. */
+  /** Keeps an unhealthy board's reason, so that it can be shown after the board goes offline. */
   private noteEnd(sid: number, { health, reason }: Pick<BoardNews, 'health' | 'reason'>): void {
     if (health !== 'failed') this.lastWords.delete(sid);
     else if (!this.lastWords.has(sid)) {
@@ -267,7 +269,7 @@ export class Boards {
     }
   }
 
-  /** As leader: somebody else has heard the last words of a board that is gone. */
+  /** As leader: records an offline board's dying gasp that another server received. */
   private learnEnd({ sid, reason, agoMs }: BoardEnd): void {
     const isGone = sid !== this.options.config.sid && this.linkOf(sid) === undefined;
     if (!isGone || this.lastWords.has(sid)) return;
@@ -287,11 +289,11 @@ export class Boards {
     this.cancel = this.options.clock.after(LOOK_MS, () => this.look());
   }
 
-  /** Tells the others what is new, or what was told too long ago. */
+  /** Sends a report if something changed or the last one is too old. */
   private refresh(): void {
     const { zab, toLeader, send } = this.options;
     const isNews = this.show();
-    // Nobody else can tell the learners that a board is missing.
+    // Only the leader can notify the learners that a board is missing.
     if (isNews && zab.leading !== null) this.toldAtMs = Number.NEGATIVE_INFINITY;
     if (!zab.isServing || this.nowMs - this.toldAtMs < TELL_MS) return;
     this.toldAtMs = this.nowMs;
@@ -317,7 +319,7 @@ export class Boards {
     return { sid: config.sid, boot, health, reason, forMs, celsius, ...board, ends };
   }
 
-  /** A leader's picture; a learner's copy of it; nothing without a leader. */
+  /** Returns the leader's view, or a learner's copy of it; empty without a leader. */
   private currentNews(): readonly BoardNews[] {
     if (this.options.zab.leading === null) {
       const news = this.news?.message.news ?? [];
@@ -329,7 +331,7 @@ export class Boards {
     }
     const learners = new Map(this.learners().map((learner) => [learner.sid, learner]));
     for (const { sid, link } of learners.values()) {
-      // It has come back since; a server of another version may never say how its board is.
+      // The server has reconnected since. One of another version may never send a health report.
       if (this.lastWords.get(sid)?.link !== link) this.lastWords.delete(sid);
     }
     const present = this.present();
@@ -376,7 +378,7 @@ export class Boards {
     return { sid, role, ...state, celsius, card, facts, behind };
   }
 
-  /** As of `atMs`, like all that was told then. */
+  /** Durations are relative to `atMs`, like the rest of the message from that time. */
   private newsOfMissing(sid: number, atMs = this.nowMs): SaidNews {
     const said = this.lastWords.get(sid);
     const leftAtMs = said?.atMs ?? this.leftAtMs.get(sid);
@@ -440,7 +442,7 @@ export class Boards {
     return config.isObserver ? 'observing' : 'following';
   }
 
-  /** Learners that serve, and were heard lately. */
+  /** Learners that are serving and have responded recently. */
   private learners(): LearnerHandler[] {
     const { leading } = this.options.zab;
     if (leading === null) return [];
@@ -449,7 +451,7 @@ export class Boards {
     );
   }
 
-  /** Voters that are in sync and stay, this peer as their leader included. */
+  /** Synchronized voters without permission to halt, including this leader. */
   private present(): Set<number> {
     const present = new Set([this.options.config.sid]);
     for (const { sid, isCounted } of this.learners()) {
@@ -465,7 +467,9 @@ export class Boards {
     return mayFail(verifier, this.present());
   }
 
-  /** Reports a change of the picture; true if it is more than a change of this board's figures. */
+  /**
+   * Calls `onChange` if the view changed. Returns true if more than this board's figures changed.
+   */
   private show(): boolean {
     const view = this.view();
     const { leaderSid, mayFail: more, boards } = view;
@@ -485,7 +489,7 @@ export class Boards {
   }
 }
 
-/** What a leader says of a board, without what follows from the others. */
+/** The leader's report on a board, without the fields derived from other state. */
 type SaidNews = Omit<BoardNews, 'boot' | 'isSpare'>;
 
 type State = Pick<OwnBoard, 'health' | 'reason' | 'asksToGo'>;
@@ -495,7 +499,10 @@ function isChange(before: State, now: State): boolean {
   return before.health !== health || before.reason !== reason || before.asksToGo !== asksToGo;
 }
 
-/** How many transactions a tree lacks; null across epochs, where numbers do not say. */
+/**
+ * The number of transactions by which a tree lags; null across epochs, where counters are not
+ * comparable.
+ */
 function lag(last: Zxid, zxid: Zxid): number | null {
   if (zxid >= last) return 0;
   return epochOf(zxid) === epochOf(last) ? counterOf(last) - counterOf(zxid) : null;

@@ -1,8 +1,8 @@
 /**
- * Why this peer has stopped, for its next start: a service manager starts it again at once, while
- * the board is still hot or its power about to go. The record stands in a file system in memory
- * (`/run`), never on the card: a write while the power fails can destroy flash, and a card that
- * fails cannot be trusted with its own record. It is gone when the board starts again.
+ * Records why the server halted, for its next start: a service manager restarts it immediately,
+ * while the board may still be hot or about to lose power. The record is kept in a RAM file system
+ * (`/run`), never on disk, because a write during a power failure can destroy flash and a failing
+ * disk cannot be trusted with it. A reboot clears the record.
  */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -11,7 +11,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { SIGNALS, type SignalName } from '../../../firmware-host/signals/signal.ts';
 
-/** `power`: SIGPWR has said that the power is going. `card`: a write or a flush has failed. */
+/** `power` is a SIGPWR, and `card` is a failed write or flush. */
 export type FaultCause = SignalName | 'power' | 'card';
 
 export interface Fault {
@@ -19,20 +19,20 @@ export interface Fault {
   readonly reason: string;
   /** The cause was a critical reading, which stays current for a while after the stop. */
   readonly isCritical?: boolean;
-  /** When the peer stopped, in seconds since the board was started. */
+  /** When the server halted, in seconds since boot. */
   readonly atSeconds: number;
-  /** How often in a row the peer came back and had to stop again; 1 the first time. */
+  /** The number of consecutive halts, starting at 1. */
   readonly times: number;
-  /** When the peer took part again; null: it has not. */
+  /** When the server rejoined; null if it has not. */
   readonly returnedAtSeconds: number | null;
 }
 
-/** Where the last fault is kept between two runs of a peer. */
+/** Stores the last fault between two incarnations of a server. */
 export interface FaultMemory {
   read(): Fault | null;
   write(fault: Fault): void;
   clear(): void;
-  /** Since the board was started. */
+  /** Seconds since boot. */
   upSeconds(): number;
 }
 
@@ -41,7 +41,7 @@ const RAMFS_MAGIC = 0x858458f6;
 
 const RECORD = /^fault-[0-9a-f]+\.json$/;
 
-/** The last faults of all peers of this board, as far as this user may know them. */
+/** Returns the last fault of each server on this board, as far as this user can read them. */
 export function faultsOfBoard(): Fault[] {
   return candidates().flatMap((directory) => {
     try {
@@ -53,8 +53,8 @@ export function faultsOfBoard(): Fault[] {
 }
 
 /**
- * Forgets them, so that their peers take part at once. Returns what was forgotten; throws where
- * this user may not do that.
+ * Deletes the records, so that their servers rejoin immediately. Returns the deleted faults. Throws
+ * if permission is denied.
  */
 export function clearFaultsOfBoard(): Fault[] {
   const files = candidates().flatMap(recordFilesIn);
@@ -63,7 +63,7 @@ export function clearFaultsOfBoard(): Fault[] {
   return faults;
 }
 
-/** `dataDir` names the peer: several may run on one board. */
+/** `dataDir` identifies the server, because several may run on one board. */
 export class RunDirectory implements FaultMemory {
   private readonly name: string;
 
@@ -80,7 +80,7 @@ export class RunDirectory implements FaultMemory {
     return null;
   }
 
-  /** Does nothing where there is no such file system that this process may write to. */
+  /** Does nothing if there is no writable RAM file system. */
   write(fault: Fault): void {
     for (const directory of candidates()) {
       try {
@@ -91,7 +91,7 @@ export class RunDirectory implements FaultMemory {
         fs.renameSync(`${file}.tmp`, file);
         return;
       } catch {
-        // The next one may do.
+        // Try the next directory.
       }
     }
   }
@@ -106,7 +106,7 @@ export class RunDirectory implements FaultMemory {
   }
 }
 
-/** systemd names the directory that it has made for the unit; then no other is looked at. */
+/** If systemd provides a runtime directory for the unit, only that one is used. */
 function candidates(): string[] {
   const { RUNTIME_DIRECTORY } = process.env;
   const own = RUNTIME_DIRECTORY?.split(':')[0];
@@ -120,11 +120,11 @@ function recordFilesIn(directory: string): string[] {
   return names.filter((name) => RECORD.test(name)).map((name) => path.join(directory, name));
 }
 
-/** Null where nothing is recorded that counts. */
+/** Returns null if there is no valid record. */
 function readRecord(file: string): Fault | null {
   try {
     const fault = parse(fs.readFileSync(file, 'utf8'));
-    // A container may keep its /run when the board starts again.
+    // A container may keep its /run across a reboot.
     return fault !== null && fault.atSeconds <= os.uptime() ? fault : null;
   } catch {
     return null;
@@ -136,7 +136,7 @@ function isInMemory(directory: string): boolean {
   return type === TMPFS_MAGIC || type === RAMFS_MAGIC;
 }
 
-/** Null for a file that somebody else has written. */
+/** Returns null if the file is not a fault record. */
 function parse(text: string): Fault | null {
   const item: unknown = JSON.parse(text);
   if (typeof item !== 'object' || item === null) return null;

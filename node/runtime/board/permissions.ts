@@ -1,6 +1,6 @@
 /**
- * As leader: which boards may stop for a fault that leaves time to ask. Permission holds for the
- * link over which it was asked for, and so for one epoch.
+ * The leader's record of which boards may halt for a non-urgent fault. A permission is tied to the
+ * link on which it was requested, and therefore to one epoch.
  */
 import { canSpare } from '../../core/boards/spare.ts';
 import type { QuorumVerifier } from '../../core/zab/quorum-verifier.ts';
@@ -13,7 +13,7 @@ export class Permissions {
     this.verifier = verifier;
   }
 
-  /** Boards that may stop do not count any more, as if they had gone. */
+  /** The boards that may halt. They already count as offline. */
   get sids(): readonly number[] {
     return [...this.links.keys()];
   }
@@ -26,7 +26,7 @@ export class Permissions {
     this.links.clear();
   }
 
-  /** `present`: the voters that are in sync and stay. */
+  /** `present` holds the synchronized voters without permission to halt. */
   asked(sid: number, link: number, wantsToGo: boolean, present: ReadonlySet<number>): void {
     if (this.links.get(sid) === link && wantsToGo) return;
     this.links.delete(sid);

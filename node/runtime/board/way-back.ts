@@ -1,11 +1,11 @@
 /**
- * A peer that has stopped because its board was failing, and is started again: it waits without a
- * vote until the board is well, so that a supply that flaps causes no storm of elections. It waits
- * only while the others have a leader without it, and never longer than an hour: three boards in a
- * hot room must find a majority again.
+ * Rejoin backoff. A server that restarts after halting for a board fault waits, without voting,
+ * until the board has recovered, so that a flapping power supply does not cause an election storm.
+ * It waits only while the others have a leader, and for at most an hour: three boards in a hot room
+ * must still be able to form a quorum.
  *
- * A current critical reading takes precedence over all of that, and also holds back a server that
- * has no recorded fault, for example after a reboot.
+ * A current critical reading overrides these rules. It also delays a server without a recorded
+ * fault, for example after a reboot.
  */
 import {
   type BoardState,
@@ -18,13 +18,16 @@ import type { Log } from '../../core/log-sink.ts';
 import type { Fault, FaultCause, FaultMemory } from './fault-memory.ts';
 
 export interface WayBackTimes {
-  /** How long the cause must have been gone; twice as long after each relapse. */
+  /** How long the cause must have been absent. Doubles after each relapse. */
   readonly calmMs: number;
-  /** How long to wait where nobody can tell whether the cause is gone. */
+  /** How long to wait if no sensor can tell whether the cause has cleared. */
   readonly blindMs: number;
-  /** From the fault on; then the peer takes part, whatever its board says. */
+  /**
+   * The maximum wait, counted from the fault. The server then rejoins even if the board has not
+   * recovered.
+   */
   readonly waitMaxMs: number;
-  /** A fault after so much time among the others is a new one and no relapse. */
+  /** A fault after this much time in the ensemble is a new fault, not a relapse. */
   readonly soundMs: number;
 }
 
@@ -36,13 +39,13 @@ export const WAY_BACK: WayBackTimes = {
 };
 
 const REMIND_MS = 600_000;
-/** How long a server that starts waits for the host agent's first report on the power supply. */
+/** How long a starting server waits for the host agent's first report on the power supply. */
 const HOST_WAIT_MS = 5000;
 /** Sensors are polled, so the estimated time of rejoining jitters by up to this much. */
 const JITTER_MS = 3000;
-const WAITS = 'it waits until its board is well again';
+const WAITS = 'waiting for the board to recover';
 
-/** How often in a row a peer had to stop, this stop included. */
+/** Returns the number of consecutive halts, including this one. */
 export function timesOf(last: Fault | null, upSeconds: number, { soundMs }: WayBackTimes): number {
   if (last === null) return 1;
   const { returnedAtSeconds, times } = last;
@@ -64,29 +67,32 @@ export interface Stop {
 export interface Wait {
   readonly reason: string;
   readonly sinceMs: number;
-  /** When it rejoins if the readings stay as they are; null: not while they do. */
+  /** When it rejoins if the readings stay the same; null if it cannot with these readings. */
   readonly rejoinsAtMs: number | null;
 }
 
 export interface WayBackOptions {
-  /** Null: the server did not stop for its board, and waits only for readings. */
+  /** Null if the server did not halt for a board fault and waits only for readings. */
   readonly stop: Stop | null;
   readonly times: WayBackTimes;
   readonly clock: Clock;
   readonly log: Log;
-  /** Null: not known yet. */
+  /** Whether the other servers have a leader; null if not known yet. */
   readonly othersLead: () => boolean | null;
-  /** `isWell`: the board is well again; otherwise the peer is needed, or has waited long enough. */
+  /**
+   * `isWell` is true if the board has recovered, and false if the server is needed or the wait has
+   * timed out.
+   */
   readonly onReturn: (isWell: boolean) => void;
 }
 
 export class WayBack {
-  /** Null while nothing is known to be wrong. */
+  /** Null while no fault is known. */
   wait: Wait | null = null;
   private readonly options: WayBackOptions;
   private readonly startedAtMs: number;
   private calmSinceMs: number | null = null;
-  /** The sensor that stopped the server has answered since the restart. */
+  /** The sensor that halted the server has responded since the restart. */
   private isReread = false;
   private remindAtMs = 0;
   private hasReturned = false;
@@ -97,7 +103,7 @@ export class WayBack {
     if (options.stop !== null) this.waitFor(`${WAITS}: ${pastText(options.stop.fault)}`, null);
   }
 
-  /** The board has been looked at: goes back if it is time. */
+  /** Handles a poll of the board, and rejoins if it is time. */
   looked(state: BoardState | null): void {
     if (this.hasReturned) return;
     const { stop, clock, times, othersLead } = this.options;
@@ -112,15 +118,15 @@ export class WayBack {
     if (stop === null) return this.return('no reading is critical', this.wait === null);
     if (stop.memory.read() === null) return this.return('its fault was cleared', true);
     const { reason, wellInMs } = this.outlook(stop.fault, state);
-    if (wellInMs <= 0) return this.return('the board is well again', true);
-    if (othersLead() === false) return this.return('the others have no leader without it', false);
+    if (wellInMs <= 0) return this.return('the board has recovered', true);
+    if (othersLead() === false) return this.return('the other servers have no leader without it', false);
     const leftMs = times.waitMaxMs - this.agoMs;
-    if (leftMs <= 0) return this.return('it has waited long enough', false);
+    if (leftMs <= 0) return this.return('the maximum wait has elapsed', false);
     this.waitFor(reason, clock.nowMs() + Math.min(wellInMs, leftMs));
     if (othersLead() === true) this.remind();
   }
 
-  /** The reading that stopped the server, until a new one replaces it or it expires. */
+  /** The reading that halted the server, until a new one replaces it or it expires. */
   private recordedCritical(
     state: BoardState | null,
   ): Pick<Finding, 'signal' | 'reason'> | undefined {
@@ -134,7 +140,7 @@ export class WayBack {
     return this.isReread ? undefined : { signal, reason };
   }
 
-  /** How the board is now, and how long it takes until it counts as healthy. */
+  /** Returns the board's current state, and the time until it counts as healthy. */
   private outlook(fault: Fault, state: BoardState | null): { reason: string; wellInMs: number } {
     const { clock, times } = this.options;
     const signal = signalOf(fault.cause);
@@ -142,20 +148,20 @@ export class WayBack {
     if (state === null || reading?.state !== 'known') {
       return { reason: `${WAITS}: ${pastText(fault)}`, wellInMs: times.blindMs - this.agoMs };
     }
-    // A peer that would have to stop for another signal need not come back first.
+    // Do not rejoin if another signal would halt the server again.
     const findings = state.findings.filter((it) => it.signal === signal || it.action === 'halt');
     const isMains = signal === 'mains';
     const isLost = isMains && reading.value <= 0;
     const isCalm = isMains ? !isLost : findings.length === 0;
     const nowMs = clock.nowMs();
     this.calmSinceMs = isCalm ? (this.calmSinceMs ?? nowMs) : null;
-    const bad = isLost ? 'the mains are lost' : findings.find(isOngoing)?.reason;
+    const bad = isLost ? 'mains power is lost' : findings.find(isOngoing)?.reason;
     if (bad !== undefined) return { reason: `${WAITS}: ${bad}`, wellInMs: Infinity };
     const calmMs = Math.min(times.waitMaxMs, times.calmMs * 2 ** (fault.times - 1));
     const endsInMs = Math.max(0, ...findings.map((it) => it.endsInMs ?? 0));
-    const recovered = isMains ? 'the mains are back' : `the signal "${signal}" is good again`;
+    const recovered = isMains ? 'mains power is back' : `the signal "${signal}" has recovered`;
     return {
-      reason: `${recovered}, and it waits to see whether that lasts`,
+      reason: `${recovered}; waiting to see whether it is stable`,
       wellInMs:
         this.calmSinceMs === null
           ? endsInMs + calmMs
@@ -174,12 +180,12 @@ export class WayBack {
     const { clock, log, stop } = this.options;
     if (clock.nowMs() < this.remindAtMs) return;
     this.remindAtMs = clock.nowMs() + REMIND_MS;
-    log.warn(`this peer does not take part yet: ${this.wait?.reason}`, {
+    log.warn(`this server is not joining the ensemble yet: ${this.wait?.reason}`, {
       stopsInARow: stop?.fault.times ?? 0,
     });
   }
 
-  /** Since the peer had to stop. */
+  /** The time since the server halted. */
   private get agoMs(): number {
     const { stop } = this.options;
     return stop === null ? 0 : (stop.memory.upSeconds() - stop.fault.atSeconds) * 1000;
@@ -191,12 +197,12 @@ export class WayBack {
     if (stop !== null && stop.memory.read() !== null) {
       stop.memory.write({ ...stop.fault, returnedAtSeconds: stop.memory.upSeconds() });
     }
-    if (this.wait !== null) log.info(`this peer takes part again: ${why}`);
+    if (this.wait !== null) log.info(`this server is rejoining the ensemble: ${why}`);
     onReturn(isWell);
   }
 }
 
-/** The signal that shows whether the cause is gone; null if there is none. */
+/** Returns the signal that shows whether the cause has cleared, or null if there is none. */
 function signalOf(cause: FaultCause): SignalName | null {
   if (cause === 'card') return null;
   return cause === 'power' || cause === 'battery' ? 'mains' : cause;
@@ -206,9 +212,9 @@ function isOngoing({ endsInMs }: Finding): boolean {
   return endsInMs === undefined;
 }
 
-/** For a cause that no sensor reports at present. */
+/** Describes a cause that no sensor currently reports. */
 function pastText({ cause, reason }: Fault): string {
-  if (cause === 'power') return 'SIGPWR stopped it, and no sensor reports the mains';
-  if (cause === 'battery') return 'the UPS was nearly empty, and no sensor reports the mains';
-  return `there is no current reading; when it stopped, ${reason}`;
+  if (cause === 'power') return 'SIGPWR halted the server, and no sensor reports mains power';
+  if (cause === 'battery') return 'the UPS was nearly empty, and no sensor reports mains power';
+  return `there is no current reading; when the server halted, ${reason}`;
 }

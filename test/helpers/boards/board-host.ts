@@ -1,4 +1,4 @@
-/** Hosts of boards as real processes: `picket host zoo.cfg`. */
+/** Starts host agents as real processes: `picket host zoo.cfg`. */
 import fs from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -18,9 +18,9 @@ export function startHost(
   return new Program(process.execPath, args, { env: { ...FORGETS_FAULTS, ...env } });
 }
 
-/** One for each peer that runs already, by sid; they start none. */
+/** Starts a watch-only host agent for each running server. Returns them by sid. */
 export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number, Program>> {
-  // On a board of its own, each would have the same port.
+  // On separate boards, they would all use the same port.
   const ports = await claimPorts(ensemble.servers.length);
   for (const [i, { dir }] of ensemble.servers.entries()) {
     fs.appendFileSync(path.join(dir, 'zoo.cfg'), `picket.host.port=${ports[i]}\n`);

@@ -1,12 +1,12 @@
 /**
- * The programs that only a Raspberry Pi can answer, in a folder for PATH: `vcgencmd`, and those of
- * libgpiod. They print what the real ones are documented to print, and refuse what those refuse.
+ * Fake Raspberry Pi programs in a directory for PATH: `vcgencmd` and the libgpiod tools. They
+ * follow the documented output of the real programs and reject the same arguments.
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
-/** A change of a line, as each version of gpiomon tells it with `--format=%e`. */
+/** How each version of gpiomon prints an edge with `--format=%e`. */
 const EDGES = { 1: { rising: '1', falling: '0' }, 2: { rising: '1', falling: '2' } } as const;
 const NAMES = { 1: 'v1.6.3', 2: 'v2.1.2' } as const;
 const MONITOR = {
@@ -53,7 +53,7 @@ export class BoardPrograms {
     ]);
   }
 
-  /** What this process starts from now on is found here first. */
+  /** Puts the fakes first in this process's PATH. */
   use(): void {
     setPath(`${this.directory}:${PATH}`);
   }
@@ -63,17 +63,17 @@ export class BoardPrograms {
     this.put('volts', `     EXT5V_V volt(24)=${volts.toFixed(8)}V\n`);
   }
 
-  /** From now on `vcgencmd` hangs. */
+  /** Makes `vcgencmd` hang from now on. */
   hang(): void {
     this.put('hangs', '');
   }
 
-  /** The process id of the last vcgencmd that hung. */
+  /** The pid of the last vcgencmd that hung. */
   get hung(): number {
     return Number(fs.readFileSync(path.join(this.directory, 'hangs'), 'utf8'));
   }
 
-  /** The level that the line has before anybody watches it. */
+  /** Sets the line's level without an edge. */
   level(isHigh: boolean): void {
     this.put('level', isHigh ? '1\n' : '0\n');
   }
@@ -83,7 +83,7 @@ export class BoardPrograms {
     fs.appendFileSync(path.join(this.directory, 'edges'), `${EDGES[this.gpiod][kind]}\n`);
   }
 
-  /** The process ids of all gpiomons so far. */
+  /** The pids of all gpiomon processes so far. */
   get monitors(): number[] {
     const text = fs.readFileSync(path.join(this.directory, 'starts'), 'utf8');
     return text.split('\n').slice(0, -1).map(Number);

@@ -1,21 +1,20 @@
 /**
- * The files in which the kernel of a board describes it, made in a temporary directory: below `sys`
- * and `proc`, with the links and the neighbours that real ones have, so that a wrong path finds
- * nothing or something else.
+ * Fake `sys` and `proc` trees of boards in a temporary directory. They include the symlinks and
+ * neighboring devices of real boards, so that a wrong path finds nothing or the wrong file.
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
-/** Files by their names; a name with `->` is a link to what stands behind it. */
+/** File contents by path. A path of the form `a -> b` is a symlink. */
 type Files = Readonly<Record<string, string>>;
 
 export const BOARD_KINDS = ['pi3', 'pi4', 'pi5', 'zero2w', 'cm4', 'pc', 'container'] as const;
 export type BoardKind = (typeof BOARD_KINDS)[number];
 
-/** The number of the device that the journal's file system is on, on all boards. */
+/** The device number of the journal's file system on all fake boards. */
 export const CARD_DEVICE = (179 << 8) + 2;
-/** As for a file system in memory or made of layers: it is on no block device. */
+/** The device number of an in-memory or overlay file system, which has no block device. */
 export const NO_BLOCK_DEVICE = 40;
 
 const HOT = 'sys/class/thermal/thermal_zone0/temp';
@@ -33,7 +32,7 @@ export class BoardTree {
     return this.kind === 'container' ? NO_BLOCK_DEVICE : CARD_DEVICE;
   }
 
-  /** Without the line end that the kernel adds. */
+  /** Writes a file, adding the trailing newline that the kernel prints. */
   put(name: string, text: string): void {
     const [file = '', target] = name.split(' -> ');
     const place = path.join(this.root, file);
@@ -46,7 +45,7 @@ export class BoardTree {
     for (const [name, text] of Object.entries(files)) this.put(name, text);
   }
 
-  /** The medium of the journal is that of this directory, whatever it is. */
+  /** Maps this directory's real device to the fake journal disk. */
   journalOn(directory: string): void {
     const { dev } = fs.statSync(directory);
     const number = `${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`;
@@ -72,7 +71,7 @@ export class BoardTree {
   }
 }
 
-/** A device, and the place in `sys/class` where it is found. */
+/** A device directory and its symlink in `sys/class`. */
 function device(directory: string, found: string, files: Files): Files {
   const own = Object.entries(files).map(([name, text]) => [`${directory}/${name}`, text]);
   return { ...Object.fromEntries(own), [`sys/class/${found} -> ${directory}`]: '' };
@@ -109,7 +108,7 @@ function virtualCard(name: string, operstate: string): Files {
   return device(`sys/devices/virtual/net/${name}`, `net/${name}`, { operstate });
 }
 
-/** The medium of the journal: the second partition of a device, with ext4 on it. */
+/** The journal's disk: ext4 on the second partition of a device. */
 function medium(name: string, partition: string, files: Files): Files {
   const disk = `sys/devices/platform/${name}-host/block/${name}`;
   const own = Object.entries(files).map(([file, text]) => [`${disk}/${file}`, text]);
@@ -143,12 +142,12 @@ export const PRESSURE: Files = {
     'full avg10=0.25 avg60=0.17 avg300=0.04 total=478880',
 };
 
-/** What every Raspberry Pi has; its kernel does not measure pressure unless it is told to. */
+/** Files common to every Raspberry Pi. Its kernel does not measure pressure by default. */
 function pi(model: string, files: Files): Files {
   return {
     ...UPTIME,
     ...LOOPBACK,
-    // The device tree ends its texts with a zero byte, and has no line end.
+    // Device tree strings end with a zero byte instead of a newline.
     'sys/firmware/devicetree/base/model': `${model}\0`,
     'proc/device-tree -> sys/firmware/devicetree/base': '',
     ...files,
@@ -188,7 +187,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
   zero2w: pi('Raspberry Pi Zero 2 W Rev 1.0', {
     ...zone(0, 'cpu-thermal', 44, CRITICAL),
     ...monitor(0, 'cpu_thermal', { temp1_input: '44000' }),
-    // The driver is there, and can never say anything else.
+    // The driver is loaded, but always reports 0.
     ...LOW_VOLTAGE,
     ...card('wlan0', 'up'),
     ...SD_CARD,
@@ -217,7 +216,7 @@ const BOARDS: Readonly<Record<BoardKind, Files>> = {
     }),
     ...NVME,
   },
-  // On a Raspberry Pi 4, which it sees but for the model.
+  // A container on a Raspberry Pi 4: the sensors are visible, but the model is not.
   container: {
     ...UPTIME,
     ...LOOPBACK,

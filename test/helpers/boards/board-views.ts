@@ -1,4 +1,4 @@
-/** What a peer knows of the boards, as the tests want it, and servers that answer with it. */
+/** Builders for board views, and a fake server that serves them. */
 
 import type { ServerView } from '../../../node/admin/view/view-types.ts';
 import type { BoardsView } from '../../../node/admin/words/boards.ts';
@@ -12,7 +12,7 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { FOLLOWER, RecordingControl } from '../admin/server-view.ts';
 import { CLIENT_BOUNDS, RecordingLog } from '../net/ports.ts';
 
-/** A follower that is well, unless `more` says something else. */
+/** A healthy follower, unless `more` overrides it. */
 export function board(sid: number, more: Partial<BoardView> = {}): BoardView {
   return {
     sid,
@@ -32,7 +32,7 @@ export function board(sid: number, more: Partial<BoardView> = {}): BoardView {
   };
 }
 
-/** Three boards that are well, server 2 leads, server 1 is asked. */
+/** Three healthy boards as seen by server 1, with server 2 as the leader. */
 export function ensemble(more: Partial<EnsembleView> = {}): EnsembleView {
   const boards = [board(1), board(2, { role: 'leading' }), board(3)];
   return { askedSid: 1, leaderSid: 2, boards, mayFail: 1, ...more };
@@ -52,13 +52,13 @@ export function boardsView(view: EnsembleView, more: Partial<BoardsView> = {}): 
   };
 }
 
-/** A client port on loopback that answers four-letter words only. */
+/** A loopback client port that only answers four-letter words. */
 export class WordServer {
-  /** What it answers from; it may change. */
+  /** The data for its responses; tests may change it. */
   view: ServerView;
   private readonly port: ClientPort;
 
-  /** One that does not know `brds` is like Apache's, or an earlier Picket. */
+  /** Without `brds`, it behaves like ZooKeeper or an earlier Picket. */
   static async start(view: Partial<ServerView>, knowsBoards = true): Promise<WordServer> {
     const server = new WordServer({ ...FOLLOWER, ...view }, knowsBoards);
     await server.port.start();

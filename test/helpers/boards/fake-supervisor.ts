@@ -1,6 +1,6 @@
 /**
- * A supervisor as `hw/protocol.md` has it, for what the real firmware does not do when asked: to be
- * silent, to start anew, to send garbage or what is long past.
+ * A fake supervisor that follows `hw/protocol.md`. Unlike the real firmware, it can be made to stop
+ * responding, restart, or send garbage and stale messages.
  */
 import { encodeFrame, FrameReader } from '../../../firmware-host/serial/frames.ts';
 import { decodeItems, encodeItems } from '../../../firmware-host/serial/messages.ts';
@@ -12,16 +12,16 @@ const OFF = 3;
 
 export class PretendedSupervisor {
   boot = 1000;
-  /** It hears and says nothing. */
+  /** Ignores all input and sends no responses. */
   isSilent = false;
-  /** How many commands it hears without an answer. */
+  /** The number of commands that it will ignore. */
   deafTo = 0;
   readonly states = [POWERED, POWERED, POWERED, POWERED, POWERED, 4];
-  /** When hosts said that they are there. */
+  /** When each hello arrived. */
   readonly greetedMs: number[] = [];
-  /** All commands heard, carried out or not: everything behind `from`. */
+  /** All commands received, executed or not: the fields after `from`. */
   readonly commands: number[][] = [];
-  /** Those that were carried out, as board and isOff; one that was repeated stands here once. */
+  /** The executed commands as [board, isOff]. A retransmitted command appears once. */
   readonly switched: [number, number][] = [];
   private readonly cable: SerialCable;
   private startedMs = performance.now();
@@ -42,7 +42,7 @@ export class PretendedSupervisor {
     return Math.floor(performance.now() - this.startedMs);
   }
 
-  /** All boards are on then. */
+  /** A restart switches all boards on. */
   restart(): void {
     this.boot += 1;
     this.startedMs = performance.now();

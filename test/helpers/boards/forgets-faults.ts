@@ -1,5 +1,5 @@
 /**
- * The environment of a peer that remembers no fault of its board, and so takes part at once when a
- * test starts it again: no directory can be made there.
+ * An environment in which a server cannot record board faults, because the directory cannot be
+ * created. The server therefore rejoins immediately when a test restarts it.
  */
 export const FORGETS_FAULTS = { RUNTIME_DIRECTORY: '/dev/null/picket' };

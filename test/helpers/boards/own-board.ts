@@ -1,17 +1,16 @@
 /**
- * Gives a real process a board of its own: in its mount namespace, the kernel's files in `/sys` and
- * those of `/proc` that speak of a board are files of the test, and so is what it remembers in
- * `/run`.
+ * Gives a real process a fake board. In its mount namespace, test files replace `/sys` and the
+ * board-related parts of `/proc`, and its fault records go to a test directory instead of `/run`.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type BoardKind, BoardTree } from './board-tree.ts';
 
-/** In memory, as `/run` is. */
+/** In memory, like `/run`. */
 const MEMORY = '/dev/shm';
 
-/** A process needs the rest of `/proc` for itself. */
+/** The process needs the rest of `/proc` unchanged. */
 const MOUNTS = [
   'mount --make-rprivate /',
   'mount --bind "$1/sys" /sys',
@@ -22,14 +21,14 @@ const MOUNTS = [
   'exec "$@"',
 ].join('\n');
 
-/** Why no process can have a board of its own here, or undefined. */
+/** Returns the reason why fake boards are unavailable on this machine, or undefined. */
 export function ownBoardsMissing(): string | undefined {
   const { status } = spawnSync('unshare', ['-m', 'mount', '--make-rprivate', '/']);
   return status === 0 ? undefined : 'needs root, to mount files over /sys';
 }
 
 export class OwnBoard {
-  /** What the process sees; the test may change it at any time. */
+  /** The files that the process sees; the test may change them at any time. */
   readonly tree: BoardTree;
   /** The environment of the process. */
   readonly env: { readonly RUNTIME_DIRECTORY: string };
@@ -43,7 +42,7 @@ export class OwnBoard {
     this.tree.heat(celsius);
   }
 
-  /** What starts a command on this board. */
+  /** The command prefix that runs a program on this board. */
   get within(): readonly string[] {
     return ['unshare', '-m', 'sh', '-c', MOUNTS, 'sh', this.tree.root];
   }

@@ -1,10 +1,10 @@
 /**
- * A relay in front of a peer: without power the process is gone at once, as with a pulled plug, and
- * with power it starts. It can be wired wrongly.
+ * A fake relay for a server process: switching off kills it immediately, and switching on starts
+ * it. It can simulate inverted wiring.
  */
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
 
-/** What hangs on the relay. */
+/** The load connected to the relay. */
 export interface Plug {
   pull(): Promise<void>;
   putIn(): Promise<void>;
@@ -12,16 +12,16 @@ export interface Plug {
 
 export interface PlugRelayOptions {
   readonly hasTimer?: boolean;
-  /** The board hangs on the other contact: it has power while the relay says off. */
+  /** The board is wired to the other contact, so it has power while the relay is off. */
   readonly isExchanged?: boolean;
-  /** False: as LCUS relays that never say how they are. */
+  /** If false, the relay cannot report its state, like an LCUS. */
   readonly canSay?: boolean;
 }
 
 export class PlugRelay implements Relay {
   readonly name = 'the relay of the test';
   readonly hasTimer: boolean;
-  /** What it was told, in order. */
+  /** The commands received, in order. */
   readonly told: string[] = [];
   private readonly plug: Plug;
   private readonly isExchanged: boolean;

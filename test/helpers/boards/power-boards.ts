@@ -1,7 +1,7 @@
 /**
- * Three boards on loopback: real peers, and for each a host that switches power. Host N has the
- * address 127.0.0.N, so that all have the same port, as on boards. To shut a board down removes a
- * file that stands for its running kernel.
+ * Three boards on loopback: real servers, each with a host agent for power control. Host agent N
+ * uses the address 127.0.0.N, so that all share one port, as on real boards. Shutting a board down
+ * removes a file that represents its running kernel.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -39,7 +39,7 @@ export interface HostPlan {
   readonly keepsRunning?: boolean;
 }
 
-/** For tests in which a time passes and nothing else takes any. */
+/** For tests that spend nearly all of their time waiting for timers. */
 export const QUICK_CLOCK: Clock = {
   ...systemClock,
   nowMs: () => QUICKER * systemClock.nowMs(),
@@ -76,12 +76,12 @@ export class PowerBoards {
     return path.join(this.peers.server(sid).dir, 'host.cfg');
   }
 
-  /** The file that is there while the board runs. */
+  /** The file that exists while the board runs. */
   kernelOf(sid: number): string {
     return path.join(this.peers.server(sid).dir, 'runs');
   }
 
-  /** What hangs on the relay of a board: all of it. */
+  /** The load on a board's relay: its kernel and its server. */
   plugOf(sid: number): Plug {
     return {
       pull: async () => {
@@ -124,12 +124,12 @@ export class PowerBoards {
     return part;
   }
 
-  /** `picket power …`, typed on the board of server `sid`, as a process of its own. */
+  /** Runs `picket power …` as a separate process on the board of server `sid`. */
   async typed(sid: number, ...args: readonly (string | number)[]): Promise<Said> {
     return await picketPower(this.configOf(sid), ...args);
   }
 
-  /** The same without the time that a process takes to start. */
+  /** The same in-process, which saves the startup time. */
   async power(
     sid: number,
     action: Action,

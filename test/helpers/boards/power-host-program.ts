@@ -1,6 +1,6 @@
 /**
- * The power part of a host as a process of its own, to be killed or stopped: `CONFIG BOARD FILE`. A
- * relay without a timer and without a voice switches BOARD; what it was told is added to FILE.
+ * Runs the host agent's power control as a process that tests can kill or stop. Arguments: `CONFIG
+ * BOARD FILE`. BOARD's relay has no timer and no state report, and appends its commands to FILE.
  */
 import fs from 'node:fs';
 import process from 'node:process';

@@ -1,7 +1,7 @@
 /**
- * `picket server FILE` whose board lives faster than its peer: the minutes for which a signal has
- * to be bad or good go by in seconds, with as many looks as ever. The peer itself keeps its own
- * time, and so do its pauses and the waits of its journal.
+ * Runs `picket server FILE` with an accelerated board clock: the minutes for which a signal must be
+ * bad or good pass in seconds, with the same number of polls. The server itself, its pauses and its
+ * flushes use real time.
  */
 import { loadConfigFile } from '../../../node/config/load-config.ts';
 import type { Clock } from '../../../node/core/clock.ts';
@@ -18,7 +18,7 @@ const nowMs = (): number => performance.now() + aheadMs();
 const boardClock: Clock = {
   nowMs,
   monotonicMs: nowMs,
-  // A date that somebody sets is set here, too.
+  // Changes to the system time apply here too.
   wallMs: () => Date.now() + aheadMs(),
   after: (delayMs, action) => systemClock.after(delayMs / TIMES_FASTER, action),
   afterTurn: systemClock.afterTurn,

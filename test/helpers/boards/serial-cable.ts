@@ -1,6 +1,7 @@
 /**
- * A serial device that can be pulled out and plugged in again: a pseudo-terminal of socat. At its
- * other end is this object, or another serial port. Tests skip where socat is not installed.
+ * A serial device that can be unplugged and plugged in again, implemented as a socat
+ * pseudo-terminal. The other end is this object or another serial port. Tests are skipped without
+ * socat.
  */
 import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -9,12 +10,12 @@ import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { endWithUs, until } from '../system/processes.ts';
 
-/** As the option `skip` of a test takes it. */
+/** A value for a test's `skip` option. */
 export const NO_SOCAT: string | false =
   spawnSync('socat', ['-V']).error !== undefined && 'apt-get install socat';
 
 export class SerialCable {
-  /** What a program opens; it is there while the cable is plugged in. */
+  /** The device path; it exists while the cable is plugged in. */
   readonly path: string;
   /** Set by the device at this end. */
   onData: (bytes: Buffer) => void = () => undefined;
@@ -41,7 +42,7 @@ export class SerialCable {
     this.socat?.stdin.write(bytes);
   }
 
-  /** At once, with whatever is on its way. */
+  /** Unplugs immediately, dropping any bytes in transit. */
   async pull(): Promise<void> {
     const { socat } = this;
     if (socat === undefined) return;

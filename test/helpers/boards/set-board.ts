@@ -1,4 +1,4 @@
-/** A board that says what a test has it say, and its memory of faults. */
+/** A fake board whose readings and findings the test sets, and an in-memory fault record. */
 import type {
   BoardState,
   Finding,
@@ -26,7 +26,7 @@ export class SetBoard implements BoardSource {
     this.readings.set(signal, { state: 'known', value, text });
   }
 
-  /** One finding is all there is; none: the board is sound. */
+  /** Sets the only finding; null makes the board healthy. */
   finds(finding: Partial<Finding> | null): void {
     this.findings = finding === null ? [] : [findingOf(finding)];
   }

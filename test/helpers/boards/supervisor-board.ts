@@ -1,7 +1,7 @@
 /**
- * The supervisor's real firmware in a simulated chip, with six boards on it. Hosts open its
- * `ports`; a test sets the boards' volts and watches their relays, and may speak on the line
- * itself. The chip keeps the time of this machine, or, if `isStopped`, time passes only in `run`.
+ * The supervisor's real firmware on a simulated chip, with six boards. Host agents open its
+ * `ports`. A test sets the boards' voltages, observes their relays, and can send messages itself.
+ * The chip runs in real time or, with `isStopped`, only during `run`.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
@@ -13,20 +13,22 @@ import { built } from './supervisor-programs.ts';
 
 const BOARDS = [1, 2, 3, 4, 5, 6];
 const SUPPLY_MV = 5100;
-/** The firmware believes in power after 50 ms, and tests each pin without power every 92 ms. */
+/** The firmware accepts power as stable after 50 ms, and probes each unpowered pin every 92 ms. */
 const SETTLE_MS = 100;
 
 export interface BoardOptions {
   readonly isStopped?: boolean;
-  /** Nothing hangs on any measuring pin. A pin that is bared later keeps its charge for a while. */
+  /**
+   * No measuring pin is connected. A pin that is disconnected later keeps its charge for a while.
+   */
   readonly isBare?: boolean;
-  /** A file; by default the one that users flash. The chip is empty where it is null. */
+  /** A firmware file, by default the one that users flash. Null leaves the chip empty. */
   readonly firmware?: string | null;
 }
 
-/** A message of the supervisor. Times are microseconds since the chip started. */
+/** A message from the supervisor. Times are microseconds since the chip started. */
 export interface Said {
-  /** When it began to leave, and when its last bit had left. */
+  /** The start and end of its transmission. */
   readonly fromUs: number;
   readonly toUs: number;
   readonly items: readonly number[];
@@ -41,11 +43,11 @@ interface Events {
 }
 
 export class SupervisorBoard extends EventEmitter<Events> {
-  /** Serial ports for two hosts, which share the line. */
+  /** Serial ports for two host agents, which share the line. */
   readonly ports: string[] = [];
-  /** Everything that the supervisor has said. */
+  /** All messages from the supervisor so far. */
   readonly messages: Said[] = [];
-  /** Microseconds since the chip started, when `run` was last done. */
+  /** Microseconds since the chip started, as of the last `run`. */
   nowUs = 0;
   private readonly chip: ChildProcessWithoutNullStreams;
   private readonly switchedOff = new Set<number>();
@@ -62,7 +64,10 @@ export class SupervisorBoard extends EventEmitter<Events> {
     readline.createInterface(this.chip.stdout).on('line', (line) => this.take(line.split(' ')));
   }
 
-  /** Every board has power. A running chip has measured that; a stopped one has not begun. */
+  /**
+   * All boards start with power. A running chip has already measured that; a stopped one has not
+   * run yet.
+   */
   static async start(options: BoardOptions = {}): Promise<SupervisorBoard> {
     const board = new SupervisorBoard(options);
     const ended = once(board.chip, 'exit').then(() => {
@@ -76,7 +81,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
     return board;
   }
 
-  /** What the board's supply gives from now on; its relay may still keep it from the board. */
+  /** Sets the voltage of the board's supply. Its relay may still disconnect it. */
   volts(board: number, millivolts: number): void {
     this.command(`volts ${board} ${millivolts}`);
   }
@@ -85,14 +90,14 @@ export class SupervisorBoard extends EventEmitter<Events> {
     this.command(`wire ${board} broken`);
   }
 
-  /** Nothing at all hangs on the pin that measures this board. */
+  /** Disconnects everything from the pin that measures this board. */
   barePin(board: number): void {
     this.command(`wire ${board} bare`);
   }
 
   /**
-   * The board lives, but all wires between its ground and the supervisor's are off. So much
-   * capacitance lies between their supplies, and so much of the mains leaks through it.
+   * Disconnects all ground wires between a running board and the supervisor. The parameters are the
+   * capacitance between their supplies and the mains leakage current through it.
    */
   loseGround(board: number, picofarad: number, microampere: number): void {
     this.command(`ground ${board} off ${picofarad} ${microampere}`);
@@ -110,13 +115,16 @@ export class SupervisorBoard extends EventEmitter<Events> {
     return this.switchedOff.has(board) ? 'off' : 'on';
   }
 
-  /** A host may hear of a switch before `relayOf` knows it; this reads all that was printed. */
+  /**
+   * A host agent may see a switch before `relayOf` does, so this first drains the simulator's
+   * output.
+   */
   async relaysNow(...boards: readonly number[]): Promise<('on' | 'off')[]> {
     await this.run(0);
     return boards.map((board) => this.relayOf(board));
   }
 
-  /** Host 1 or 2 says a message, or any bytes. */
+  /** Sends a message, or with `send` raw bytes, as host agent 1 or 2. */
   say(host: number, ...items: readonly number[]): void {
     this.command(`say ${host} ${items.join(' ')}`);
   }
@@ -129,12 +137,12 @@ export class SupervisorBoard extends EventEmitter<Events> {
     this.command('reset');
   }
 
-  /** The program stands still, as after a fault. */
+  /** Freezes the firmware, as after a crash. */
   hang(): void {
     this.command('hang');
   }
 
-  /** Lets so much time pass at once, and resolves with what was said in it. */
+  /** Advances the chip's time, and resolves to the messages sent meanwhile. */
   async run(ms: number): Promise<readonly Said[]> {
     const before = this.messages.length;
     this.command(`run ${ms}`);

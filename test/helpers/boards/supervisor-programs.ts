@@ -1,6 +1,6 @@
 /**
- * Builds what stands in `hw/` when a test needs it, in a folder that goes with the test's process.
- * `missing` says which Debian packages it takes.
+ * Builds the programs in `hw/` on demand, in a directory that is removed when the test process
+ * exits. `missing` lists the Debian packages that they need.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -8,7 +8,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { REPO_DIR } from '../servers/picket.ts';
 
-/** What has to be there, and the package that brings it. */
+/** The required programs and files, each with its Debian package. */
 const NEEDED = {
   codec: { make: 'make', gcc: 'gcc' },
   board: { make: 'make', gcc: 'gcc', '/usr/include/simavr/sim_avr.h': 'libsimavr-dev' },
@@ -19,14 +19,14 @@ export type SupervisorProgram = keyof typeof NEEDED;
 
 let folder: string | undefined;
 
-/** Why a program cannot be built here; false where it can, as the option `skip` takes it. */
+/** Returns why the programs cannot be built, or false: a value for a test's `skip` option. */
 export function missing(...programs: readonly SupervisorProgram[]): string | false {
   const needed = programs.flatMap((program) => Object.entries(NEEDED[program]));
   const packages = needed.filter(([file]) => !isThere(file)).map(([, name]) => name);
   return packages.length > 0 && `apt-get install ${[...new Set(packages)].join(' ')}`;
 }
 
-/** Builds one program, or finds it built; its path. `settings` are variables of the Makefile. */
+/** Builds a program if necessary and returns its path. `settings` are Makefile variables. */
 export function built(program: SupervisorProgram, settings: readonly string[] = []): string {
   folder ??= temporaryFolder();
   const source = path.join(REPO_DIR, 'hw', program === 'firmware' ? 'firmware' : 'simulator');

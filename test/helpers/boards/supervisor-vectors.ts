@@ -1,4 +1,4 @@
-/** The examples of the supervisor's protocol, which firmware and host are both tested with. */
+/** Test vectors of the supervisor protocol, shared by the firmware and host agent tests. */
 import { readFile } from '../../tidy/source-files.ts';
 
 interface Vectors {

@@ -1,4 +1,7 @@
-/** A real peer as a part of its host sees it: told through its socket, and ended by signals. */
+/**
+ * An `OwnPeer` for a real server: it sends messages over the server's socket and stops it with
+ * signals.
+ */
 import net from 'node:net';
 import process from 'node:process';
 import type { OwnPeer } from '../../../firmware-host/host/part.ts';

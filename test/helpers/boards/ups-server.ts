@@ -1,6 +1,6 @@
 /**
- * A service that answers as the protocol of Network UPS Tools says, on loopback, for one UPS called
- * `board`. It can also hang, or speak something else.
+ * A fake Network UPS Tools service on loopback, with one UPS called `board`. It can also hang or
+ * send invalid responses.
  */
 import net from 'node:net';
 import type { UpsConfig } from '../../../node/config/peer-config.ts';
@@ -8,7 +8,7 @@ import type { UpsConfig } from '../../../node/config/peer-config.ts';
 export class UpsServer {
   /** By name, as `upsc` shows them. */
   variables: Readonly<Record<string, string>>;
-  /** In place of every answer; an empty text is none at all. */
+  /** Replaces every response; an empty string suppresses responses. */
   says: string | null = null;
   connections = 0;
   private readonly sockets = new Set<net.Socket>();

@@ -1,10 +1,10 @@
-/** Runs `picket spare` as users do, and reads what it says. */
+/** Runs `picket spare` as a process and captures its output. */
 import type { SpareAnswer } from '../../../node/cli/spare/spare-answer.ts';
 import { REPO_DIR } from '../servers/picket.ts';
 import { Program } from '../system/processes.ts';
 import type { Said } from './status-command.ts';
 
-/** `server` is a port of loopback, or what `--server` takes. */
+/** `server` is a loopback port, or a value for `--server`. */
 export async function picketSpare(
   board: string | number,
   server: string | number,

@@ -1,7 +1,4 @@
-/**
- * Tasmota and Shelly as their documentation describes them: what they do for a command, over MQTT
- * and over HTTP.
- */
+/** Fake Tasmota and Shelly devices that follow their documentation, over MQTT and HTTP. */
 import { createHash } from 'node:crypto';
 import http from 'node:http';
 import mqtt, { type MqttClient } from 'mqtt';
@@ -9,7 +6,7 @@ import { type RelayDevice, TimedOutput } from './relay-device.ts';
 
 const TOPIC = 'plug4';
 
-/** What the devices have in common: an output, a place at the broker or an address. */
+/** The common part of the devices: an output, and a broker connection or HTTP server. */
 abstract class NetworkDevice implements RelayDevice {
   readonly output = new TimedOutput();
   private client: MqttClient | undefined;
@@ -17,7 +14,7 @@ abstract class NetworkDevice implements RelayDevice {
   private port = 0;
   private readonly broker: string | undefined;
 
-  /** At a broker, or, without one, as a web server. */
+  /** Connects to the broker or, without one, serves HTTP. */
   constructor(broker?: string) {
     this.broker = broker;
   }
@@ -47,7 +44,8 @@ abstract class NetworkDevice implements RelayDevice {
       this.port = typeof address === 'object' && address !== null ? address.port : 0;
       return;
     }
-    // A session that the broker keeps, and with it whatever it holds for a device that is away.
+    // A persistent session, so that the broker delivers anything that it queued while the device
+    // was offline.
     const client = mqtt.connect(this.broker, { clientId: TOPIC, clean: false });
     this.client = client;
     client.on('message', (topic, payload, { retain }) => {
@@ -75,9 +73,9 @@ abstract class NetworkDevice implements RelayDevice {
   }
 
   protected abstract readonly filter: string;
-  /** What the broker retains of earlier answers, where the device is set so. */
+  /** Earlier responses that the broker retains, if the device is configured to retain them. */
   protected readonly past: readonly [string, string][] = [];
-  /** The answers to a message, with their topics. */
+  /** Returns the responses to a message, with their topics. */
   protected abstract hear(topic: string, payload: string): [string, string][];
   protected abstract respond(request: http.IncomingMessage, body: string): HttpReply;
 
@@ -102,7 +100,7 @@ export class Tasmota extends NetworkDevice {
     [`stat/${TOPIC}/RESULT`, '{"POWER":"ON"}'],
     [`stat/${TOPIC}/POWER1`, '{"POWER":"OFF"}'],
   ];
-  /** As before version 13.4. */
+  /** Behaves like a version before 13.4. */
   isOld = false;
   readonly status = { PowerLock: '0', PowerOnState: 1 };
   password: string | undefined;

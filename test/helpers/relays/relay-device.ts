@@ -1,17 +1,17 @@
-/** A pretended device that switches power, as the relay contract needs it. */
+/** The interface of a fake relay device, as the relay contract tests need it. */
 
 export interface RelayDevice {
-  /** Whether its output is on at this moment. */
+  /** Whether its output is currently on. */
   readonly isOn: boolean;
-  /** The state after each order that it carried out, also where that changed nothing. */
+  /** The state after each executed command, including commands that changed nothing. */
   readonly orders: readonly boolean[];
-  /** Off the network, or out of its socket. */
+  /** Disconnects the device from the network or its USB port. */
   leave(): Promise<void>;
   comeBack(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** An output with a timer that sets it back to the other state. */
+/** An output with a timer that reverts its state. */
 export class TimedOutput {
   isOn = true;
   readonly orders: boolean[] = [];

@@ -1,4 +1,4 @@
-/** LCUS, Numato and Devantech as their data sheets describe them, each with four relays. */
+/** Fake LCUS, Numato and Devantech devices that follow their data sheets, each with four relays. */
 import { SerialCable } from '../boards/serial-cable.ts';
 import type { RelayDevice } from './relay-device.ts';
 
@@ -6,7 +6,7 @@ export type UsbKind = 'lcus' | 'numato' | 'devantech';
 
 export class UsbDevice implements RelayDevice {
   readonly cable = new SerialCable();
-  /** Of the second relay, which the contract switches. */
+  /** The commands for the second relay, which the contract tests switch. */
   readonly orders: boolean[] = [];
   readonly states = [true, true, true, true];
   private heard = Buffer.alloc(0);

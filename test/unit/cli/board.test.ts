@@ -1,4 +1,4 @@
-/** `picket board` and the table of `picket check`, on boards that are made here. */
+/** `picket board` and the fault policy table of `picket check`, on fake boards. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -29,7 +29,7 @@ function ask({ root, device }: BoardTree, asked: Partial<Asked> = {}): Promise<B
 }
 
 describe('picket board', () => {
-  it('says first how the board is, then what its signals say', async () => {
+  it("prints the board's health first, then its signals", async () => {
     const tree = made('pi4');
     const [first, , , heat, voltage, input] = boardLines(await ask(tree));
     assert.equal(first, 'nothing is known to be wrong with this Raspberry Pi 4');
@@ -53,7 +53,7 @@ describe('picket board', () => {
     assert.equal((await ask(tree)).health, 'failed');
   });
 
-  it('reports a UPS that is nearly empty whatever its charge, and no calibration', async (t) => {
+  it('reports a nearly empty UPS regardless of its charge, but not a calibration', async (t) => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
     const supplies = { ups: service.ups, mainsLost: undefined };
@@ -62,11 +62,11 @@ describe('picket board', () => {
     assert.equal((await ask(made('pi4'), { supplies })).health, 'sound');
   });
 
-  it('says that the wear of an eMMC is as old as the last boot', async () => {
+  it('notes that the wear of an eMMC dates from the last boot', async () => {
     assert.match(boardLines(await ask(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
   });
 
-  it('calls a board failing whose journal could not be written', async () => {
+  it('reports a board with a read-only journal disk as unhealthy', async () => {
     const tree = made('pi4');
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');
     const report = await ask(tree);
@@ -74,7 +74,7 @@ describe('picket board', () => {
     assert.match(boardLines(report).join('\n'), /read-only: a peer ends with exit code 21/);
   });
 
-  it('tells what follows only with a host, and takes what a service says of a UPS', async () => {
+  it('marks actions that need a host agent, and reads the UPS service', async () => {
     const run = async (): Promise<string> => 'throttled=0x50005';
     const report = await ask(made('pi4'), { run });
     const [first, second, third] = boardLines(report);
@@ -103,14 +103,14 @@ describe('picket board', () => {
     );
   });
 
-  it('never holds a PC to be failing, however its signals are', async () => {
+  it('never reports a PC as unhealthy, whatever its signals', async () => {
     const tree = made('pc');
     tree.put('proc/pressure/memory', 'full avg10=90.00 avg60=90.00 avg300=90.00 total=1');
     const report = await ask(tree);
     assert.deepEqual([report.health, report.findings.length], ['sound', 1]);
   });
 
-  it('hands no commands of a device to the terminal', async () => {
+  it("does not pass a device's control characters to the terminal", async () => {
     const tree = made('pc');
     tree.put('sys/class/net/enp3s0/operstate', 'up\u001b[2J');
     assert.ok(
@@ -120,7 +120,7 @@ describe('picket board', () => {
     );
   });
 
-  it('works on the machine of this test, and without one there may be', () => {
+  it('runs on the test machine, and rejects a missing zoo.cfg', () => {
     const run = (...args: readonly string[]) =>
       spawnSync(process.execPath, [MAIN, 'board', ...args], { encoding: 'utf8' });
     const { stdout, status } = run('--json');
@@ -134,7 +134,7 @@ describe('picket board', () => {
     assert.match(wrong.stderr, /cannot be read; name an existing zoo\.cfg/);
   });
 
-  it('goes by the rules of a zoo.cfg', () => {
+  it('applies the rules of a zoo.cfg', () => {
     const { root } = made('pc');
     const file = path.join(root, 'zoo.cfg');
     const data = path.join(root, 'not/there/yet');
@@ -147,11 +147,11 @@ describe('picket board', () => {
   });
 });
 
-describe('what a peer does when', () => {
+describe('the fault policy table', () => {
   const lines = ({ root, device }: BoardTree, rules = USUAL_RULES): Promise<string[]> =>
     policyLines({ rules, root, device });
 
-  it('is a table of the signals that the board has', async () => {
+  it('lists the signals that the board has', async () => {
     const tree = made('pi4');
     const table = await lines(tree);
     assert.deepEqual(table.slice(0, 5), [
@@ -179,7 +179,7 @@ describe('what a peer does when', () => {
     );
   });
 
-  it('follows the keys of its zoo.cfg', async () => {
+  it('follows the keys in zoo.cfg', async () => {
     const most = new Map([
       ['heat', 'degrade'],
       ['voltage', 'off'],
@@ -188,7 +188,7 @@ describe('what a peer does when', () => {
     assert.equal(table.filter((line) => /heat|voltage/.test(line)).length, 1);
   });
 
-  it('is nothing on a board that Picket does not know', async () => {
+  it('is omitted on an unknown board', async () => {
     assert.deepEqual(await lines(made('container')), [
       'signals are only logged on this board, whose limits Picket does not know: unknown board',
     ]);

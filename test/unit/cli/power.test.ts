@@ -1,4 +1,4 @@
-/** `picket power` where no host is asked, and what `picket check` says of switching boards. */
+/** `picket power` without a host agent, and the power warnings of `picket check`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -10,7 +10,7 @@ import { plainOrder } from '../../../firmware-host/host/power/orders.ts';
 import { isUnderSudo, repeatCommand } from '../../../node/cli/power/repeat-line.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
-/** Its uid and gid wherever there is one. */
+/** The conventional uid and gid of `nobody`. */
 const NOBODY = 65_534;
 
 let directory = '';
@@ -43,7 +43,7 @@ function picket(...args: readonly string[]): { code: number | null; text: string
 }
 
 describe('picket power', () => {
-  it('sends another user than the peer to sudo, whichever file is closed to him', () => {
+  it('advises sudo for whichever file the user cannot read', () => {
     const code = `
       const { runPower } = await import(${JSON.stringify(path.join(CLI, 'power-command.js'))});
       if (process.getuid() === 0) {
@@ -54,7 +54,7 @@ describe('picket power', () => {
       const options = { config: process.argv[1], now: false, json: false };
       process.exitCode = await runPower('status', undefined, options);`;
     for (const name of ['key', 'myid', 'zoo.cfg']) {
-      // Closed to the owner, too: these tests need not be root's.
+      // Unreadable for the owner too, because these tests may not run as root.
       fs.chmodSync(path.join(directory, name), 0);
       const said = run('--input-type=module', '-e', code, config);
       const file = path.join(directory, name);
@@ -64,7 +64,7 @@ describe('picket power', () => {
     }
   });
 
-  it('begins an error with its name, and prints a command that can be pasted', () => {
+  it('prefixes errors with its name, and prints a command that can be pasted', () => {
     const wrong = picket('power', 'off', 'board9', '--config', config);
     assert.match(wrong.text, /^picket power: there is no board board9/);
     const alone = picket('power', 'status', '--config', config);
@@ -93,7 +93,7 @@ describe('picket power', () => {
 describe('picket check', () => {
   const relay = 'picket.power.2=shelly,url=http://127.0.0.1';
 
-  it('names a program that is not there to shut the board down', () => {
+  it('reports a shutdown program that does not exist', () => {
     configure('picket.host.poweroff=/nowhere/at/all -h');
     assert.match(picket('check', config).text, /poweroff: there is no program \/nowhere\/at\/all;/);
     configure('picket.host.poweroff=true');
@@ -110,7 +110,7 @@ describe('picket check', () => {
     assert.doesNotMatch(picket('check', config).text, /by-path/);
   });
 
-  it('says what relays lack without a key', () => {
+  it('warns about relays without a cluster key', () => {
     configure(relay);
     assert.match(picket('check', config).text, /without .*keyFile, no host switches another board/);
     configure(relay, `picket.cluster.keyFile=${directory}/key`);

@@ -1,4 +1,4 @@
-/** Whom a host tells that a peer is dead, over real sockets. */
+/** The dying gasps that a host agent sends, over real sockets. */
 import assert from 'node:assert/strict';
 import dgram from 'node:dgram';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -14,7 +14,7 @@ const RUNS = new Map([
   [2, 'run of 2'],
 ]);
 
-describe('the announcer of a host', () => {
+describe("the host agent's announcer", () => {
   const heard: string[] = [];
   let sockets: dgram.Socket[];
   let servers: ServerSpec[];
@@ -52,7 +52,7 @@ describe('the announcer of a host', () => {
     announcer.told('p1', { sid: 1, runs: RUNS });
   }
 
-  it('tells all others three times that its own peer is dead', async () => {
+  it("sends the local server's dying gasp three times to every other server", async () => {
     await start(KEY);
     announcer.processDied('p1', 'it hung');
     await eventually('six datagrams', () => heard.length === 6);
@@ -62,13 +62,13 @@ describe('the announcer of a host', () => {
     );
   });
 
-  it('is believed by peers that read the key file with its byte-order mark', async () => {
+  it('is accepted by servers that read the key file with its byte-order mark', async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
     announcer.processDied('p1', 'it hung');
     await eventually('the last words', () => heard.includes('2 hears run of 1: it hung'));
   });
 
-  it('tells its own peer, too, that another board has lost its power', async () => {
+  it('also notifies the local server when another board loses power', async () => {
     await start(KEY);
     timers.advance(10_000);
     announcer.boardDied(2, 'no power');
@@ -81,7 +81,7 @@ describe('the announcer of a host', () => {
     assert.equal(log.count(/yet this host runs on it: see the wiring/), 1);
   });
 
-  it('says what is missing where there is no key', async () => {
+  it('logs the remedy if there is no key', async () => {
     await start(undefined);
     announcer.processDied('p1', 'it hung');
     assert.equal(log.count(/can tell nobody .* set picket\.cluster\.keyFile/), 1);

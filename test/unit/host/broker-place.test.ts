@@ -16,7 +16,7 @@ function find(line: string, board = 'board2'): Promise<string | null> {
   return brokerOnBoard(config, 2, { lookUp: async (name) => ADDRESSES.get(name) ?? [name] });
 }
 
-it('recognises the board under another name or by its address', async () => {
+it('recognizes the board under another name or by its address', async () => {
   for (const url of ['mqtt://board2', 'mqtt://broker:1884', 'mqtt://[fd00::2]']) {
     assert.equal(await find(`tasmota,topic=plug,broker=${url}`), url);
   }

@@ -1,4 +1,4 @@
-/** Which run a host may announce as dead: never one that may be alive. */
+/** The host agent never sends a dying gasp for an incarnation that may be alive. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LastWords } from '../../../firmware-host/host/last-words.ts';
@@ -13,8 +13,8 @@ function names(own: string, second: string): { sid: number; runs: Map<number, st
   return { sid: 1, runs };
 }
 
-describe('last words for another', () => {
-  it('name the run of the process that is gone, once', () => {
+describe('a dying gasp on behalf of a server', () => {
+  it('names the incarnation of the exited process, once', () => {
     const words = new LastWords();
     assert.equal(words.gone('p1'), null, 'it never said its name');
     words.told(0, 'p1', names('a1', 'b1'));
@@ -23,7 +23,7 @@ describe('last words for another', () => {
     assert.equal(words.gone('p1'), null);
   });
 
-  it('never name the run of the next process', () => {
+  it('never names the incarnation of the next process', () => {
     const words = new LastWords();
     words.told(0, 'p1', names('a1', 'b1'));
     words.told(1, 'p2', names('a2', 'b1'));
@@ -31,7 +31,7 @@ describe('last words for another', () => {
     assert.deepEqual(words.gone('p2'), { sid: 1, boot: 'a2' });
   });
 
-  it('name the run that had begun before its board lost its power', () => {
+  it('names the incarnation that started before its board lost power', () => {
     const words = new LastWords();
     assert.equal(words.fell(0, 2), null, 'nobody has named it');
     words.told(0, 'p1', names('a1', 'b1'));
@@ -39,7 +39,7 @@ describe('last words for another', () => {
     assert.equal(words.fell(HOUR_MS + 5, 2), null);
   });
 
-  it('never name a run that may have begun after the fall', () => {
+  it('never names an incarnation that may have started after the power loss', () => {
     const words = new LastWords();
     words.told(0, 'p1', names('a1', 'b1'));
     words.told(HOUR_MS, 'p1', names('a1', 'b2'));
@@ -47,7 +47,7 @@ describe('last words for another', () => {
     assert.deepEqual(words.fell(HOUR_MS + 2000, 2), { sid: 2, boot: 'b2' });
   });
 
-  it('never name a peer on the board of this host, which has power', () => {
+  it('never reports a power loss for the local board', () => {
     const words = new LastWords();
     words.told(0, 'p1', names('a1', 'b1'));
     assert.equal(words.fell(HOUR_MS, 1), null);

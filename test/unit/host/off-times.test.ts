@@ -1,4 +1,4 @@
-/** When power returns: in time, whatever the clocks say, and not before the relay has answered. */
+/** Power is restored on time, regardless of clock changes, and retried until the relay responds. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -11,7 +11,7 @@ import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
 const MINUTE_MS = 60_000;
 
-describe('the times of boards that are off', () => {
+describe('off timers', () => {
   let directory = '';
   let restored: number[] = [];
   let isRelayThere = true;
@@ -37,7 +37,7 @@ describe('the times of boards that are off', () => {
     await turns(5);
   }
 
-  it('end when they are over, not before', async () => {
+  it('expire on time, not before', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
     times.note(2, 10 * MINUTE_MS, false);
@@ -49,7 +49,7 @@ describe('the times of boards that are off', () => {
     assert.deepEqual([restored, times.of(2)], [[2], null]);
   });
 
-  it('go on after a new start, on a clock that has gone on', async () => {
+  it('resume after a restart, counting the elapsed time', async () => {
     timesAt(new VirtualClock()).note(0, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(7 * MINUTE_MS);
     const times = timesAt(clock);
@@ -61,7 +61,7 @@ describe('the times of boards that are off', () => {
     assert.deepEqual(restored, [0]);
   });
 
-  it('never grow where a clock has lost the time', async () => {
+  it('never get longer when the clock has been reset', async () => {
     timesAt(new VirtualClock(1e9)).note(2, 10 * MINUTE_MS, false);
     const clock = new VirtualClock(0);
     timesAt(clock).start();
@@ -69,7 +69,7 @@ describe('the times of boards that are off', () => {
     assert.deepEqual(restored, [2]);
   });
 
-  it('are tried again until the relay answers', async () => {
+  it('retry until the relay responds', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
     times.note(2, MINUTE_MS, false);
@@ -81,7 +81,7 @@ describe('the times of boards that are off', () => {
     assert.deepEqual([restored, times.of(2)], [[2], null]);
   });
 
-  it('are left to a device that has a timer', async () => {
+  it('leave restoring the power to a device that has a timer', async () => {
     const clock = new VirtualClock();
     const times = timesAt(clock);
     times.note(2, MINUTE_MS, true);
@@ -89,14 +89,14 @@ describe('the times of boards that are off', () => {
     assert.deepEqual([restored, times.of(2)], [[], null]);
   });
 
-  it('cannot be noted where nothing can be written', () => {
+  it('cannot be set if their file cannot be written', () => {
     const times = timesAt(new VirtualClock());
     fs.rmSync(directory, { recursive: true });
     assert.throws(() => times.note(2, MINUTE_MS, false), /ENOENT/);
     assert.equal(times.of(2), null);
   });
 
-  it('do not keep a host from its start when their file is damaged', () => {
+  it('do not prevent the host agent from starting if their file is corrupt', () => {
     fs.writeFileSync(path.join(directory, 'picket-power.json'), '[{"sid":2,');
     const times = timesAt(new VirtualClock());
     times.start();
@@ -104,7 +104,7 @@ describe('the times of boards that are off', () => {
   });
 });
 
-describe('the number of a refusal', () => {
+describe('a confirmation number', () => {
   const timers = new ManualTimers();
   const refusals = new Refusals(timers);
 
@@ -119,7 +119,7 @@ describe('the number of a refusal', () => {
     assert.equal(refusals.isOverridden(2, late), false);
   });
 
-  it('is lost with one wrong guess, and stays without a guess', () => {
+  it('is invalidated by one wrong guess, but not by a command without a number', () => {
     const number = refusals.refuse(2);
     assert.equal(refusals.isOverridden(2, null), false);
     assert.equal(refusals.isOverridden(2, number + 1), false);

@@ -1,4 +1,4 @@
-/** Orders and answers as they arrive: what is incomplete or out of range is none. */
+/** Decoding of power commands and responses: incomplete or out-of-range messages are rejected. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
@@ -15,14 +15,14 @@ function order(fields: object): object | null {
   return decodeOrder(new Map(Object.entries(fields)));
 }
 
-describe('an order', () => {
-  it('is read as it was given', () => {
+describe('a power command', () => {
+  it('decodes unchanged', () => {
     assert.deepEqual(order(OFF), OFF);
     assert.deepEqual(order(plainOrder('status')), plainOrder('status'));
     assert.deepEqual(order(plainOrder('on', 0)), plainOrder('on', 0));
   });
 
-  it('is none without a board, without an end, or with an unknown deed', () => {
+  it('is rejected with an invalid board, off time or action', () => {
     for (const wrong of [
       { deed: 'toggle' },
       { deed: undefined },
@@ -40,7 +40,7 @@ describe('an order', () => {
   });
 });
 
-describe('a word of a host', () => {
+describe("a host agent's response", () => {
   it('cannot control a terminal', () => {
     const step = new Map([
       ['type', 'step'],
@@ -49,7 +49,7 @@ describe('a word of a host', () => {
     assert.deepEqual(decodeWord(step), { type: 'step', text: 'off?[2J?' });
   });
 
-  it('is none where nothing is known of how it ended', () => {
+  it('is rejected without a valid outcome', () => {
     const words: readonly [string, unknown][] = [
       ['type', 'outcome'],
       ['outcome', { end: 'well' }],
@@ -59,18 +59,18 @@ describe('a word of a host', () => {
   });
 });
 
-describe('who may switch what', () => {
+describe('authorization', () => {
   const own = { ownSid: 1, sid: 1 };
   const other = { ownSid: 1, sid: 2 };
 
-  it('is everything for a person, but without a key only this board', () => {
+  it('allows a user to switch any board, but only the local one without a key', () => {
     const person = { asker: 'person', deed: 'off' } as const;
     assert.equal(whyNot({ ...person, ...other, hasKey: true }), null);
     assert.equal(whyNot({ ...person, ...own, hasKey: false }), null);
     assert.match(whyNot({ ...person, ...other, hasKey: false }) ?? '', /switches no other board/);
   });
 
-  it('is to shut this board down for another host, and for nobody else', () => {
+  it('allows only another host agent to request a shutdown, and only of this board', () => {
     const host = { asker: 'host', deed: 'shutDown', hasKey: true } as const;
     assert.equal(whyNot({ ...host, ...own }), null);
     assert.notEqual(whyNot({ ...host, ...other }), null);

@@ -1,17 +1,17 @@
-/** When a host kills its peer, and when it leaves it alone. */
+/** When the host agent kills its server, and when it does not. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LOOK_MS, PeerJudge } from '../../../firmware-host/host/peer-judge.ts';
 
 const ASK_MS = 1000;
 
-/** A host that looks in time, and asks every second. */
+/** Simulates a host agent that polls on time and pings every second. */
 class Watch {
   readonly judge = new PeerJudge();
   nowMs = 5000;
   private askAtMs = 0;
 
-  /** Returns after how long the peer was condemned and why, or null after `forMs`. */
+  /** Returns when and why the server was declared hung, or null if it was not within `forMs`. */
   run(
     forMs: number,
     state: string,
@@ -32,8 +32,8 @@ class Watch {
   }
 }
 
-describe('the judge of a peer', () => {
-  it('condemns a stopped process within 300 ms', () => {
+describe('hang detection', () => {
+  it('detects a stopped process within 300 ms', () => {
     const watch = new Watch();
     assert.equal(watch.run(20_000, 'S', 'has leader'), null);
     const verdict = watch.run(20_000, 'T', 'silent');
@@ -41,7 +41,7 @@ describe('the judge of a peer', () => {
     assert.ok((verdict?.afterMs ?? 300) < 300);
   });
 
-  it('leaves a busy peer alone, and condemns one that says nothing for 10 s', () => {
+  it('tolerates a busy server, but not 10 s without a response', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
     assert.equal(watch.run(9000, 'R', 'silent'), null);
@@ -51,14 +51,14 @@ describe('the judge of a peer', () => {
     assert.ok((verdict?.afterMs ?? 0) >= 10_000);
   });
 
-  it('waits for a peer that starts, recovers or looks for a leader', () => {
+  it('exempts a server that is starting, recovering or electing a leader', () => {
     const watch = new Watch();
     assert.equal(watch.run(600_000, 'R', 'silent'), null);
     watch.run(5000, 'S', 'has none');
     assert.equal(watch.run(600_000, 'R', 'silent'), null);
   });
 
-  it('does not count the time in which a peer waits for its card', () => {
+  it('does not count the time that a server spends waiting for its disk', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
     assert.equal(watch.run(60_000, 'D', 'silent'), null);
@@ -66,14 +66,14 @@ describe('the judge of a peer', () => {
     assert.notEqual(watch.run(2000, 'S', 'silent'), null);
   });
 
-  it('does not miss a peer that ends on purpose', () => {
+  it('exempts a server that is shutting down', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
     watch.judge.excuse();
     assert.equal(watch.run(60_000, 'S', 'silent'), null);
   });
 
-  it('judges nobody after a pause of its own, until it has seen a whole interval', () => {
+  it('restarts its timeouts after the host agent itself was paused', () => {
     const watch = new Watch();
     watch.run(5000, 'S', 'has leader');
     watch.run(5000, 'S', 'silent');
@@ -84,7 +84,7 @@ describe('the judge of a peer', () => {
     assert.notEqual(watch.run(1000, 'S', 'silent'), null);
   });
 
-  it('forgives a stop that was over at the next look', () => {
+  it('ignores a stop that is over by the next poll', () => {
     const watch = new Watch();
     for (let i = 0; i < 100; i += 1) {
       assert.equal(watch.run(LOOK_MS, 'T', 'silent'), null);

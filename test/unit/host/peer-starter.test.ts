@@ -1,4 +1,4 @@
-/** When a host starts its peer again: real processes that end in one way or another. */
+/** When the host agent restarts its server, with real processes that exit in various ways. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -8,7 +8,7 @@ import { PeerStarter } from '../../../firmware-host/host/peer-starter.ts';
 import { KERNEL_LOCK_NAME, lockDirectory } from '../../../node/log/lock/lock-file.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
-describe('the starter of a peer', () => {
+describe('the server starter', () => {
   let directory: string;
   let timers: ManualTimers;
   let log: RecordingLog;
@@ -25,7 +25,7 @@ describe('the starter of a peer', () => {
     fs.rmSync(directory, { recursive: true });
   });
 
-  /** Each run of the program leaves a letter, then does the same. */
+  /** Each run appends a letter to a file, and then executes `program`. */
   function start(program: string): void {
     const runs = path.join(directory, 'runs');
     starter = new PeerStarter({
@@ -44,7 +44,7 @@ describe('the starter of a peer', () => {
     return fs.existsSync(file) ? fs.statSync(file).size : 0;
   }
 
-  it('starts it again after pauses that grow', async () => {
+  it('restarts the server with increasing delays', async () => {
     start('exit 21');
     for (const [i, pauseMs] of [1000, 2000, 4000].entries()) {
       await eventually('its end', () => log.count(/exit code 21; it is started again/) === i + 1);
@@ -60,16 +60,16 @@ describe('the starter of a peer', () => {
     ['was stopped on purpose', 'exit 0'],
     ['was stopped before it could say so', 'kill -TERM $$'],
   ] as const) {
-    it(`does not start one again that ${why}`, async () => {
+    it(`does not restart a server that ${why}`, async () => {
       start(program);
       await eventually('its end', () => log.count(/is not started again/) === 1);
       assert.equal(timers.pendingCount, 0);
     });
   }
 
-  it('names a stranger in the directory once, and starts the peer when it has ended', async () => {
+  it('logs a foreign lock holder once, and starts the server when it exits', async () => {
     const lock = lockDirectory(directory);
-    // As a process in another container has it: the name says nothing here.
+    // As for a process in another container, the name in the lock file is meaningless here.
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
     start('exit 0');
     for (let second = 0; second < 5; second += 1) timers.advance(60_000);
@@ -80,7 +80,7 @@ describe('the starter of a peer', () => {
     await eventually('its start', () => runs() === 1);
   });
 
-  it('says why it cannot start one', async () => {
+  it('logs why it cannot start the server', async () => {
     starter = new PeerStarter({
       directory,
       command: [path.join(directory, 'none')],

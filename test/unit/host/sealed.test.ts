@@ -1,4 +1,4 @@
-/** Orders between hosts cannot be forged, turned to another host or sent again. */
+/** Commands between host agents cannot be forged, redirected or replayed. */
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { afterEach, describe, it } from 'node:test';
@@ -21,17 +21,17 @@ const KEY = Buffer.from('a key that only these hosts have');
 const OFF: Order = { deed: 'off', sid: 3, forMs: 60_000, isNow: true, anyway: null };
 const PREFIX = 4;
 
-describe('a sealed order', () => {
+describe('an authenticated command', () => {
   const challenge = newChallenge();
   const { frame, mac } = sealOrder(OFF, [1, 2], challenge, KEY);
   const content = frame.subarray(PREFIX);
 
-  it('is read by the host that it is for', () => {
+  it('is accepted by its intended receiver', () => {
     const opened = openOrder(content, 2, challenge, KEY);
     assert.deepEqual(opened, { order: OFF, fromSid: 1, mac });
   });
 
-  it('is nothing to another host, under another key, for another challenge, or changed', () => {
+  it('is rejected with another receiver, key or challenge, or if modified', () => {
     assert.equal(openOrder(content, 3, challenge, KEY), null);
     assert.equal(openOrder(content, 2, challenge, Buffer.from('another key')), null);
     assert.equal(openOrder(content, 2, newChallenge(), KEY), null);
@@ -45,7 +45,7 @@ describe('a sealed order', () => {
     }
   });
 
-  it('has an answer that fits no other order and no other place', () => {
+  it('has responses that are bound to the command and their sequence number', () => {
     const word = { type: 'outcome', outcome: outcome('done', 'Board 3 is off.') } as const;
     const answer = sealWord(word, 4, mac, KEY).subarray(PREFIX);
     assert.deepEqual(openWord(answer, 4, mac, KEY), word);
@@ -56,7 +56,7 @@ describe('a sealed order', () => {
   });
 });
 
-describe('the port for orders', () => {
+describe('the command port', () => {
   const cleanups: (() => Promise<unknown>)[] = [];
   const log = new RecordingLog();
   let done: Order[] = [];
@@ -91,7 +91,7 @@ describe('the port for orders', () => {
     return new OtherHosts({ sid: 1, key: KEY, places, timers: systemClock });
   }
 
-  /** Passes everything on, and keeps it. */
+  /** A proxy that records the traffic in both directions. */
   async function recorder(to: number): Promise<{ port: number; sent: Buffer[]; said: Buffer[] }> {
     const [sent, said]: [Buffer[], Buffer[]] = [[], []];
     const proxy = net.createServer((socket) => {
@@ -114,7 +114,7 @@ describe('the port for orders', () => {
     return { port, sent, said };
   }
 
-  it('carries out an order once, however often it is sent again', async () => {
+  it('executes a command once, even if it is replayed', async () => {
     const port = await start();
     const { port: through, sent, said } = await recorder(port);
     const steps: string[] = [];
@@ -126,7 +126,7 @@ describe('the port for orders', () => {
     await thief.closed();
     assert.deepEqual(done, [OFF]);
 
-    // Whoever repeats the answer of a host is not believed either.
+    // A replayed response is rejected too.
     const false2 = await RawServer.listen();
     cleanups.push(() => false2.close());
     const asked = hostAt(false2.port).ask(2, OFF);
@@ -135,7 +135,7 @@ describe('the port for orders', () => {
     await assert.rejects(asked, HostSilentError);
   });
 
-  it('gives a stranger random bytes and two seconds, and goes on for others', async () => {
+  it('closes unauthenticated connections after two seconds, and keeps serving others', async () => {
     const port = await start();
     const strangers = await Promise.all(Array.from({ length: 40 }, () => RawSocket.connect(port)));
     const { text } = await hostAt(port).ask(2, OFF);

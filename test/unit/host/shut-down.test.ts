@@ -1,4 +1,4 @@
-/** Shutting down, with harmless programs in the place of `systemctl poweroff`. */
+/** Shutting a board down, with harmless programs instead of `systemctl poweroff`. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -13,7 +13,10 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { eventually, RawServer, RecordingLog } from '../../helpers/net/ports.ts';
 import { Program } from '../../helpers/system/processes.ts';
 
-/** What happened, in order. Without `poweroff`, the default of a trial holds: nothing. */
+/**
+ * Returns the result, its text and the number of server stops. Without `poweroff`, the trial
+ * default applies: no command.
+ */
 async function shutDownWith(
   poweroff?: string,
   isOurs = true,
@@ -43,11 +46,11 @@ async function shutDownWith(
 }
 
 describe('shutting the board down', () => {
-  it('stops the peer, then runs the program', async () => {
+  it('stops the server, then runs the program', async () => {
     assert.deepEqual(await shutDownWith('true'), ['done', 'Board 1 shuts down.', 1]);
   });
 
-  it('says why the board goes on running', async () => {
+  it('reports why the shutdown failed', async () => {
     const [end, text, stops] = await shutDownWith('ls /nowhere/at/all');
     assert.deepEqual([end, stops], ['failed', 1]);
     assert.match(
@@ -57,12 +60,12 @@ describe('shutting the board down', () => {
     assert.match((await shutDownWith('/nowhere/program'))[1], /has failed \(.*ENOENT/);
   });
 
-  it('says how to start the peer again where its host does not', async () => {
+  it('explains how to restart the server if the host agent does not', async () => {
     assert.match((await shutDownWith('false'))[1], /Its peer starts again\.$/);
     assert.match((await shutDownWith('false', false))[1], /`sudo systemctl start picket`/);
   });
 
-  it('leaves the peer running in the end when the program fails', async () => {
+  it('restarts the server if the program fails', async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-shut-down-'));
     const runs = path.join(directory, 'runs');
     const lines = [`dataDir=${directory}`, 'picket.trial=true', 'picket.host.poweroff=false'];
@@ -96,15 +99,15 @@ describe('shutting the board down', () => {
     }
   });
 
-  it('leaves the computer of a trial alone, and its peer too', async () => {
+  it('touches neither the machine nor the server in trial mode', async () => {
     const [end, text, stops] = await shutDownWith();
     assert.deepEqual([end, stops], ['failed', 0]);
     assert.match(text, /picket\.host\.poweroff/);
   });
 });
 
-describe('a machine', () => {
-  it('answers with an open port and with a closed one', async () => {
+describe('the liveness probe', () => {
+  it('succeeds with an open port and with a closed one', async () => {
     const open = await RawServer.listen();
     const machine = await findMachine({ host: 'localhost', port: open.port });
     assert.equal(await machine.answers(), true);
@@ -112,7 +115,7 @@ describe('a machine', () => {
     assert.equal(await machine.answers(), true);
   });
 
-  it('is silent when it cannot be reached', {
+  it('fails if the machine is unreachable', {
     skip: process.getuid?.() === 0 ? false : 'needs a network namespace',
   }, async () => {
     // In a new namespace even loopback is down.

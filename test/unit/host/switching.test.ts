@@ -1,6 +1,6 @@
 /**
- * What *off* and *cycle* do and say while minutes pass: the product's desk in virtual time, with a
- * board, its relay and its neighbours that are made here.
+ * The behavior and messages of `off` and `cycle` over minutes: the real dispatcher in virtual time,
+ * with a fake board, relay and ensemble.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -26,9 +26,9 @@ import { loadConfig } from '../../../node/config/load-config.ts';
 import { RecordingLog, turns } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-/** From power to a peer that answers. */
+/** The time from power-on until the server responds. */
 const BOOT_MS = 1000;
-/** Beside Apache's servers, the others miss a board as late as that. */
+/** ZooKeeper servers take this long to notice that a board is offline. */
 const MISS_MS = 10_000;
 const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
@@ -40,7 +40,7 @@ class SwitchedBoard {
   /** When the relay was switched, and how. */
   readonly told: (readonly [number, 'on' | 'off'])[] = [];
   run = 1;
-  /** How long it keeps answering after it was told to shut down. */
+  /** How long it keeps responding after a shutdown request. */
   haltsAfterMs = 3000;
   shutDownMs: number | null = null;
   /** The relay refuses to cut the power until then. */
@@ -48,7 +48,7 @@ class SwitchedBoard {
   broker: string | null = null;
   private hasPower = true;
   private bootedMs = 0;
-  /** When the others miss it, unless it is back by then. */
+  /** When the other servers notice the outage, unless the board is back by then. */
   private missedMs = 0;
   private readonly isExchanged: boolean;
 
@@ -145,7 +145,7 @@ describe('switching a board', () => {
     });
   }
 
-  /** Starts an order. `end` lets time pass until it is over. */
+  /** Starts a command. `end` advances time until it completes. */
   function begin(desk: Desk, board: SwitchedBoard, deed: Deed, more: Partial<Order> = {}) {
     const ends: Outcome[] = [];
     const lines: string[] = [];
@@ -166,17 +166,17 @@ describe('switching a board', () => {
     }
   }
 
-  /** With `--now`. Ends when the order is carried out. */
+  /** Runs a command with `--now` to completion. */
   function order(deed: Deed, forMs: number, board: SwitchedBoard): Promise<Outcome> {
     return begin(deskFor(board), board, deed, { forMs, isNow: true }).end();
   }
 
-  it('blames no wiring where the board is back before the others have missed it', async () => {
+  it('does not blame the wiring if the board is back before the others notice', async () => {
     const { end, text } = await order('off', 5000, new SwitchedBoard());
     assert.deepEqual([end, text], ['done', 'Board 2 was off for 5 s. Its power returns now.']);
   });
 
-  it('blames no wiring where somebody has plugged the board in again', async () => {
+  it('does not blame the wiring if the board was plugged in again by hand', async () => {
     const board = new SwitchedBoard();
     void pause(board.clock, 3000).then(() => board.power(true));
     const { end, text } = await order('off', 600_000, board);
@@ -184,7 +184,7 @@ describe('switching a board', () => {
     assert.match(text, /has power again already: its peer has started anew/);
   });
 
-  it('finds a contact that is exchanged before the end of the time takes the power', async () => {
+  it('detects an inverted contact before the off timer would cut the power', async () => {
     const board = new SwitchedBoard(true);
     const { end, text } = await order('off', 5000, board);
     assert.equal(end, 'failed');
@@ -232,7 +232,7 @@ describe('switching a board', () => {
     assert.deepEqual(board.orders, ['off']);
   });
 
-  it('shuts no board down whose relay would refuse, or depends on that board', async () => {
+  it('does not shut down a board whose relay would refuse, or depends on that board', async () => {
     const [locked, hosting] = [new SwitchedBoard(), new SwitchedBoard()];
     locked.relay.checkOff = () => Promise.reject(new Error('it is locked'));
     hosting.broker = 'mqtt://board2';
@@ -245,7 +245,7 @@ describe('switching a board', () => {
     }
   });
 
-  it('reports progress while a board keeps answering, and lets `on` cancel', async () => {
+  it('reports progress while a board keeps responding, and lets `on` cancel', async () => {
     const board = new SwitchedBoard();
     const desk = deskFor(board);
     board.haltsAfterMs = Number.POSITIVE_INFINITY;
@@ -262,7 +262,7 @@ describe('switching a board', () => {
     assert.deepEqual(board.orders, []);
   });
 
-  it('restarts a board that has halted already when `on` cancels', async () => {
+  it('restarts a board that has already halted when `on` cancels', async () => {
     const board = new SwitchedBoard();
     const desk = deskFor(board);
     begin(desk, board, 'off');

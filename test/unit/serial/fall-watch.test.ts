@@ -1,4 +1,4 @@
-/** Which falls of the 5 V are told, and when: once each, and never for what is long past. */
+/** Which power losses are reported, and when: each once, and never a stale one. */
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { FallWatch } from '../../../firmware-host/serial/fall-watch.ts';
@@ -10,7 +10,7 @@ import {
 } from '../../../firmware-host/serial/supervisor-clock.ts';
 
 const BOOT = 7;
-/** The supervisor's clock begins again from 0 during these tests. */
+/** The supervisor's clock wraps around during these tests. */
 const START = 2 ** 32 - 700;
 
 function status(atMs: number, first: PowerState, boot = BOOT): Status {
@@ -23,37 +23,37 @@ function fell(atMs: number, count = 0, boot = BOOT): Fell {
   return { kind: 'fell', boot, count, board: 1, now: later(START, atMs) };
 }
 
-describe('a fall of the 5 V', () => {
+describe('a power loss', () => {
   let watch = new FallWatch();
   beforeEach(() => {
     watch = new FallWatch();
     assert.deepEqual(watch.status(status(0, 'powered'), 1), []);
   });
 
-  it('is told with the first of three copies', () => {
+  it('is reported on the first of three copies', () => {
     const told = [0, 1, 2].map((count) => watch.fell(fell(600, count), 602 + 2 * count));
     assert.deepEqual(told, [true, false, false]);
     assert.deepEqual(watch.status(status(1000, 'fallen'), 1001), []);
   });
 
-  it('is told each time, also before a status has said that the power was back', () => {
+  it('is reported each time, even before a status shows that power was back', () => {
     assert.equal(watch.fell(fell(100), 102), true);
     assert.equal(watch.fell(fell(160), 162), true);
   });
 
-  it('is told by a status when all three copies were lost', () => {
+  it('is reported from a status if all three copies were lost', () => {
     assert.deepEqual(watch.status(status(500, 'fallen'), 501), [1]);
     assert.deepEqual(watch.status(status(1000, 'fallen'), 1001), []);
   });
 
-  it('is not told when somebody switched the board off, or the wire broke', () => {
+  it('is not reported if the board was switched off or the wire broke', () => {
     assert.deepEqual(watch.status(status(500, 'off'), 501), []);
     assert.deepEqual(watch.status(status(600, 'fallen'), 601), []);
     assert.deepEqual(watch.status(status(700, 'powered'), 701), []);
     assert.deepEqual(watch.status(status(800, 'unknown'), 801), []);
   });
 
-  it('is not told late, unless the board is still without power', () => {
+  it('is not reported late, unless the board is still without power', () => {
     assert.equal(watch.fell(fell(100), 5000), false);
     assert.equal(watch.isInDoubt, true);
     assert.deepEqual(watch.status(status(200, 'fallen'), 5000), []);
@@ -64,14 +64,14 @@ describe('a fall of the 5 V', () => {
     assert.deepEqual(watch.status(status(9000, 'fallen'), 9001), [1]);
   });
 
-  it('is not told for a run that is not known, until a status says the same', () => {
+  it('from an unknown incarnation is not reported until a status confirms it', () => {
     assert.equal(watch.fell(fell(100, 0, 8), 102), false);
     assert.deepEqual(watch.status(status(110, 'powered', 8), 111), []);
     assert.equal(watch.fell(fell(200, 0, 9), 202), false);
     assert.deepEqual(watch.status(status(210, 'fallen', 9), 211), [1]);
   });
 
-  it('is not told by what may have waited while nothing was known', () => {
+  it('is not reported from possibly stale messages after a timeout', () => {
     watch.forget();
     assert.deepEqual(watch.status(status(100, 'powered'), 9000, false), []);
     assert.equal(watch.fell(fell(200), 9001), false);
@@ -80,14 +80,14 @@ describe('a fall of the 5 V', () => {
     assert.equal(watch.fell(fell(9500), 9502), true);
   });
 
-  it('is not told of a board that was without power before the silence', () => {
+  it('is not reported for a board first seen without power after a timeout', () => {
     watch.forget();
     assert.deepEqual(watch.status(status(9000, 'fallen'), 9001), []);
   });
 });
 
 describe("the supervisor's clock", () => {
-  it('goes by the quickest messages, and follows a clock that is slow or fast', () => {
+  it('follows the fastest messages, and tracks a slow or fast clock', () => {
     for (const speed of [0.995, 1.005]) {
       const clock = new SupervisorClock(BOOT, START, 0);
       for (let atMs = 500; atMs < 600_000; atMs += 500) {

@@ -1,4 +1,4 @@
-/** The host's codec on the examples that the firmware is tested with, too: hw/vectors.json. */
+/** The host agent's codec on the test vectors that it shares with the firmware: hw/vectors.json. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { encodeFrame, FrameReader } from '../../../firmware-host/serial/frames.ts';
@@ -11,7 +11,7 @@ import {
 } from '../../../firmware-host/serial/messages.ts';
 import { vectors } from '../../helpers/boards/supervisor-vectors.ts';
 
-/** What comes out of a stream that arrives in pieces of some size. */
+/** Decodes a stream that arrives in chunks of `pieceBytes`. */
 function read(hex: string, pieceBytes: number): { messages: number[][]; dropped: number } {
   const messages: number[][] = [];
   const reader = new FrameReader((bytes) => {
@@ -34,15 +34,15 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
 }
 
-describe("the host's codec", () => {
-  it('writes every message as its frame', () => {
+describe("the host agent's codec", () => {
+  it('encodes every message as its frame', () => {
     assert.ok(vectors.messages.length > 5);
     for (const { about, items, frame } of vectors.messages) {
       assert.equal(hex(encodeFrame(encodeItems(items))), frame, about);
     }
   });
 
-  it('finds the messages among garbage, half frames and frames of others', () => {
+  it('finds the messages amid garbage, partial frames and foreign frames', () => {
     assert.ok(vectors.streams.length > 20);
     for (const { about, bytes, messages, dropped } of vectors.streams) {
       for (const pieceBytes of [1, 7, 5000]) {
@@ -51,7 +51,7 @@ describe("the host's codec", () => {
     }
   });
 
-  it('says what a host has to say', () => {
+  it('encodes hellos and commands', () => {
     const [, , from = 0, seq = 0] = itemsOf('a host is here');
     assert.deepEqual(decodeItems(encodeHello(from, seq)), itemsOf('a host is here'));
     const command = { from: 1, seq: 256, boot: 481820, until: 61000, board: 2 };
@@ -61,7 +61,7 @@ describe("the host's codec", () => {
     );
   });
 
-  it('understands what the supervisor says', () => {
+  it("decodes the supervisor's messages", () => {
     const status = readMessage(itemsOf('how all boards are'));
     assert.ok(status?.kind === 'status');
     assert.deepEqual(
@@ -75,7 +75,7 @@ describe("the host's codec", () => {
     assert.ok(refusal?.kind === 'refusal' && refusal.reason === 1 && refusal.seq === 256);
   });
 
-  it('takes nothing for a message that lacks a part or names no board', () => {
+  it('rejects a message that is incomplete or names an invalid board', () => {
     const whole = itemsOf('how all boards are');
     assert.equal(readMessage(whole.slice(0, -1)), null);
     assert.equal(readMessage(whole.with(7, 5)), null);
@@ -86,7 +86,7 @@ describe("the host's codec", () => {
     assert.equal(readMessage([1, 99, 1, 2, 3, 4]), null);
   });
 
-  it('refuses to write what no receiver would take', () => {
+  it('refuses to encode an oversized message', () => {
     assert.throws(() => encodeFrame(new Uint8Array(97)), /at most 96 bytes, not 97/);
   });
 });

@@ -1,4 +1,6 @@
-/** The numbers by which a host tells the supervisor's answers from its unasked reports. */
+/**
+ * The sequence numbers that distinguish the supervisor's responses from its unsolicited reports.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeFrame } from '../../../firmware-host/serial/frames.ts';
@@ -6,7 +8,7 @@ import { encodeHello } from '../../../firmware-host/serial/messages.ts';
 import { SupervisorLink } from '../../../firmware-host/serial/supervisor-link.ts';
 import { eventually, ManualTimers, RecordingLog } from '../../helpers/net/ports.ts';
 
-test('the host of server 0 leaves out sequence number 0, which marks a report', async () => {
+test('the host agent of server 0 skips sequence number 0, which marks a report', async () => {
   const sent: Uint8Array[] = [];
   const port = { send: (bytes: Uint8Array) => sent.push(bytes) > 0, close: async () => undefined };
   const link = new SupervisorLink({

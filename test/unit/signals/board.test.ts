@@ -1,4 +1,4 @@
-/** What each kind of board says of itself, and what becomes of it over time. */
+/** The readings of each kind of board, and the findings that result over time. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { Board, type BoardOptions, LOOK_EVERY_MS } from '../../../firmware-host/signals/board.ts';
@@ -13,10 +13,10 @@ afterEach(() => {
   for (const tree of trees.splice(0)) tree.remove();
 });
 
-/** 2026, a day after the board was started. */
+/** A time in 2026, one day after the board booted. */
 const NOW_MS = 1_780_000_000_000;
 
-/** A board whose time stands still until it is looked at. */
+/** A board whose clock advances only when it is polled. */
 class Watched {
   readonly timers = new ManualTimers();
   readonly tree: BoardTree;
@@ -46,7 +46,7 @@ class Watched {
     return await board.look();
   }
 
-  /** What a signal says now, for people; everything is read again. */
+  /** Rereads all sensors and returns a signal's display text. */
   async says(signal: SignalName): Promise<string> {
     const reading = (await this.look(60_000)).readings.get(signal);
     assert.ok(reading !== undefined);
@@ -54,7 +54,7 @@ class Watched {
   }
 }
 
-/** `text`, or why there is none. */
+/** Returns each signal's `text`, or the reason why it has none. */
 async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<string, string>> {
   const watched = new Watched(kind);
   watched.tree.putAll(extra);
@@ -67,7 +67,7 @@ async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<s
 
 const NO_PROGRAM = 'only vcgencmd knows: a host would ask it';
 const NO_UPS = 'the kernel knows of no UPS: a host would ask picket.ups';
-/** A Raspberry Pi with an SD card and nothing on its pins. */
+/** A Raspberry Pi with an SD card and no HAT. */
 const BARE = {
   voltage: 'good',
   inputVoltage: 'only a Raspberry Pi 5 measures its input',
@@ -84,28 +84,28 @@ const BARE = {
   flushes: 'only a running peer knows',
 };
 
-describe('what a board says of itself', () => {
+describe('board readings', () => {
   it('on a Raspberry Pi 3 and 4', async () => {
     assert.deepEqual(await told('pi3'), { heat: '52 °C', ...BARE });
     assert.deepEqual(await told('pi4'), { heat: '48 °C', ...BARE });
   });
 
-  it('on a Raspberry Pi 5, whose input only a program can read', async () => {
+  it('on a Raspberry Pi 5, whose input voltage needs a subprocess', async () => {
     const expected = { heat: '55 °C', ...BARE, inputVoltage: NO_PROGRAM };
     assert.deepEqual(await told('pi5'), expected);
   });
 
-  it('on a Zero 2 W, which has no detector for low voltage', async () => {
+  it('on a Zero 2 W, which has no undervoltage detector', async () => {
     const voltage = 'this model has no detector for low voltage';
     assert.deepEqual(await told('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
   });
 
-  it('on a compute module, whose eMMC knows how worn it is', async () => {
+  it('on a Compute Module, whose eMMC reports its wear', async () => {
     const wear = 'mmcblk0, up to 30 % used';
     assert.deepEqual(await told('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
   });
 
-  it('on a PC, whose mouse is no UPS', async () => {
+  it('on a PC, whose mouse battery is not a UPS', async () => {
     assert.deepEqual(await told('pc'), {
       ...BARE,
       heat: 'the kernel shows no temperature of the processor',
@@ -119,7 +119,7 @@ describe('what a board says of itself', () => {
     });
   });
 
-  it('in a container, which does not see on which board it is', async () => {
+  it('in a container, where the board model is not visible', async () => {
     assert.deepEqual(await told('container'), {
       ...BARE,
       heat: '48 °C',
@@ -136,7 +136,7 @@ describe('what a board says of itself', () => {
     assert.deepEqual([battery, mains, poe], ['84 %', 'there', 'feeds the board']);
   });
 
-  it('to a process that may start programs', async () => {
+  it('in a process that may start subprocesses', async () => {
     let throttled = 'throttled=0x50000\n';
     const run = async (program: string, args: readonly string[]): Promise<string> => {
       const question = [program, ...args].join(' ');
@@ -148,7 +148,7 @@ describe('what a board says of itself', () => {
     assert.deepEqual([throttling, inputVoltage], ['full speed', '4.92 V']);
     for (const [output, said] of [
       ['throttled=0x50005\n', 'held back'],
-      // The gentle limit of a Raspberry Pi 3+.
+      // The soft limit of a Raspberry Pi 3+.
       ['throttled=0x80008\n', 'full speed'],
       ['VCHI initialization failed\n', 'vcgencmd does not answer'],
     ] as const) {
@@ -158,7 +158,7 @@ describe('what a board says of itself', () => {
     }
   });
 
-  it('where there is no such program', async () => {
+  it('without vcgencmd', async () => {
     const run = async () => {
       throw Object.assign(new Error('spawn vcgencmd ENOENT'), { code: 'ENOENT' });
     };
@@ -167,8 +167,8 @@ describe('what a board says of itself', () => {
   });
 });
 
-describe('a source', () => {
-  it('of heat and of voltage is unknown while it does not answer', async () => {
+describe('signal sources', () => {
+  it('heat and voltage are unknown while their sensors do not respond', async () => {
     const board = new Watched('pi4');
     assert.deepEqual([await board.says('heat'), await board.says('voltage')], ['48 °C', 'good']);
     board.tree.heat(81.6);
@@ -186,14 +186,14 @@ describe('a source', () => {
     assert.equal(await board.says('heat'), 'unknown');
   });
 
-  it('of heat knows where the kernel switches the board off, and no other trip point', async () => {
+  it('heat uses the critical trip point and no other', async () => {
     const board = new Watched('pi5');
     const { policy } = await board.open();
     const limits = policy.rows.filter(({ signal }) => signal === 'heat').map(({ limit }) => limit);
     assert.deepEqual(limits, [80, 85, 105]);
   });
 
-  it('of the mains asks the battery first, then what loads it', async () => {
+  it('mains reads the battery status first, then the chargers', async () => {
     const board = new Watched('pi4');
     board.tree.putAll(UPS);
     const battery = 'sys/class/power_supply/battery';
@@ -214,7 +214,7 @@ describe('a source', () => {
     assert.equal(await board.says('battery'), '7 %');
   });
 
-  it('of errors counts those since the board was started, and a medium that takes none', async () => {
+  it('fileSystem counts errors since boot, and a read-only disk', async () => {
     const counters = 'sys/fs/ext4/mmcblk0p2';
     const board = new Watched('pi4');
     board.tree.put(`${counters}/errors_count`, '3');
@@ -236,7 +236,7 @@ describe('a source', () => {
     }
   });
 
-  it('of wear warns when the blocks run out that replace worn ones', async () => {
+  it('wear warns when the reserved blocks run out', async () => {
     const board = new Watched('cm4');
     board.tree.put('sys/dev/block/179:0/device/pre_eol_info', '0x03');
     const { readings } = await board.look();
@@ -244,7 +244,7 @@ describe('a source', () => {
     assert.deepEqual(readings.get('wear'), { state: 'known', value: 100, text });
   });
 
-  it('of the clock tells a step for a minute, and no slow correction', async () => {
+  it('clock reports a jump for a minute, but not a gradual correction', async () => {
     const board = new Watched('pi4');
     await board.look();
     board.wallAheadMs += 400;
@@ -260,7 +260,7 @@ describe('a source', () => {
     assert.equal(await says(), 'steady');
   });
 
-  it('of the link counts the cards that have one', async () => {
+  it('link counts the interfaces that have a link', async () => {
     const board = new Watched('pi4');
     for (const [eth0, count] of [
       ['up', 1],
@@ -273,7 +273,7 @@ describe('a source', () => {
     }
   });
 
-  it('of the peer itself is a function', async () => {
+  it('pauses and flushes come from callbacks', async () => {
     const board = new Watched('pi4');
     await board.open({ longestPauseMs: () => 12.4, longestFlushMs: () => 1800 });
     const { readings } = await board.look();
@@ -282,8 +282,8 @@ describe('a source', () => {
   });
 });
 
-describe('a signal that only a host can read', () => {
-  /** A Raspberry Pi 5 that is told every ten seconds. */
+describe('a signal that only the host agent can read', () => {
+  /** A Raspberry Pi 5 whose host agent reports every ten seconds. */
   async function hosted(): Promise<{
     board: Watched;
     tell: (volts: number) => void;
@@ -302,7 +302,7 @@ describe('a signal that only a host can read', () => {
     return { board, tell, pass };
   }
 
-  it('is unsupported without one, and unknown when it is silent for half a minute', async () => {
+  it('is unsupported without an agent, and unknown after 30 s without a report', async () => {
     const { tell, pass } = await hosted();
     const now = async (seconds: number) => (await pass(seconds)).readings.get('inputVoltage');
     assert.deepEqual(await now(40), { state: 'unsupported', why: NO_PROGRAM });
@@ -312,7 +312,7 @@ describe('a signal that only a host can read', () => {
     assert.deepEqual(await now(2), { state: 'unknown', why });
   });
 
-  it('is judged like every other: one bad reading decides nothing, however old it gets', async () => {
+  it('follows the same policy: one bad reading triggers nothing, however old it gets', async () => {
     const { tell, pass } = await hosted();
     tell(4.5);
     assert.deepEqual((await pass(29)).findings, []);
@@ -324,7 +324,7 @@ describe('a signal that only a host can read', () => {
     assert.deepEqual([finding?.action, finding?.reason], ['degrade', reason]);
   });
 
-  it('comes from the kernel where that knows it, and a host has no say in others', async () => {
+  it('comes from the kernel if possible, and the agent cannot set other signals', async () => {
     const board = new Watched('pi4');
     board.tree.putAll(UPS);
     const host = new HostReadings(board.timers);
@@ -352,7 +352,7 @@ describe('a signal with two sources', () => {
   }
 
   for (const phase of [0, 1]) {
-    it(`takes the GPIO line where the kernel does not know, in phase ${phase}`, async () => {
+    it(`uses the GPIO line if the kernel has no reading, in phase ${phase}`, async () => {
       const { board, host } = await x728('5');
       for (let second = 0; second < 8; second += 1) {
         if (second % 2 === phase) host.take([LOST]);
@@ -363,7 +363,7 @@ describe('a signal with two sources', () => {
     });
   }
 
-  it('takes the charge from the UPS service where the fuel gauge fails', async () => {
+  it('uses the charge from the UPS service if the fuel gauge fails', async () => {
     const { board, host } = await x728('');
     host.take([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
     const { readings } = await board.look();
@@ -371,12 +371,12 @@ describe('a signal with two sources', () => {
   });
 });
 
-describe('a look', () => {
-  it('finds what lasts, and holds nothing against a board that is well', async () => {
+describe('a poll', () => {
+  it('finds a sustained fault, and none on a healthy board', async () => {
     const board = new Watched('pi4');
     assert.deepEqual((await board.look()).findings, []);
     board.tree.heat(82);
-    // It is read every two seconds, and has to last ten.
+    // It is read every two seconds, and must stay bad for ten.
     for (let second = 1; second < 12; second += 1) {
       assert.deepEqual((await board.look()).findings, [], `after ${second} s`);
     }
@@ -385,7 +385,7 @@ describe('a look', () => {
     assert.equal(finding?.reason, 'the processor was at 82 °C, over its limit of 80 °C');
   });
 
-  it('leaves what an earlier one has told as it was', async () => {
+  it('does not modify the result of an earlier poll', async () => {
     const board = new Watched('pi4');
     const { readings } = await board.look();
     board.tree.heat(60);
@@ -393,7 +393,7 @@ describe('a look', () => {
     assert.deepEqual(readings.get('heat'), { state: 'known', value: 48.312, text: '48 °C' });
   });
 
-  it('reads seldom what changes seldom', async () => {
+  it('reads slowly changing signals less often', async () => {
     const board = new Watched('cm4');
     await board.look();
     board.tree.put('sys/dev/block/179:0/device/life_time', '0x05 0x05');
@@ -402,7 +402,7 @@ describe('a look', () => {
     assert.match(await board.says('wear'), /50 % used/);
   });
 
-  it('waits a second for a sensor that hangs, and asks it no more until it answers', async () => {
+  it('waits a second for a hung sensor, and skips it until it responds', async () => {
     const answers: Array<(text: string) => void> = [];
     let isHanging = false;
     const run = (_program: string, [question]: readonly string[]): Promise<string> => {
@@ -429,7 +429,7 @@ describe('a look', () => {
     assert.equal(await board.says('throttling'), 'full speed');
   });
 
-  it('leaves the journal its threads when two sensors hang', async () => {
+  it('leaves threads for the journal when two sensors hang', async () => {
     let isHanging = false;
     let hung = 0;
     const run = (): Promise<string> => {

@@ -1,6 +1,6 @@
 /**
- * What follows from the signals of a board over time: every row of the table with its hysteresis,
- * and that none goes further than its signal may.
+ * The fault policy over time: every rule with its hysteresis, and the most severe action of each
+ * signal.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -26,7 +26,7 @@ function policyOf(rules: Partial<FaultRules> = {}, model = PI_4): FaultPolicy {
   return new FaultPolicy({ model, rules: { ...USUAL_RULES, ...rules }, criticalCelsius: 110 });
 }
 
-/** A policy that is told values, second after second. */
+/** Feeds values to a policy once per second. */
 class Judged {
   nowMs = 0;
   findings: readonly Finding[] = [];
@@ -36,7 +36,7 @@ class Judged {
     this.policy = policy;
   }
 
-  /** Null stands for a sensor that does not answer. */
+  /** Null represents a sensor that does not respond. */
   see(values: Values, seconds = 1): readonly Finding[] {
     const readings = new Map<SignalName, Reading>();
     for (const signal of SIGNALS) {
@@ -53,7 +53,7 @@ class Judged {
     return this.findings;
   }
 
-  /** How many seconds of `values` it takes until `isSo`, from the first reading on. */
+  /** Returns the seconds of `values`, counted from the first reading, until `isSo` holds. */
   secondsUntil(values: Values, isSo: (findings: readonly Finding[]) => boolean): number {
     const fromMs = this.nowMs + SAMPLE_MS;
     while (!isSo(this.see(values))) {
@@ -69,7 +69,7 @@ class Judged {
   }
 }
 
-/** A value beyond the limit of a row, one that is good, and one that is neither. */
+/** Returns a bad value for a rule, a good one, and one in the hysteresis band. */
 function valuesOf(row: FaultRow): Record<'bad' | 'good' | 'between', Values> {
   const sign = row.bad === 'above' ? 1 : -1;
   const others = row.onlyWith === undefined ? {} : MAINS_LOST;
@@ -81,7 +81,7 @@ function valuesOf(row: FaultRow): Record<'bad' | 'good' | 'between', Values> {
   };
 }
 
-describe('each row of the policy', () => {
+describe('each policy rule', () => {
   const { rows } = policyOf();
   const isFound = (row: FaultRow) => (findings: readonly Finding[]) =>
     findings.some(({ signal, action, asksFirst }) => {
@@ -92,12 +92,12 @@ describe('each row of the policy', () => {
     const name = `${row.signal}, ${row.action} from ${row.limit}`;
     const { bad, good, between } = valuesOf(row);
 
-    it(`decides within its own time and one sample: ${name}`, () => {
+    it(`triggers within its duration plus one sample: ${name}`, () => {
       const seconds = new Judged().secondsUntil(bad, isFound(row));
       assert.ok(seconds >= row.badMs / 1000 && seconds <= row.badMs / 1000 + 1, `${seconds} s`);
     });
 
-    it(`decides nothing for one bad reading, however long it stands: ${name}`, () => {
+    it(`does not trigger on one bad reading, however old: ${name}`, () => {
       const judged = new Judged();
       judged.see(good);
       judged.see(bad);
@@ -105,7 +105,7 @@ describe('each row of the policy', () => {
       assert.ok(!isFound(row)(judged.see(good, 3)));
     });
 
-    it(`decides nothing while it is unknown, nor ends anything: ${name}`, () => {
+    it(`neither triggers nor clears while the signal is unknown: ${name}`, () => {
       const judged = new Judged();
       const blind = { ...good, [row.signal]: null };
       judged.see(bad);
@@ -120,7 +120,7 @@ describe('each row of the policy', () => {
       assert.ok(isFound(row)(judged.findings), 'one good reading at a time ends nothing');
     });
 
-    it(`forgets what is longer ago than its window: ${name}`, () => {
+    it(`ignores readings older than its window: ${name}`, () => {
       const judged = new Judged();
       for (let time = 0; time < 20; time += 1) {
         judged.see(bad);
@@ -129,7 +129,7 @@ describe('each row of the policy', () => {
       }
     });
 
-    it(`does not end for one good reading, nor for some time now and then: ${name}`, () => {
+    it(`does not clear on one good reading or on short good periods: ${name}`, () => {
       const judged = new Judged();
       judged.secondsUntil(bad, isFound(row));
       judged.see(good);
@@ -143,7 +143,7 @@ describe('each row of the policy', () => {
       }
     });
 
-    it(`ends when it has been good for its time: ${name}`, () => {
+    it(`clears after the signal has been good for long enough: ${name}`, () => {
       const judged = new Judged();
       judged.secondsUntil(bad, isFound(row));
       if (row.slack > 0) {
@@ -159,7 +159,7 @@ describe('each row of the policy', () => {
     });
   }
 
-  it('goes no further than its signal may', () => {
+  it('is limited to the most severe action of its signal', () => {
     const most = Object.fromEntries(SIGNALS.map((signal) => [signal, gravestOf(signal)]));
     assert.deepEqual(most, {
       heat: 'halt',
@@ -188,7 +188,7 @@ describe('each row of the policy', () => {
   });
 });
 
-describe('the story of a board', () => {
+describe('a board', () => {
   it('that gets hotter and hotter', () => {
     const judged = new Judged();
     judged.see({ heat: 79.9 }, 600);
@@ -205,7 +205,7 @@ describe('the story of a board', () => {
     assert.deepEqual(judged.words, []);
   });
 
-  it('whose supply gives way again and again', () => {
+  it('whose voltage drops repeatedly', () => {
     const judged = new Judged();
     const alarm = (): void => {
       judged.see({ voltage: 1 }, 2);
@@ -223,7 +223,7 @@ describe('the story of a board', () => {
     assert.deepEqual(judged.words, []);
   });
 
-  it('that a UPS carries until it is nearly empty', () => {
+  it('that runs on a UPS until it is nearly empty', () => {
     const judged = new Judged();
     judged.see({ mains: 1, battery: 4 }, 600);
     assert.deepEqual(judged.words, [], 'it is being loaded');
@@ -264,7 +264,7 @@ describe('the story of a board', () => {
     assert.doesNotMatch(reasons({ mains: 1, battery: null }), /are lost/);
   });
 
-  it('that is read seldom', () => {
+  it('whose sensor is read infrequently', () => {
     const policy = policyOf();
     const readings = new Map<SignalName, Reading>([
       ['throttling', { state: 'known', value: 1, text: 'held back' }],
@@ -281,7 +281,7 @@ describe('the story of a board', () => {
 describe('the policy', () => {
   const hot: Values = { heat: 106, voltage: 1, mains: 0, battery: 3, memory: 50 };
 
-  it('lets nothing follow on a board that it does not know, or several peers share', () => {
+  it('only observes on an unknown board, or on one that several servers share', () => {
     for (const policy of [
       policyOf({ isTrial: true }),
       policyOf({}, boardModelOf('Orange Pi 5')),
@@ -295,7 +295,7 @@ describe('the policy', () => {
     }
   });
 
-  it('goes by what a person has set', () => {
+  it('applies the configured rules', () => {
     const most = new Map([
       ['heat', 'degrade'],
       ['voltage', 'off'],
@@ -309,7 +309,7 @@ describe('the policy', () => {
     ]);
   });
 
-  it('says what would follow first if nothing changed', () => {
+  it('predicts the first action if the readings stay the same', () => {
     const policy = policyOf();
     const first = (heat: number): string | undefined => {
       const readings = new Map([['heat', { state: 'known', value: heat, text: '' }]] as const);
@@ -320,8 +320,8 @@ describe('the policy', () => {
   });
 });
 
-describe('the models of boards', () => {
-  it('are known by what the kernel calls them', () => {
+describe('board models', () => {
+  it("are recognized by the kernel's model string", () => {
     const names = {
       'Raspberry Pi 3 Model B Rev 1.2': 'Raspberry Pi 3',
       'Raspberry Pi 3 Model B Plus Rev 1.3': 'Raspberry Pi 3+',
@@ -343,7 +343,7 @@ describe('the models of boards', () => {
     }
   });
 
-  it('are unknown for all others, whose names are only shown', () => {
+  it('are otherwise unknown, and their names are only displayed', () => {
     for (const [text, name] of [
       ['Raspberry Pi Model B Rev 2', 'Raspberry Pi Model B Rev 2'],
       ['Raspberry Pi 40 Model B', 'Raspberry Pi 40 Model B'],

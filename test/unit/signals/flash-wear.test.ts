@@ -1,4 +1,4 @@
-/** The wear of a card, from what the kernel says in files that are made here. */
+/** Flash wear estimates, from fake kernel files. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -22,7 +22,7 @@ const NOTHING_SET = { ratedTerabytes: undefined, dailyBudgetMb: undefined };
 const DAY_SECONDS = 86_400;
 const HOUR_MS = 3_600_000;
 
-describe('what the kernel says', () => {
+describe('disk statistics', () => {
   let root: string;
   const put = (name: string, text: string): void => {
     fs.mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
@@ -42,7 +42,7 @@ describe('what the kernel says', () => {
   });
   afterEach(() => fs.rmSync(root, { recursive: true }));
 
-  it('is of the whole device, and of the file system on its partition', () => {
+  it('cover the whole device and the file system on its partition', () => {
     const expected = {
       name: 'mmcblk0',
       isCard: true,
@@ -59,7 +59,7 @@ describe('what the kernel says', () => {
     assert.equal(flashDeviceOf('/', root, 40), null, 'no block device');
   });
 
-  it('counts what this process has written in blocks', () => {
+  it('count the writes of this process in whole blocks', () => {
     const before = writtenBytes();
     const file = new OsDisk().openSync(path.join(root, 'file'), 'create');
     file.writeSync([new Uint8Array(2), new Uint8Array(3)], 4094);
@@ -70,7 +70,7 @@ describe('what the kernel says', () => {
 });
 
 describe('the life of a card', () => {
-  it('is what it is rated for, less what was written, at the present rate', () => {
+  it('is its rating minus the bytes written, at the current rate', () => {
     const rated = { ...NOTHING_SET, ratedTerabytes: 1.6 };
     const estimate = estimateWear(CARD, rated, 2 * DAY_SECONDS);
     assert.deepEqual([estimate.ratedBytes, estimate.isRatingAssumed], [1.6e12, false]);
@@ -79,7 +79,7 @@ describe('the life of a card', () => {
     assert.equal(worn.daysLeft, 0);
   });
 
-  it('is assumed for a card that nobody has rated, and not known of other media', () => {
+  it('is assumed for an unrated card, and unknown for other disks', () => {
     const card = estimateWear(CARD, NOTHING_SET, DAY_SECONDS);
     assert.deepEqual([card.ratedBytes, card.isRatingAssumed], [9.6e12, true]);
     assert.equal(card.dailyBudgetBytes, 9.6e12 / 1825);
@@ -90,12 +90,12 @@ describe('the life of a card', () => {
     );
   });
 
-  it('is not judged by the first hour of a board', () => {
+  it('is not estimated during the first hour of uptime', () => {
     const { bytesPerDay, daysLeft } = estimateWear(CARD, NOTHING_SET, 3599);
     assert.deepEqual([bytesPerDay, daysLeft], [null, null]);
   });
 
-  it('is said in words', () => {
+  it('is formatted for display', () => {
     assert.deepEqual([0, 999, 1000, 9_960_000, 1.5e12, 3e18].map(bytesText), [
       ...['0 bytes', '999 bytes', '1.0 kB', '10.0 MB', '1.5 TB', '3000 PB'],
     ]);
@@ -125,7 +125,7 @@ describe('the monitor', () => {
   const warnings = (log: RecordingLog): number =>
     log.lines.filter((line) => line.startsWith('warn')).length;
 
-  it('warns once a day when more is written than the budget', () => {
+  it('warns once a day when writes exceed the budget', () => {
     const { timers, log, cancel } = start(1000);
     assert.match(log.lines.join(), /ratedTerabytes is not set.*300 times its size/);
     writtenBytes += 1e9;
@@ -145,13 +145,13 @@ describe('the monitor', () => {
     assert.equal(timers.pendingCount, 0);
   });
 
-  it('does not look where there is no budget or nothing that wears out', () => {
+  it('does not poll without a budget or a disk that wears out', () => {
     assert.equal(start(0).timers.pendingCount, 0);
     assert.equal(start(undefined, { ...CARD, isCard: false }).timers.pendingCount, 0);
     assert.equal(start(1000, null).timers.pendingCount, 0);
   });
 
-  it('has the numbers for the metrics', () => {
+  it('provides metrics', () => {
     const totals = { txns: 100, txnBytes: 1_000_000, flushes: 50, journalBytes: 200_000 };
     const gauges = Object.fromEntries(start().monitor.gauges(totals));
     assert.deepEqual(gauges, {

@@ -1,4 +1,4 @@
-/** How devices are found in the directories of the kernel. */
+/** Listing devices in sysfs directories. */
 import { deepEqual } from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -6,7 +6,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { namesIn } from '../../../firmware-host/signals/kernel-files.ts';
 
-test('names come in the order of their numbers, and none where nothing is', async () => {
+test('names are sorted numerically, and a missing directory is empty', async () => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-names-'));
   const names = ['BAT0', 'hwmon2', 'hwmon10', 'hwmon10a2', 'hwmon10a11', 'rpi-poe'];
   for (const name of names.toReversed()) fs.writeFileSync(path.join(directory, name), '');

@@ -18,7 +18,7 @@ for (const [name, sid] of [
   [' 3 ', 3],
   ['pi4.porto', 5],
 ] as const) {
-  test(`'${name}' names server ${sid}`, () => {
+  test(`'${name}' resolves to server ${sid}`, () => {
     const board = boardNamed(name, BOARDS);
     assert.equal(typeof board === 'string' ? board : board.sid, sid);
   });
@@ -29,5 +29,5 @@ for (const [name, problem] of [
   ['', /^there is no board/],
   ['pi4', /^pi4 is the host of servers 4 and 5; give the number/],
 ] as const) {
-  test(`'${name}' names none`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
+  test(`'${name}' is rejected`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
 }

@@ -1,6 +1,6 @@
 /**
- * Which failure domains take the majority with them, against an oracle on random ensembles; and
- * that the advice helps: whoever follows it has no such domain left.
+ * Checks which failure domains cost the quorum against an oracle on random ensembles, and that
+ * following the advice removes all such domains.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -37,7 +37,7 @@ function grouped(groups: number[][], weights: Record<number, number>): QuorumVer
   });
 }
 
-/** `a a b` puts server 3 into b; `-` says nothing of a server. */
+/** `a a b` puts server 3 into domain b; `-` gives a server no domain. */
 function stands(kind: string, places: string): Domains {
   const names = places.split(' ');
   return new Map(names.map((name, i) => [i + 1, new Map(name === '-' ? [] : [[kind, name]])]));
@@ -89,7 +89,7 @@ describe('failure domains', () => {
       'move server 2 to power=b',
     ],
   ] as const) {
-    it(`are found, with what helps: ${what}`, () => {
+    it(`are found, with a remedy: ${what}`, () => {
       const { lethal, shared } = judge(verifier, places);
       assert.deepEqual(
         lethal.map(({ domain }) => domain),
@@ -100,14 +100,14 @@ describe('failure domains', () => {
     });
   }
 
-  it('are no trouble where any of them can be lost', () => {
+  it('are not reported if any one of them can fail', () => {
     const none = { lethal: [], shared: [] };
     assert.deepEqual(judge(majority(5), 'a a b b c'), none);
     assert.deepEqual(judge(grouped([[1, 2], [3, 4], [5]], {}), 'a a b b c'), none);
     assert.deepEqual(judge(majority(3), '- - -'), none);
   });
 
-  it('that hold every voter are mentioned once, whatever else there is', () => {
+  it('that contain every voter are reported once, separately from the others', () => {
     const domains = new Map([1, 2, 3].map((sid) => [sid, new Map([['site', 'lisbon']])]));
     domains.get(1)?.set('power', 'a');
     domains.get(2)?.set('power', 'a');
@@ -120,7 +120,7 @@ describe('failure domains', () => {
     ]);
   });
 
-  it('are those without which no quorum is left, and moves as advised mend all', () => {
+  it('match the oracle, and the advised moves fix all of them', () => {
     const random = new Prng(SEED);
     const seen = { lethal: 0, moved: 0, givenUp: 0 };
     for (let round = 0; round < ROUNDS; round++) {
@@ -147,11 +147,11 @@ describe('failure domains', () => {
       assert.deepEqual(judge(verifier, letters.join(' ')).lethal, [], `after moves, ${what}`);
       seen.moved += 1;
     }
-    // Only ensembles that nobody has, with many groups and weights, may take too long.
+    // Only unrealistic ensembles, with many groups and weights, may exhaust the search budget.
     assert.ok(seen.lethal > 100 && seen.moved > 50 && seen.givenUp < 5, JSON.stringify(seen));
   });
 
-  it('are judged at once for 20 voters in groups', () => {
+  it('are evaluated quickly for 20 voters in groups', () => {
     const groups = [0, 4, 8, 12, 16].map((from) => [1, 2, 3, 4].map((sid) => from + sid));
     const verifier = grouped(groups, { 1: 3, 6: 2, 11: 5 });
     const places = Array.from({ length: 20 }, (_, index) => (index < 16 ? 'a' : 'b')).join(' ');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { nearness } from '../../../../node/core/boards/nearness.ts';
 
-it('counts the domains that two boards share, but none that holds all', () => {
+it('counts the domains that two boards share, except those that contain all boards', () => {
   const at = (power: string, rack: string) =>
     new Map([
       ['site', 'x'],

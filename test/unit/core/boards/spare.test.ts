@@ -1,6 +1,6 @@
 /**
- * How many boards may still fail, against an oracle that tries every way of losing them, on random
- * ensembles with groups, weights and observers.
+ * Checks the number of tolerated failures against a brute-force oracle, on random ensembles with
+ * groups, weights and observers.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -15,9 +15,7 @@ import { randomQuorum, subsetsOf } from '../../../helpers/zab/random-quorum.ts';
 const SEED = 13;
 const ROUNDS = 1500;
 
-/**
- * Follows the words of the definition: the fewest losses after which no quorum is left, less one.
- */
+/** Follows the definition literally: the fewest failures that leave no quorum, minus one. */
 function mayFailSlowly(verifier: QuorumVerifier, present: ReadonlySet<number>): number {
   const voters = [...present].filter((sid) => verifier.isParticipant(sid));
   const deadly = subsetsOf(voters).filter((lost) => {
@@ -38,8 +36,8 @@ function majority(voters: number): QuorumVerifier {
   return createQuorumVerifier({ version: 0, participants, observers: [90], ...none });
 }
 
-describe('how many boards may fail', () => {
-  it('is what trying every loss finds, with groups, weights and observers', () => {
+describe('the number of tolerated failures', () => {
+  it('matches a brute-force search, with groups, weights and observers', () => {
     const random = new Prng(SEED);
     const seen = new Set<number>();
     for (let round = 0; round < ROUNDS; round++) {
@@ -59,7 +57,7 @@ describe('how many boards may fail', () => {
     assert.deepEqual([...seen].sort(), [-1, 0, 1, 2, 3], 'the cases that occurred');
   });
 
-  it('is 0 of 1 and of 2, 1 of 3 and of 4, 2 of 5', () => {
+  it('is 0 for 1 or 2 voters, 1 for 3 or 4, and 2 for 5', () => {
     const counts = [1, 2, 3, 4, 5].map((voters) => {
       const verifier = majority(voters);
       return mayFail(verifier, verifier.participants);
@@ -67,24 +65,24 @@ describe('how many boards may fail', () => {
     assert.deepEqual(counts, [0, 0, 1, 1, 2]);
   });
 
-  it('lets one board of five go, and none of three', () => {
+  it('allows one of five boards to halt, but none of three', () => {
     const [three, five] = [majority(3), majority(5)];
     assert.equal(canSpare(five, five.participants, 2), true);
     assert.equal(canSpare(five, new Set([1, 2, 3, 4]), 2), false);
     assert.equal(canSpare(three, three.participants, 2), false);
   });
 
-  it('lets an observer go even where there is no quorum', () => {
+  it('allows an observer to halt even without a quorum', () => {
     assert.equal(canSpare(majority(3), new Set([1, 90]), 90), true);
   });
 
-  it('answers for 20 voters at once', () => {
+  it('is computed quickly for 20 voters', () => {
     const members = Array.from({ length: 20 }, (_, index) => index + 1);
     const groups = new Map([1, 2, 3, 4, 5].map((group) => [group, members.splice(0, 4)]));
     const participants = [...groups.values()].flat();
     const layout = { version: 0, participants, observers: [], weights: new Map() };
     const grouped = createQuorumVerifier({ ...layout, groups });
-    // Whoever tries every loss needs minutes for this.
+    // A brute-force search would take minutes.
     for (let round = 0; round < 1000; round++) {
       assert.equal(mayFail(grouped, grouped.participants), 5);
       assert.equal(mayFail(majority(20), majority(20).participants), 9);

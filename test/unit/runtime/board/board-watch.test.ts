@@ -1,4 +1,4 @@
-/** What a peer does about its board, step by step. */
+/** The actions that a server takes for board faults. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -57,21 +57,21 @@ class Watched {
     });
   }
 
-  /** So many further looks, a second apart. */
+  /** Polls `times` times, one second apart. */
   async look(finding: Partial<Finding> | null, times = 1): Promise<void> {
     this.board.finds(finding);
     for (let time = 0; time < times; time += 1) {
       if (this.hasStarted) this.clock.time.runFor(1000);
       else await this.watch.start();
       this.hasStarted = true;
-      // What it does with promises comes between two turns.
+      // Lets pending promise callbacks run.
       await setImmediate();
     }
   }
 }
 
-describe('the watch over the board', () => {
-  it('stops for a fault that lasts, not for one that is over', async () => {
+describe('the board monitor', () => {
+  it('halts for a current fault, but not for one that has passed', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', isBadNow: false }, 3);
     assert.deepEqual([watched.halts.length, watched.told.health], [0, 'degraded']);
@@ -79,7 +79,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.halts.length, 1);
   });
 
-  it('stops for a present fault behind one that is over, and never for the latter', async () => {
+  it('halts for a current fault hidden behind a past one, but never for the past one', async () => {
     const watched = new Watched();
     const over = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
     await watched.look(over);
@@ -90,7 +90,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.halts[0]?.signal, 'battery');
   });
 
-  it('neither stops nor says so while it waits, and goes on telling how the board is', async () => {
+  it("does not halt while waiting to rejoin, and keeps reporting the board's health", async () => {
     const watched = new Watched();
     watched.isWaiting = true;
     await watched.look({ action: 'halt', reason: 'the processor was at 107 °C' });
@@ -102,7 +102,7 @@ describe('the watch over the board', () => {
     );
   });
 
-  it('says once what is wrong, and once that it is over', async () => {
+  it('logs a fault once, and its recovery once', async () => {
     const watched = new Watched();
     await watched.look({ reason: 'the processor was at 81 °C' }, 3);
     await watched.look(null, 2);
@@ -113,7 +113,7 @@ describe('the watch over the board', () => {
     assert.deepEqual(watched.failing, [true, false]);
   });
 
-  it('holds snapshots back for heat and low voltage, while there is space', async () => {
+  it('pauses snapshots for heat and undervoltage while there is free space', async () => {
     const watched = new Watched();
     await watched.look({ holdsSnapshots: true });
     assert.equal(watched.held.size, 1);
@@ -124,7 +124,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.held.size, 0);
   });
 
-  it('lets another lead that is better, once in ten minutes for one cause', async () => {
+  it('transfers leadership to a healthier board, once in ten minutes per cause', async () => {
     const watched = new Watched();
     watched.isLeading = true;
     watched.isAnyBetter = false;
@@ -143,7 +143,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.handOvers.length, 3);
   });
 
-  it('only looks on where a signal is to be observed', async () => {
+  it('takes no action for a signal that is only observed', async () => {
     const watched = new Watched();
     watched.isLeading = true;
     await watched.look({ action: 'observe' });
@@ -151,13 +151,13 @@ describe('the watch over the board', () => {
     assert.equal(watched.told.health, 'sound');
   });
 
-  it('stops at once where nobody has to be asked', async () => {
+  it('halts immediately if no permission is needed', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt' });
     assert.equal(watched.halts.length, 1);
   });
 
-  it('degrades until the leader lets it go', async () => {
+  it('stays degraded until the leader permits a halt', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', asksFirst: true }, 2);
     assert.deepEqual(watched.halts, []);
@@ -170,7 +170,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.halts.length, 1);
   });
 
-  it('does not stop when the permission comes after the fault has gone', async () => {
+  it('does not halt if the permission arrives after the fault has cleared', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', asksFirst: true });
     await watched.look(null);
@@ -178,13 +178,13 @@ describe('the watch over the board', () => {
     assert.deepEqual(watched.halts, []);
   });
 
-  it('lets an observer go without a question', async () => {
+  it('halts an observer without asking for permission', async () => {
     const watched = new Watched(true);
     await watched.look({ action: 'halt', asksFirst: true });
     assert.equal(watched.halts.length, 1);
   });
 
-  it('has the numbers for the metrics', async () => {
+  it('provides metrics', async () => {
     const watched = new Watched();
     const gauges = (): unknown => Object.fromEntries(watched.watch.gauges());
     await watched.look(null);
@@ -197,7 +197,7 @@ describe('the watch over the board', () => {
     assert.deepEqual(gauges(), { snapshots_held: 1 }, 'an old temperature is none');
   });
 
-  it('ends when it is stopped, also while it looks', async () => {
+  it('stops cleanly, even during a poll', async () => {
     const watched = new Watched();
     watched.board.finds({ action: 'halt' });
     const started = watched.watch.start();
