@@ -53,7 +53,7 @@ let ensemble: PicketEnsemble;
 
 function of<T>(all: ReadonlyMap<number, T>, sid: number): T {
   const one = all.get(sid);
-  assert.ok(one !== undefined, `board ${sid} is there`);
+  assert.ok(one !== undefined, `board ${sid} exists`);
   return one;
 }
 
@@ -87,25 +87,25 @@ const DEGRADING: readonly Ill[] = [
     signal: 'wear',
     makeBad: (sid) => treeOf(sid).put('sys/dev/block/179:0/device/life_time', '0x01 0x0a'),
     makeGood: (tree) => tree.put('sys/dev/block/179:0/device/life_time', '0x01 0x03'),
-    reason: /^the medium of the journal is worn out \(mmcblk0, up to 100 % used\)$/,
+    reason: /^the journal's disk is worn out \(mmcblk0, up to 100 % used\)$/,
   },
   {
     signal: 'fileSystem',
     makeBad: (sid) => treeOf(sid).put('sys/fs/ext4/mmcblk0p2/errors_count', '2'),
     makeGood: (tree) => tree.put('sys/fs/ext4/mmcblk0p2/errors_count', '0'),
-    reason: /^the file system of the journal has errors \(mmcblk0p2, 2 new errors\)$/,
+    reason: /^the journal's file system has errors \(mmcblk0p2, 2 new errors\)$/,
   },
   {
     signal: 'mains',
     makeBad: (sid) => treeOf(sid).put(`${BATTERY}/status`, 'Discharging'),
     makeGood: (tree) => tree.put(`${BATTERY}/status`, 'Charging'),
-    reason: /^the mains are lost, and a UPS carries the board$/,
+    reason: /^mains power is lost, and the board runs on its UPS$/,
   },
   {
     signal: 'memory',
     makeBad: (sid) => treeOf(sid).put(PRESSURE_FILE, 'full avg10=31.00 avg60=9.00'),
     makeGood: (tree) => tree.putAll(PRESSURE),
-    reason: /^everything waits for memory, 31 % of the time$/,
+    reason: /^all processes are stalled on memory 31 % of the time$/,
     skip: NO_PRESSURE,
   },
   {
@@ -115,13 +115,13 @@ const DEGRADING: readonly Ill[] = [
         const { card } = of(disks, sid);
         command('fsfreeze', '--freeze', card);
         try {
-          await until('the journal to be found slow', WAIT_MS, isNoted);
+          await until('the slow flush to be logged', WAIT_MS, isNoted);
         } finally {
           command('fsfreeze', '--unfreeze', card);
         }
       }),
     makeGood: () => undefined,
-    reason: /^the journal waits for its medium again and again, the last time \d{4,} ms$/,
+    reason: /^journal flushes are repeatedly slow, most recently \d{4,} ms$/,
   },
   {
     signal: 'pauses',
@@ -135,7 +135,7 @@ const DEGRADING: readonly Ill[] = [
       }
     },
     makeGood: () => undefined,
-    reason: /^this peer could not run again and again, the last time for \d{4,} ms$/,
+    reason: /^the server was repeatedly paused, most recently for \d{4,} ms$/,
   },
 ];
 
@@ -145,13 +145,13 @@ const OBSERVED: readonly Ill[] = [
     signal: 'poe',
     makeBad: (sid) => treeOf(sid).put('sys/class/power_supply/rpi-poe/online', '0'),
     makeGood: (tree) => tree.put('sys/class/power_supply/rpi-poe/online', '1'),
-    reason: /^no power comes through the network cable$/,
+    reason: /^the PoE HAT supplies no power$/,
   },
   {
     signal: 'link',
     makeBad: (sid) => treeOf(sid).put('sys/class/net/eth0/operstate', 'down'),
     makeGood: (tree) => tree.put('sys/class/net/eth0/operstate', 'up'),
-    reason: /^no network card has a link \(eth0 down\)$/,
+    reason: /^no network interface has a link \(eth0 down\)$/,
   },
   {
     signal: 'clock',
@@ -168,7 +168,7 @@ function loggedReason(sid: number, { reason }: Ill, what: string): string | unde
     .split('\n')
     .filter((line) => line.startsWith('{'));
   const texts = lines.map((line): string => JSON.parse(line).msg);
-  const ends = texts.filter((text) => text.endsWith(`: this peer ${what}`));
+  const ends = texts.filter((text) => text.endsWith(`: this server ${what}`));
   return ends.map((text) => text.slice(0, text.lastIndexOf(': '))).find((it) => reason.test(it));
 }
 
@@ -189,19 +189,19 @@ async function published(sid: number): Promise<{ state?: string; reason?: string
 /** Waits until the other servers and the broker report this health for a board. */
 async function awaitHealth(sid: number, health: string, reason: RegExp): Promise<void> {
   const name = `board ${sid} to be ${health}, ${reason}`;
-  await until(`others to know ${name}`, WAIT_MS, async () => {
+  await until(`the others to report ${name}`, WAIT_MS, async () => {
     const view = await told(sid);
     return view?.health === health && reason.test(view.reason);
   });
-  await until(`the broker to know ${name}`, WAIT_MS, async () => {
+  await until(`the broker to report ${name}`, WAIT_MS, async () => {
     const word = await published(sid);
     return word.state === health && reason.test(word.reason ?? '');
   });
 }
 
 async function awaitReturn(sid: number, signal: string): Promise<void> {
-  const text = `the signal \\"${signal}\\" of this board is good again`;
-  await until(`"${signal}" to be good again`, WAIT_MS, () => logOf(sid).includes(text));
+  const text = `the board signal \\"${signal}\\" has recovered`;
+  await until(`"${signal}" to recover`, WAIT_MS, () => logOf(sid).includes(text));
 }
 
 function missing(): string | false {
@@ -260,7 +260,7 @@ describe('board signals on real servers', { skip: missing() }, () => {
     it(`"${row.signal}" makes a leader transfer leadership`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       ill.set(row.signal, sid);
-      const isNoted = (): boolean => loggedReason(sid, row, 'lets another lead') !== undefined;
+      const isNoted = (): boolean => loggedReason(sid, row, 'transfers leadership') !== undefined;
       await row.makeBad(sid, isNoted);
       await until(`"${row.signal}" in the log`, WAIT_MS, isNoted).catch((error: Error) =>
         assert.fail(`${error.message}\n${logsOf(ensemble)}`),
@@ -275,7 +275,7 @@ describe('board signals on real servers', { skip: missing() }, () => {
     it(`"${row.signal}" is only logged`, { skip: row.skip ?? false }, async () => {
       const sid = await awaitLeader(ensemble);
       await row.makeBad(sid, () => false);
-      const isNoted = (): boolean => loggedReason(sid, row, 'logs it') !== undefined;
+      const isNoted = (): boolean => loggedReason(sid, row, 'observes it (log only)') !== undefined;
       await until(`"${row.signal}" in the log`, WAIT_MS, isNoted);
       row.makeGood(treeOf(sid));
       await awaitReturn(sid, row.signal);
@@ -286,7 +286,7 @@ describe('board signals on real servers', { skip: missing() }, () => {
   it('"battery" makes a leader halt and wait until mains power is back', async () => {
     const sid = await awaitLeader(ensemble);
     const tree = treeOf(sid);
-    const reason = /^the mains are lost, and the UPS has 7 % left$/;
+    const reason = /^mains power is lost, and the UPS has 7 % left$/;
     tree.put(`${BATTERY}/capacity`, '7');
     tree.put(`${BATTERY}/status`, 'Discharging');
     await until('it to stop', WAIT_MS, () => ensemble.exitCode(sid) === 26);
@@ -296,7 +296,7 @@ describe('board signals on real servers', { skip: missing() }, () => {
     await until('it to wait', WAIT_MS, async () => (await told(sid))?.role === 'waiting');
     tree.put(`${BATTERY}/status`, 'Charging');
     await ensemble.serving([sid]);
-    assert.match(logOf(sid), /this peer takes part again: the board is well again/);
+    assert.match(logOf(sid), /this server is rejoining the ensemble: the board has recovered/);
   });
 
   it('findings clear when the board recovers', async () => {

@@ -91,7 +91,7 @@ describe('a file system with errors', { skip: missing() }, () => {
       await watched.look();
       const { findings } = await watched.look();
       const finding = findings.find(({ signal }) => signal === 'fileSystem');
-      const reason = `the file system of the journal has errors (${device}, 1 new error)`;
+      const reason = `the journal's file system has errors (${device}, 1 new error)`;
       assert.deepEqual([finding?.action, finding?.reason], ['observe', reason]);
       assert.equal(await new Watched().says(), `${device}, 1 new error`);
     } finally {

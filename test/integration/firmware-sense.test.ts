@@ -30,12 +30,12 @@ async function says(): Promise<string[]> {
 
 test('reads the input voltage and the throttling state', async () => {
   programs.firmware({ volts: 4.62, throttled: 0x50005 });
-  assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: held back']);
+  assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: throttled']);
 });
 
 test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   programs.hang();
-  const silent = 'unknown: vcgencmd does not answer';
+  const silent = 'unknown: vcgencmd does not respond';
   assert.deepEqual(await says(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
   assert.ok(programs.hung > 0);
   assert.equal(fs.existsSync(`/proc/${programs.hung}`), false);
@@ -43,7 +43,7 @@ test('a hung vcgencmd is killed, and the readings are unknown', async () => {
 
 test('a missing vcgencmd is reported with the remedy', async () => {
   setPath('/nowhere');
-  const remedy = 'there is no vcgencmd: apt-get install raspi-utils';
+  const remedy = 'vcgencmd is not installed: apt-get install raspi-utils';
   const missing = `unsupported: ${remedy}`;
   assert.deepEqual(await says(), [`inputVoltage ${missing}`, `throttling ${missing}`]);
 });

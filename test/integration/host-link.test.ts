@@ -38,7 +38,7 @@ async function agent(test: TestContext) {
     carryOut: async ({ deed }, say) => {
       deeds.push(deed);
       if (deed !== 'off') return outcome('done', '');
-      say('It has begun.');
+      say('Started.');
       return await finished;
     },
   });
@@ -82,7 +82,7 @@ async function interrupted(test: TestContext, port: number, nextPort = port) {
   way.forget();
   way.route.port = nextPort;
   timers.advance(SILENCE_MS);
-  await eventually('the silence to be noticed', () => /Dialling it again/.test(lines.join()));
+  await eventually('the timeout', () => /Reconnecting/.test(lines.join()));
   timers.advance(1000);
   return { result };
 }
@@ -98,7 +98,7 @@ it('reconnects after a timeout and gets the outcome without repeating the comman
 it('reports the timeout if the agent does not know the command, as with 0.2.0', async (test) => {
   const [first, second] = [await agent(test), await agent(test)];
   const { result } = await interrupted(test, first.port, second.port);
-  await assert.rejects(result, { hasBegun: true, message: /does not answer any more/ });
+  await assert.rejects(result, { hasBegun: true, message: /has stopped responding/ });
   assert.deepEqual(second.deeds, ['busy']);
 });
 

@@ -40,7 +40,7 @@ class Ear {
   }
 
   heard(is: (word: PeerWord) => boolean): Promise<PeerWord> {
-    return until('the peer to say so', WAIT_MS, () => {
+    return until('the expected status', WAIT_MS, () => {
       const { peer } = this;
       return peer !== undefined && is(peer) && peer;
     });
@@ -88,7 +88,7 @@ describe('the socket for the host agent', () => {
     await ear.heard(() => true);
     const stranger = net.connect(localAddress(second, PEER_SOCKET));
     stranger.resume().write('GET / HTTP/1.0\r\n\r\n');
-    await until('the stranger to be closed', WAIT_MS, () => stranger.destroyed);
+    await until('the invalid connection to be closed', WAIT_MS, () => stranger.destroyed);
     ear.link.send(encodeWord({ type: 'ping', count: 7 }));
     await until('an answer', WAIT_MS, () =>
       ear.words.some((word) => word.type === 'pong' && word.count === 7),

@@ -62,7 +62,7 @@ async function beside(
   const context = { config, clock: systemClock, log: new RecordingLog(), clusterKey: undefined };
   const options: SensesOptions = { root: tree.root, readFacts: async () => FACTS };
   const senses = new Senses({ ...context, peer }, options);
-  await until('the peer to speak', WAIT_MS, () => peer.word !== null);
+  await until('the first status', WAIT_MS, () => peer.word !== null);
   await senses.start();
   try {
     await happens();
@@ -76,16 +76,16 @@ test('a leader with a sagging power supply transfers leadership', { skip }, asyn
   const weak = await awaitLeader(ensemble);
   programs.firmware({ volts: 4.58 });
   await beside(weak, [], async () => {
-    await until('another to lead', WAIT_MS, async () => (await awaitLeader(ensemble)) !== weak);
+    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== weak);
   });
-  assert.match(ensemble.log(weak, 400), /the supply gave 4\.58 V, and should have given more/);
+  assert.match(ensemble.log(weak, 400), /the input voltage was 4\.58 V, below its limit/);
   programs.firmware({});
 });
 
 test('a server reports the hardware of the other boards', { skip }, async () => {
   const [told = 0, asked = 0] = SIDS;
   await beside(told, [], async () => {
-    await until('the facts to travel', WAIT_MS, async () => {
+    await until('the facts to arrive', WAIT_MS, async () => {
       const { boards: all } = await statusJson(ensemble.server(asked).clientPort);
       return all.find(({ sid }) => sid === told)?.facts.model === PI5;
     });
@@ -98,7 +98,7 @@ test('a nearly empty UPS halts the server, and the others continue', { skip }, a
   const { name, host, port } = service.ups;
   try {
     await beside(dark, [`picket.ups=${name}@${host}:${port}`], async () => {
-      await until('the peer to stop', WAIT_MS, () => ensemble.exitCode(dark) === 26);
+      await until('the server to halt', WAIT_MS, () => ensemble.exitCode(dark) === 26);
     });
   } finally {
     await service.stop();

@@ -35,7 +35,7 @@ describe('a host agent that starts its server', () => {
 
   /** Resolves to the pid of the server that this host agent started last. */
   async function peerOf(program: Program): Promise<number> {
-    const [, pid] = await program.waitFor(/"pid":(\d+),"msg":"the peer was started"/);
+    const [, pid] = await program.waitFor(/"pid":(\d+),"msg":"started the server"/);
     peers.add(Number(pid));
     await program.waitFor(/picket is up/);
     return Number(pid);
@@ -63,7 +63,7 @@ describe('a host agent that starts its server', () => {
   it('locks out a second host agent', async () => {
     const second = startHost(home.configFile);
     assert.equal((await second.ended).code, 22);
-    assert.match(second.output, /another host looks after the peer in/);
+    assert.match(second.output, /another host agent manages the server in/);
   });
 
   it('leaves the server running when it dies; its successor adopts and stops it', async () => {
@@ -71,26 +71,26 @@ describe('a host agent that starts its server', () => {
     // Its output stays open, because the server also writes to it.
     const dead = host.pid;
     process.kill(dead, 'SIGKILL');
-    await until('its end', WAIT_MS, () => !isRunning(dead));
+    await until('its exit', WAIT_MS, () => !isRunning(dead));
     host = startHost(home.configFile);
-    await host.waitFor(new RegExp(`"pid":${pid},"msg":"the peer of this board runs already"`));
-    await host.waitFor(/the host is up/);
+    await host.waitFor(new RegExp(`"pid":${pid},"msg":"the local server is running already"`));
+    await host.waitFor(/the host agent is up/);
     assert.equal((await serverReport(port))?.mode, 'standalone');
     assert.deepEqual(await host.stop('SIGTERM'), { code: 0, signal: null });
     assert.ok(!isRunning(pid));
-    assert.doesNotMatch(host.output, /the peer was (?:started|killed)/);
+    assert.doesNotMatch(host.output, /(?:started|killed) the server/);
   });
 
   it('neither stops nor restarts a server that was started externally', async () => {
     const peer = await home.serve();
     host = startHost(home.configFile);
-    await host.waitFor(/runs already/);
+    await host.waitFor(/is running already/);
     await host.stop('SIGTERM');
     assert.ok(isRunning(peer.pid));
     host = startHost(home.configFile);
-    await host.waitFor(/the host is up/);
+    await host.waitFor(/the host agent is up/);
     await peer.stop('SIGTERM');
-    await host.waitFor(/the peer has ended; whoever has started it may start it again/);
+    await host.waitFor(/the server has exited; the host agent will not restart it/);
   });
 });
 
@@ -169,11 +169,11 @@ describe('the host agents of an ensemble', () => {
   it('kill a stopped leader and send its dying gasp', async () => {
     const leader = await awaitLeader(ensemble);
     await ensemble.kill(leader, 'SIGSTOP');
-    await hostOf(leader).waitFor(/the peer was killed: its process is stopped/);
-    await until('its end', WAIT_MS, () => ensemble.exitCode(leader) !== undefined);
+    await hostOf(leader).waitFor(/killed the server: its process is stopped/);
+    await until('its exit', WAIT_MS, () => ensemble.exitCode(leader) !== undefined);
     for (const { sid } of ensemble.servers) {
       if (sid === leader) continue;
-      await until(`peer ${sid} to hear of it`, WAIT_MS, () => {
+      await until(`server ${sid} to receive the dying gasp`, WAIT_MS, () => {
         return ensemble.log(sid).includes(`${leader} stops: its process is stopped`);
       });
     }

@@ -25,7 +25,7 @@ let rounds = 0;
 
 function boardOf(sid: number): OwnBoard {
   const board = boards.get(sid);
-  assert.ok(board !== undefined, `board ${sid} is there`);
+  assert.ok(board !== undefined, `board ${sid} exists`);
   return board;
 }
 
@@ -63,7 +63,7 @@ async function whileWriting(ill: number, happens: () => Promise<void>): Promise<
   await Promise.race([happens(), runs]).finally(() => {
     isOver = true;
   });
-  await within(WAIT_MS, 'the writers to end', runs);
+  await within(WAIT_MS, 'the writers to finish', runs);
   const reader = await clientOf(ensemble, well);
   const tree = await readTree(reader);
   await reader.close();
@@ -75,7 +75,7 @@ test('a hot leader transfers leadership and becomes a follower', { skip }, async
   const hot = await awaitLeader(ensemble);
   await whileWriting(hot, async () => {
     boardOf(hot).heat(84);
-    await until('another to lead', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
+    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
     await until('it to follow', WAIT_MS, async () => (await ensemble.mode(hot)) === 'follower');
   });
   assert.match(ensemble.log(hot, 400), /the processor was at 84 °C, over its limit of 80 °C/);
@@ -91,21 +91,21 @@ test('a critically hot leader halts immediately, and waits after a restart', {
     await until('it to stop', WAIT_MS, () => ensemble.exitCode(hot) === 26);
     await awaitLeader(ensemble, hot);
     await ensemble.restart(hot, false);
-    const waits = 'it waits until its board is well again';
+    const waits = 'waiting for the board to recover';
     await until('it to wait', WAIT_MS, () => ensemble.log(hot, 400).includes(waits));
   });
   assert.notEqual(await ensemble.mode(hot), 'follower');
   const { env } = boardOf(1);
   const board = new Program(process.execPath, [MAIN, 'board'], { env });
-  await board.waitFor(/a peer here stopped \d+ s ago: the processor was at 107 °C/);
+  await board.waitFor(/a server on this board halted \d+ s ago: the processor was at 107 °C/);
   boardOf(hot).heat(50);
   const other = ensemble.server(hot === 1 ? 2 : 1).clientPort;
   await until('the status to show the present reading', WAIT_MS, async () => {
     const { text } = await picketStatus(other);
-    return /waiting +failed +50 °C.*is good again.*rejoins in \d/s.test(text);
+    return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(text);
   });
   const clear = new Program(process.execPath, [MAIN, 'board', '--clear'], { env });
-  await clear.waitFor(/^forgotten: the processor was at 107 °C/);
+  await clear.waitFor(/^cleared: the processor was at 107 °C/);
   await ensemble.serving([hot]);
   await awaitEqualZxids(ensemble);
 });

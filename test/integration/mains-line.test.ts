@@ -35,14 +35,14 @@ class Watched {
   }
 
   async hears(text: string): Promise<void> {
-    await eventually(`the mains are ${text}`, () => this.says === text);
+    await eventually(`mains power is ${text}`, () => this.says === text);
   }
 
   /** Waits until gpiomon is ready; an earlier edge could be missed. */
   async listens(count = 1): Promise<void> {
     await eventually('gpiomon runs', () => this.programs.monitors.length === count);
     const pid = this.programs.monitors.at(-1) ?? 0;
-    await eventually('it waits for a change', () => nameOf(pid) === 'tail');
+    await eventually('it waits for an edge', () => nameOf(pid) === 'tail');
   }
 }
 
@@ -72,12 +72,12 @@ describe('the mains line of a UPS HAT', () => {
     it(`is watched with gpiomon from libgpiod ${gpiod}`, async () => {
       const watched = watch(gpiod);
       await watched.line.start();
-      assert.equal(watched.says, 'there');
+      assert.equal(watched.says, 'present');
       await watched.listens();
       watched.programs.edge('rising');
       await watched.hears('lost');
       watched.programs.edge('falling');
-      await watched.hears('there');
+      await watched.hears('present');
       assert.equal(watched.changes, 3);
       assert.equal(watched.programs.monitors.length, 1, 'started once');
     });
@@ -98,7 +98,7 @@ describe('the mains line of a UPS HAT', () => {
     watched.programs.level(true);
     watched.timers.advance(10_000);
     await watched.hears('lost');
-    assert.equal(watched.log.count(/cannot watch gpio6 for the mains: gpiomon has ended/), 1);
+    assert.equal(watched.log.count(/cannot watch gpio6 for mains power: gpiomon exited/), 1);
   });
 
   it('logs once that the programs are missing', async () => {
@@ -107,7 +107,7 @@ describe('the mains line of a UPS HAT', () => {
     await watched.line.start();
     await watched.line.start();
     assert.equal(watched.says, 'unknown');
-    assert.equal(watched.log.count(/there is no gpiomon.*: apt-get install gpiod/), 1);
+    assert.equal(watched.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
   });
 
   it('is released when the host agent is killed', async () => {
@@ -123,6 +123,6 @@ describe('the mains line of a UPS HAT', () => {
     await host.waitFor(/it watches/);
     const pid = await until('gpiomon to run', 10_000, () => programs.monitors[0]);
     process.kill(host.pid, 'SIGKILL');
-    await until('gpiomon to end', 10_000, () => ['', 'Z'].includes(nameOf(pid)));
+    await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(nameOf(pid)));
   });
 });

@@ -48,7 +48,7 @@ function configOf(sid: number): string {
 /** Starts the host agent of board `sid`, with the relay of board `board`. */
 async function startHost(sid: number, board: number): Promise<Program> {
   const host = new Program(process.execPath, [PROGRAM, configOf(sid), String(board), relay]);
-  await host.waitFor(/the host is up/, WAIT_MS);
+  await host.waitFor(/the host agent is up/, WAIT_MS);
   return host;
 }
 
@@ -87,7 +87,7 @@ it('a killed host agent restores overdue power when it restarts', async () => {
   letPass(HOUR_MS);
 
   const third = await startHost(1, 2);
-  await third.waitFor(/board 2 has its power again/, WAIT_MS);
+  await third.waitFor(/restored power to board 2/, WAIT_MS);
   await third.stop('SIGKILL');
   assert.deepEqual(told(), ['off', 'on']);
   await startHost(1, 2).then((fourth) => fourth.stop('SIGKILL'));
@@ -102,11 +102,11 @@ it('a hung host agent does not block commands', { timeout: 45_000 }, async () =>
   assert.equal(elsewhere.code, 36);
   assert.match(
     elsewhere.text,
-    /nothing is known that switches board 3: .* board 2 does not answer\./,
+    /no relay is configured for board 3: .* board 2 does not respond\./,
   );
   const here = await picketPower(configOf(2), 'status');
   assert.equal(here.code, 36);
-  assert.match(here.text, /the host of this board does not answer any more/);
+  assert.match(here.text, /the local host agent has stopped responding/);
   await hanging.stop('SIGKILL');
   await asked.stop('SIGKILL');
 });

@@ -74,7 +74,7 @@ describe('picket power', () => {
     const { code, text } = await boards.typed(asked, 'off', leader, '--for', '20m');
     assert.equal(code, 0, text);
     assert.match(text, new RegExp(`^Board ${leader} is off\\. .* returns in 20 min\\.$`, 'm'));
-    assert.doesNotMatch(text, /stop its peer first/);
+    assert.doesNotMatch(text, /stop it first/);
     assert.deepEqual(relay.told, ['off 1200000']);
     // A killed process would have no exit code.
     assert.equal(boards.peers.exitCode(leader), 0);
@@ -84,7 +84,7 @@ describe('picket power', () => {
     assert.match(shown.text, new RegExp(`^${leader} .* off +\\d+ s +20 min +the relay of`, 'm'));
     const on = await boards.power(asked, 'on', leader);
     assert.equal(on.code, 0, on.text);
-    assert.match(on.text, /is on, and its peer is at work\.$/m);
+    assert.match(on.text, /is on, and its server is online\.$/m);
     assert.deepEqual(relay.told, ['off 1200000', 'on']);
     assert.match(
       (await boards.power(switching, 'status')).text,
@@ -104,7 +104,7 @@ describe('picket power', () => {
     await boards.startHost(other);
     await boards.startHost(asked, await lcusAt(`${device.cable.path}.absent`));
     const nowhere = await boards.power(asked, 'off', other);
-    assert.match(nowhere.text, /absent cannot be opened/);
+    assert.match(nowhere.text, /cannot open .*absent/);
     assert.ok(fs.existsSync(boards.kernelOf(other)), 'the board was shut down');
 
     await boards.startHost(switching, await lcusAt(device.cable.path));
@@ -132,7 +132,7 @@ describe('picket power', () => {
     const on = await boards.power(Math.max(asked, third), 'on', other);
     assert.equal(on.code, 0, on.text);
     assert.equal(await off, 36);
-    assert.match(output, /^Cancelled: the power is not cut/m);
+    assert.match(output, /^Canceled: the power was not cut/m);
     assert.deepEqual(relay.told, []);
   });
 
@@ -182,9 +182,9 @@ describe('picket power', () => {
     await boards.startHost(asked, { relays: new Map([[other, relay]]), clock: QUICK_CLOCK });
     const { code, text } = await boards.power(asked, 'off', other, { now: true, for: 5000 });
     assert.equal(code, 36);
-    assert.match(text, /its peer goes on answering\. Its contact is wired the other way round/);
+    assert.match(text, /its server still responds\. The relay contact is inverted/);
     // Switching on after the off time would have cut its power.
-    assert.match((await boards.power(asked, 'status')).text, /not known +– +– /);
+    assert.match((await boards.power(asked, 'status')).text, /unknown +– +– /);
     assert.deepEqual(relay.told, ['off 5000']);
   });
 
@@ -194,7 +194,7 @@ describe('picket power', () => {
     await boards.startHost(own, { relays: new Map([[own, relay]]) });
     const alone = await boards.power(own, 'off', own);
     assert.equal(alone.code, 36);
-    assert.match(alone.text, /cannot cut its own power once it is down: another board has to/);
+    assert.match(alone.text, /cannot cut its own power once it is down: another board must/);
     await boards.startHost(other, { relays: new Map([[own, relay]]) });
     const { code, text } = await boards.power(own, 'off', own);
     assert.equal(code, 0, text);
@@ -208,7 +208,7 @@ describe('picket power', () => {
     for (const action of ['off', 'on', 'cycle'] as const) {
       const { code, text } = await boards.power(asked, action, other, NOW);
       assert.equal(code, 36);
-      assert.match(text, /says that it is off, and yet its peer answers/);
+      assert.match(text, /reports that it is off, but its server responds/);
     }
     assert.deepEqual(relay.told, []);
   });
@@ -219,7 +219,7 @@ describe('picket power', () => {
     await boards.startHost(asked, { relays: new Map([[leader, wrong]]) });
     const { code, text } = await boards.power(asked, 'off', leader, NOW);
     assert.equal(code, 36);
-    assert.match(text, new RegExp(`instead, board ${other} has gone, and has its power again`));
+    assert.match(text, new RegExp(`board ${other} went offline instead, and its power was restored`));
     assert.deepEqual(wrong.told, ['off 600000', 'on']);
   });
 
@@ -230,7 +230,7 @@ describe('picket power', () => {
     await boards.startHost(asked, plan);
     const noHost = await boards.power(asked, 'off', other);
     assert.equal(noHost.code, 36);
-    assert.match(noHost.text, /The host of board \d does not answer\. Its power is not cut/);
+    assert.match(noHost.text, /The host agent of board \d does not respond\. Its power was not cut/);
 
     // Accepts connections but never responds, like a hung host agent.
     const mute = net.createServer(() => undefined);
@@ -238,7 +238,7 @@ describe('picket power', () => {
     try {
       const hanging = await boards.power(asked, 'off', other);
       assert.equal(hanging.code, 36);
-      assert.match(hanging.text, /does not answer\. Its power is not cut; --now would pull/);
+      assert.match(hanging.text, /does not respond\. Its power was not cut; --now cuts it/);
     } finally {
       mute.close();
     }
@@ -253,14 +253,14 @@ describe('picket power', () => {
     const key = Buffer.from('a key that nobody else has');
     await boards.startHost(asked, { relays: new Map([[other, relay]]), key });
     await boards.startHost(other, { relays: new Map([[third, far]]) });
-    const refusal = `The host of board ${other} refuses orders from this board: .*keyFile`;
+    const refusal = `The host agent of board ${other} rejects commands from this board: .*keyFile`;
     const foreign = await boards.power(asked, 'off', third, NOW);
     assert.equal(foreign.code, 36);
     assert.match(foreign.text, new RegExp(refusal));
     const unlike = await boards.power(asked, 'off', other);
     assert.equal(unlike.code, 36);
-    assert.match(unlike.text, new RegExp(`^${refusal}.* Its power is not cut\\.$`, 'm'));
-    assert.ok(boards.log.lines.some((line) => /none under this cluster's key/.test(line)));
+    assert.match(unlike.text, new RegExp(`^${refusal}.* Its power was not cut\\.$`, 'm'));
+    assert.ok(boards.log.lines.some((line) => /not valid under the cluster key/.test(line)));
     assert.deepEqual([...relay.told, ...far.told], []);
 
     await boards.stopHosts();
@@ -268,10 +268,10 @@ describe('picket power', () => {
     await boards.startHost(third, { relays, key: undefined });
     const alone = await boards.power(third, 'off', other, NOW);
     assert.equal(alone.code, 36);
-    assert.match(alone.text, /Without picket\.cluster\.keyFile, .* switches no other board/);
+    assert.match(alone.text, /Without picket\.cluster\.keyFile, .* cannot switch other boards/);
     const itself = await boards.power(third, 'off', third);
     assert.equal(itself.code, 36);
-    assert.match(itself.text, /another board has to do it, which takes picket\.cluster\.keyFile/);
+    assert.match(itself.text, /another board must do it, which requires picket\.cluster\.keyFile/);
     const isOpen = await new Promise((resolve) => {
       const socket = net.connect(boards.hostPort, `127.0.0.${third}`);
       socket.once('connect', () => resolve(true)).once('error', () => resolve(false));

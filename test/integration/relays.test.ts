@@ -79,7 +79,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
       const device = await UsbDevice.start(kind);
       test.after(() => device.stop());
       await (await openRelay(lines[kind](device.cable.path, 'no'), context)).off(1000);
-      await until('the order', 10_000, () => !device.isOn);
+      await until('the command', 10_000, () => !device.isOn);
       assert.deepEqual(device.states, [true, false, true, true]);
     }
   });
@@ -102,7 +102,7 @@ describe('USB relays', { skip: NO_SOCAT }, () => {
       relay: '7',
       contact: 'no',
     };
-    await assert.rejects((await openRelay(line, context)).isOn(), /see which relays it has/);
+    await assert.rejects((await openRelay(line, context)).isOn(), /check the relay number/);
   });
 });
 
@@ -146,8 +146,8 @@ describe('network relays', () => {
       device.isOld = true;
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
       const relay = await openRelay({ ...line, access: accessTo(device) }, context);
-      await assert.rejects(async () => relay.checkOff?.(), /does not know TimedPower/);
-      await assert.rejects(relay.off(1000), /does not know TimedPower; update it to Tasmota 13\.4/);
+      await assert.rejects(async () => relay.checkOff?.(), /does not support TimedPower/);
+      await assert.rejects(relay.off(1000), /does not support TimedPower; update it to Tasmota 13\.4/);
       assert.equal(device.isOn, true);
     }
   });
@@ -180,7 +180,7 @@ describe('network relays', () => {
     const { socket } = await until('the connection', 10_000, () => silent.accepted[0]);
     const CONNACK = Uint8Array.of(0x20, 2, 0, 0);
     socket.write(CONNACK);
-    await assert.rejects(state, /does not answer \(for 5 s\)/);
+    await assert.rejects(state, /does not respond \(timed out after 5 s\)/);
   });
 
   it("reuse a Shelly's nonce, and wait while it refuses a new one", async (test) => {
@@ -221,8 +221,8 @@ describe('network relays', () => {
       { driver: 'shelly', relay: 0, contact: 'no', generation: 2 },
     ] as const) {
       const relay = await openRelay({ ...options, access }, { ...context, timers });
-      await assert.rejects(relay.isOn(), /does not answer \(for 5 s\); see its address/);
-      await assert.rejects(relay.on(), /does not answer \(for 5 s\); look whether it has switched/);
+      await assert.rejects(relay.isOn(), /does not respond \(timed out after 5 s\); check its address/);
+      await assert.rejects(relay.on(), /does not respond \(timed out after 5 s\); check whether it switched/);
     }
   });
 
@@ -234,7 +234,7 @@ describe('network relays', () => {
     device.output.set = (isOn, forMs) => set.call(device.output, isOn, forMs || 60_000);
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
     const relay = await openRelay({ ...line, access: accessTo(device) }, context);
-    await assert.rejects(relay.on(), /will switch back by itself; end its Auto-ON and Auto-OFF/);
+    await assert.rejects(relay.on(), /will switch back by itself; disable its Auto-ON and Auto-OFF/);
   });
 
   it('send the password if required, and never put it in a message', async (test) => {
@@ -279,7 +279,7 @@ async function supervisorOn(cable: SerialCable) {
     relay: await openRelay({ driver: 'supervisor', board: 2 }, { ...context, supervisor: link }),
     leave: () => cable.pull(),
     comeBack: async () => {
-      await until('silence', 20_000, () => link.state === null);
+      await until('the timeout', 20_000, () => link.state === null);
       await cable.plug();
       await isThere();
     },
@@ -291,7 +291,7 @@ async function supervisorOn(cable: SerialCable) {
 }
 
 describe('the supervisor', { skip: NO_SOCAT }, () => {
-  relayContract('as its protocol says', async () => {
+  relayContract('as a fake that follows the protocol', async () => {
     const cable = new SerialCable();
     const supervisor = new PretendedSupervisor(cable);
     return {
@@ -310,7 +310,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     const reports = setInterval(() => supervisor.status(), 100);
     test.after(() => clearInterval(reports));
     const problem = () => relay.isOn().then(() => undefined, String);
-    assert.match(await until('the refusal', 20_000, problem), /does not receive|is silent/);
+    assert.match(await until('the refusal', 20_000, problem), /does not receive|does not respond/);
   });
 
   it('leaves its port without HUPCL, so that a restart does not reset the Arduino', async (test) => {
@@ -330,7 +330,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
 
   it('cannot be opened without the link', async () => {
     const opened = openRelay({ driver: 'supervisor', board: 2 }, context);
-    await assert.rejects(opened, /only the board host speaks to the supervisor/);
+    await assert.rejects(opened, /only the host agent can connect to the supervisor/);
   });
 });
 

@@ -36,7 +36,7 @@ describe('two host agents on one supervisor', { skip: missing('board'), timeout:
 
   it('are notified once when a board loses power', async () => {
     board.volts(3, 0);
-    await until('the fall', WAIT_MS, () => fallen.every((it) => it.length > 0));
+    await until('the power loss', WAIT_MS, () => fallen.every((it) => it.length > 0));
     await until('a status', WAIT_MS, () =>
       links.every(({ state }) => state?.boards[2]?.state === 'fallen'),
     );
@@ -64,7 +64,7 @@ describe('two host agents on one supervisor', { skip: missing('board'), timeout:
     await one?.off(4, 60_000);
     const boot = one?.state?.boot;
     board.pressReset();
-    await until('another run', WAIT_MS, () => links.every(({ state }) => state?.boot !== boot));
+    await until('a new incarnation', WAIT_MS, () => links.every(({ state }) => state?.boot !== boot));
     assert.deepEqual(await board.relaysNow(4), ['on']);
     assert.deepEqual(fallen, [[4], [4]]);
     await one?.off(4, 60_000);

@@ -27,7 +27,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   let states: (SupervisorState | null)[];
 
   const isThere = () => until('the supervisor', WAIT_MS, () => link.state !== null);
-  const isSilent = () => until('silence', WAIT_MS, () => link.state === null);
+  const isSilent = () => until('the timeout', WAIT_MS, () => link.state === null);
   /** Once a command is answered, everything sent earlier has been read. */
   const roundTrip = () => link.on(6);
 
@@ -78,7 +78,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(supervisor.switched, [[1, 1]]);
 
     supervisor.deafTo = 100;
-    await assert.rejects(link.on(1), /does not answer; look whether board 1 was switched/);
+    await assert.rejects(link.on(1), /does not respond; check whether board 1 was switched/);
     const [last] = supervisor.commands.at(-1) ?? [];
     supervisor.deafTo = 0;
     await roundTrip();
@@ -107,7 +107,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
   it('requests a status immediately when an unknown incarnation reports a power loss', async () => {
     supervisor.restart();
     supervisor.fell(3);
-    await until('the fall', WAIT_MS, () => fallen.length > 0);
+    await until('the power loss', WAIT_MS, () => fallen.length > 0);
     await roundTrip();
     assert.deepEqual(fallen, [3]);
     const { greetedMs } = supervisor;
@@ -129,7 +129,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(states.at(-1), null);
     await assert.rejects(link.off(1, 1000), {
       ...RELAY_ERROR,
-      message: /is silent; see its supply/,
+      message: /does not respond; check its power supply/,
     });
     supervisor.isSilent = false;
     await isThere();
@@ -142,7 +142,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     supervisor.deafTo = 1;
     const order = link.off(1, 60_000);
     order.catch(() => undefined);
-    await until('the order', WAIT_MS, () => supervisor.commands.length === 1);
+    await until('the command', WAIT_MS, () => supervisor.commands.length === 1);
     await cable.pull();
     await assert.rejects(order, RELAY_ERROR);
     await isSilent();
@@ -154,8 +154,8 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   it('reports a restart of the supervisor instead of switching', async () => {
     supervisor.restart();
-    await assert.rejects(link.off(1, 1000), /has just started anew, with all boards on; ask again/);
-    await until('its new name', WAIT_MS, () => link.state?.boot === supervisor.boot);
+    await assert.rejects(link.off(1, 1000), /has just restarted, with all boards on; try again/);
+    await until('its new incarnation id', WAIT_MS, () => link.state?.boot === supervisor.boot);
     assert.deepEqual(supervisor.switched, []);
     await link.off(1, 1000);
     assert.deepEqual(supervisor.switched, [[1, 1]]);
@@ -163,7 +163,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
 
   it('rejects an invalid off time', async () => {
     for (const forMs of [0, -1, Number.NaN, 25 * 3600 * 1000]) {
-      await assert.rejects(link.off(1, forMs), /for less than a day only/);
+      await assert.rejects(link.off(1, forMs), /only switches a board off for less than a day/);
     }
     assert.deepEqual(supervisor.commands, []);
   });

@@ -41,14 +41,14 @@ test('servers stay down while their UPS is nearly empty, and report why', { skip
   fs.rmSync(path.join(run, record));
   for (const sid of SIDS) await ensemble.restart(sid, false);
   await until('all to wait for the UPS', WAIT_MS, async () => {
-    assert.equal(await ensemble.leader(), undefined, 'nobody leads');
+    assert.equal(await ensemble.leader(), undefined, 'no leader is elected');
     const status = await statusJson(ensemble.server(1).clientPort).catch(() => null);
     const waiting = status?.boards.filter(({ reason, forMs }) => {
       return WHY.test(reason) && (forMs ?? 0) >= PROBED_MS;
     });
     return waiting?.length === SIDS.length;
   });
-  for (const sid of SIDS) assert.doesNotMatch(ensemble.log(sid), /takes part again/);
+  for (const sid of SIDS) assert.doesNotMatch(ensemble.log(sid), /is rejoining the ensemble/);
 
   for (const sid of SIDS) {
     await ensemble.kill(sid);

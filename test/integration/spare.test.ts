@@ -43,8 +43,8 @@ describe('picket spare', () => {
       assert.equal(code, 0);
       assert.equal(
         text,
-        'Yes. Servers 1 and 3 go on without server 2 (board2.local). ' +
-          'The failure of server 1 or 3 would be fatal then.\n',
+        'Yes. Servers 1 and 3 continue without server 2 (board2.local). ' +
+          'A failure of server 1 or 3 would then cost the quorum.\n',
       );
     }
   });
@@ -53,7 +53,7 @@ describe('picket spare', () => {
     const { clientPort } = await leader([{}, {}]);
     const { code, text } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
-    assert.match(text, / Server 1 leads now: stop its peer first, and another will\.\n$/);
+    assert.match(text, / Server 1 is the leader: stop it first, so that it transfers leadership\.\n$/);
   });
 
   it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
@@ -63,7 +63,7 @@ describe('picket spare', () => {
     assert.equal(
       text,
       'No. Without server 2 (board2.local), only server 1 would be left, and 2 are needed. ' +
-        'Server 3 is away.\n',
+        'Server 3 is offline.\n',
     );
   });
 
@@ -71,14 +71,14 @@ describe('picket spare', () => {
     const { clientPort } = await leader([{ isSpare: false }, {}]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. Not all of the others are in sync yet, /);
+    assert.match(text, /^No\. Some of the other servers are not in sync yet, /);
   });
 
   it('names the shared failure domain when one more failure is tolerated', async () => {
     const { clientPort } = await leader([{}, {}, {}, {}]);
     assert.match(
       (await picketSpare(2, clientPort)).text,
-      /One more of them may fail then; the failure of servers 1 and 3 together would be fatal\.$/m,
+      /They tolerate 1 more failure; a failure of servers 1 and 3 together would cost the quorum\.$/m,
     );
     const view = boardsView(
       ensemble({
@@ -96,7 +96,7 @@ describe('picket spare', () => {
     cleanups.push(() => known.stop());
     assert.match(
       (await picketSpare(2, known.clientPort)).text,
-      /the failure of power=ups1 \(servers 4 and 5\) would be fatal\.$/m,
+      /a failure of power=ups1 \(servers 4 and 5\) would cost the quorum\.$/m,
     );
   });
 
@@ -119,7 +119,7 @@ describe('picket spare', () => {
     const { clientPort } = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
     const { code, text } = await picketSpare(3, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. No server leads now/);
+    assert.match(text, /^No\. The ensemble has no leader/);
   });
 
   it('counts ZooKeeper servers by `srvr`, and unreachable ones as missing', async () => {
@@ -144,14 +144,14 @@ describe('picket spare', () => {
     const old = await server(null, { version: APACHE_VERSION, mode: 'leader' });
     const { code, text } = await picketSpare(1, old.clientPort);
     assert.equal(code, 32);
-    assert.match(text, /cannot say who else is there/);
+    assert.match(text, /cannot list the other servers/);
     const { clientPort } = await server(ensemble());
     const wrong = await picketSpare('board9', clientPort);
     assert.equal(wrong.code, 2);
-    assert.match(wrong.text, /there is no board board9: there are 1 \(127\.0\.0\.1\), 2 /);
+    assert.match(wrong.text, /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /);
     const shared = await picketSpare('127.0.0.1', clientPort);
     assert.equal(shared.code, 2);
-    assert.match(shared.text, /is the host of servers 1, 2 and 3; give the number/);
+    assert.match(shared.text, /is the host of servers 1, 2 and 3; specify the server id/);
   });
 });
 
@@ -165,12 +165,12 @@ describe('three servers', () => {
     const [first = 0, second = 0, third = 0] = peers.clientPorts;
     for (const sid of [1, 2, 3]) assert.equal((await spareJson(sid, second)).code, 0);
     await peers.kill(3);
-    await until('the third to be missed', WAIT_MS, async () => {
+    await until('server 3 to be offline', WAIT_MS, async () => {
       return (await spareJson(1, second)).code === 35;
     });
     assert.equal((await spareJson(3, first)).code, 0);
     await peers.restart(3);
-    await until('the third to be in sync', WAIT_MS, async () => {
+    await until('server 3 to be in sync', WAIT_MS, async () => {
       return (await spareJson(1, third)).code === 0;
     });
   });

@@ -33,7 +33,7 @@ async function report(host = 1) {
 
 function answerIn(messages: readonly Said[], host: number) {
   const answer = messages.find(({ items }) => items[2] === host && items[3] === seq)?.items;
-  assert.ok(answer, `no answer to ${seq} in ${JSON.stringify(messages)}`);
+  assert.ok(answer, `no response to ${seq} in ${JSON.stringify(messages)}`);
   const [, kind, , , boot = 0, now = 0, last = 0, ...rest] = answer;
   const boards = [0, 1, 2, 3, 4, 5].map((index) => {
     const [state, millivolts = 0, back] = rest.slice(3 * index);
@@ -102,9 +102,9 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       supervisor.volts(board, 5100);
       await supervisor.run(80);
     }
-    t.diagnostic(`seen within ${Math.max(...seen)} ms, said within ${Math.max(...said)} ms`);
-    assert.ok(Math.max(...seen) <= 2, `began to say it after ${Math.max(...seen)} ms`);
-    assert.ok(Math.max(...said) <= 5, `had said it after ${Math.max(...said)} ms`);
+    t.diagnostic(`detected within ${Math.max(...seen)} ms, reported within ${Math.max(...said)} ms`);
+    assert.ok(Math.max(...seen) <= 2, `the report started after ${Math.max(...seen)} ms`);
+    assert.ok(Math.max(...said) <= 5, `the report finished after ${Math.max(...said)} ms`);
   });
 
   it('reports each of several simultaneous power losses before repeating any', async () => {

@@ -52,18 +52,18 @@ test("the supervisor's report of a power loss reaches the other servers", { skip
   fs.symlinkSync(supervisor.ports[0] ?? '', path.join(home.dir, 'port'));
   const host = startHost(path.join(ensemble.server(1).dir, 'zoo.cfg'), ['--watch']);
   hosts.push(host);
-  await host.waitFor(/the host is up/);
+  await host.waitFor(/the host agent is up/);
   // The host agent only announces incarnations that it has known for a while, so repeat the power
   // loss until it does.
-  await until('the announcement', WAIT_MS, () => {
+  await until('the dying gasp', WAIT_MS, () => {
     const isDown = Math.floor(performance.now() / CHANGE_MS) % 2 === 0;
     supervisor.volts(3, isDown ? 0 : 5100);
-    return /the others were told that peer 3 is dead: its board has lost its/.test(host.output);
+    return /sent a dying gasp for server 3: its board lost power/.test(host.output);
   });
   for (const sid of [1, 2]) {
-    await until(`peer ${sid} to hear of it`, WAIT_MS, () => {
-      return /3 stops: its board has lost its power/.test(ensemble.log(sid));
+    await until(`server ${sid} to receive the dying gasp`, WAIT_MS, () => {
+      return /3 stops: its board lost power/.test(ensemble.log(sid));
     });
   }
-  assert.equal(ensemble.exitCode(3), undefined, 'only its power was said to be gone');
+  assert.equal(ensemble.exitCode(3), undefined, 'the power loss was only simulated');
 });

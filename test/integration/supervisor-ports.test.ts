@@ -44,7 +44,7 @@ it('both ports receive the same messages, and each gets its response', { skip: m
     supervisor.volts(3, 0);
     await fell;
     for (const host of hosts) {
-      await until('the fall', 5000, () => host.heard.includes(FELL_BEGINS.subarray(0, 2)));
+      await until('the power loss', 5000, () => host.heard.includes(FELL_BEGINS.subarray(0, 2)));
       host.stream.destroy();
     }
   } finally {

@@ -26,9 +26,9 @@ it('shows the measurements and switches a board', { skip: missing('board') }, as
     await shown.waitFor(/board 2: 5\.\d\d V, has power/);
     assert.match(shown.output, /board 5: not connected/);
     supervisor.volts(3, 0);
-    await shown.waitFor(/board 3: its 5 V has just fallen\nboard 3: 0\.00 V, has lost its power/);
-    assert.match(shown.output, /^Ctrl-C ends this$/m);
-    assert.match(shown.output, /^the supervisor hears us$/m);
+    await shown.waitFor(/board 3: its 5 V has just dropped\nboard 3: 0\.00 V, has lost power/);
+    assert.match(shown.output, /^press Ctrl-C to exit$/m);
+    assert.match(shown.output, /^the supervisor receives our messages$/m);
     await shown.stop();
   } finally {
     await supervisor.stop();
@@ -45,7 +45,7 @@ it('prints what the manual shows at each step of the bench test', {
       await shown.waitFor(new RegExp(`board ${board}: not connected`));
     }
     // A periodic status may arrive before or after the response to the hello.
-    await until('the answer', 30_000, () => shown.output.includes('the supervisor hears us'));
+    await until('the answer', 30_000, () => shown.output.includes('the supervisor receives our messages'));
     const known = shown.output.length;
     // The free end of the first resistor is connected to 5 V, left open, and then grounded.
     supervisor.mendWire(1);
@@ -54,7 +54,7 @@ it('prints what the manual shows at each step of the bench test', {
     await shown.waitFor(/board 1: not connected\n/);
     supervisor.volts(1, 0);
     supervisor.mendWire(1);
-    await shown.waitFor(/board 1: 0\.00 V, has lost its power\n/);
+    await shown.waitFor(/board 1: 0\.00 V, has lost power\n/);
     // The unconnected pins do not flicker.
     assert.doesNotMatch(shown.output.slice(known), /^board [2-6]: /m);
     await shown.stop();
@@ -88,9 +88,9 @@ it('reports invalid arguments and unusable ports', async () => {
   await failsWith(/^usage: /, '/dev/null', 'off', '7');
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-try-'));
   try {
-    await failsWith(/there is no such port; `ls /, path.join(folder, 'tty'));
+    await failsWith(/no such port; `ls /, path.join(folder, 'tty'));
     fs.writeFileSync(path.join(folder, 'file'), '');
-    await failsWith(/is no serial port/, path.join(folder, 'file'));
+    await failsWith(/is not a serial port/, path.join(folder, 'file'));
   } finally {
     fs.rmSync(folder, { recursive: true });
   }
@@ -119,7 +119,7 @@ describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => 
     supervisor.deafTo = Number.POSITIVE_INFINITY;
     const unheard = tried(cable.path, 'off', '4');
     assert.equal((await unheard.ended).code, 1);
-    assert.match(unheard.output, /^no answer: look whether board 4 was switched/m);
+    assert.match(unheard.output, /^no response: check whether board 4 was switched/m);
   });
 
   it('ignores statuses of another version, and survives invalid messages', async () => {
@@ -129,19 +129,19 @@ describe('with a faulty supervisor', { skip: NO_SOCAT, timeout: 60_000 }, () => 
     // Version 1, but with an eight-byte item.
     cable.send(encodeFrame(Buffer.from('8401101b0000000100000000', 'hex')));
     supervisor.say([2, 16, 0, 0, 7, 7, 0, ...Array.from({ length: 6 }, () => [3, 99, 0]).flat()]);
-    await shown.waitFor(/its firmware is of another version/);
+    await shown.waitFor(/its firmware is a different version/);
     assert.doesNotMatch(shown.output, /switched off/);
     await shown.stop();
   });
 
   it('exits with a message when the cable is pulled', async () => {
     const shown = tried(cable.path);
-    await shown.waitFor(/the supervisor hears us/);
+    await shown.waitFor(/the supervisor receives our messages/);
     await cable.pull();
     assert.equal((await shown.ended).code, 1);
     assert.match(
       shown.output,
-      /\n\S+ is gone: its cable is out, or the supervisor has no power\n$/,
+      /\n\S+ disappeared: its cable is unplugged, or the supervisor has no power\n$/,
     );
   });
 });

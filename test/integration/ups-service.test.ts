@@ -50,19 +50,19 @@ async function status(text: string): Promise<string> {
 
 describe('a UPS', () => {
   it('reports its mains state and battery charge', async () => {
-    assert.deepEqual(await says(), ['mains known: there', 'battery known: 84 %']);
+    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(await status('OB DISCHRG'), 'mains known: lost');
-    assert.equal(await status('OL CHRG LB'), 'mains known: there');
-    assert.equal(await status('OFF'), 'mains unknown: the UPS does not say it');
+    assert.equal(await status('OL CHRG LB'), 'mains known: present');
+    assert.equal(await status('OFF'), 'mains unknown: the UPS does not report it');
     assert.equal(service.connections, 1, 'one connection is enough');
   });
 
   it('may omit its charge', async () => {
     service.variables = { 'ups.status': 'OL' };
-    assert.equal((await says())[1], 'battery unsupported: the UPS does not say what it has left');
+    assert.equal((await says())[1], 'battery unsupported: the UPS does not report its charge');
     for (const charge of ['', '-1', '400', 'full']) {
       service.variables = { ...WELL, 'battery.charge': charge };
-      assert.equal((await says())[1], 'battery unknown: the sensor does not answer', charge);
+      assert.equal((await says())[1], 'battery unknown: the sensor does not respond', charge);
     }
   });
 
@@ -73,7 +73,7 @@ describe('a UPS', () => {
     assert.deepEqual(reasons, []);
     await status('OB DISCHRG LB');
     await status('OB LB');
-    assert.deepEqual(reasons, ['the mains are lost, and the UPS is nearly empty']);
+    assert.deepEqual(reasons, ['mains power is lost, and the UPS is nearly empty']);
   });
 
   it('does not halt the server while it is charging or calibrating', async () => {
@@ -85,7 +85,7 @@ describe('a UPS', () => {
   });
 
   it('has mains power during a calibration', async () => {
-    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: there');
+    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: present');
   });
 
   it('is critical whenever upsmon considers it critical', async () => {
@@ -113,24 +113,24 @@ describe('a UPS', () => {
   it('can be shut down by its service, with or without mains power', async () => {
     await status('FSD OL');
     await status('FSD OL');
-    assert.deepEqual(reasons, ['the service of the UPS has announced a shutdown']);
+    assert.deepEqual(reasons, ['the UPS service has announced a shutdown']);
   });
 });
 
 describe('a UPS service', () => {
-  const none = 'mains unknown: no service of Network UPS Tools answers there';
+  const none = 'mains unknown: no Network UPS Tools service responds at that address';
 
   it('that hangs times out, and is queried again on a new connection', async () => {
     service.says = '';
     const asked = says();
-    await eventually('it is asked', () => service.connections === 1);
+    await eventually('the request', () => service.connections === 1);
     timers.advance(1500);
     assert.equal((await asked)[0], none);
     service.says = null;
-    assert.deepEqual(await says(), ['mains known: there', 'battery known: 84 %']);
+    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(service.connections, 2);
-    assert.equal(log.count(/^warn: nothing is known of the UPS board@127.0.0.1:\d+ \(picket/), 1);
-    assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ answers again$/), 1);
+    assert.equal(log.count(/^warn: cannot read the UPS board@127.0.0.1:\d+ \(picket/), 1);
+    assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ responds again$/), 1);
   });
 
   it('that dies is logged once, and reconnected when it is back', async () => {
@@ -139,9 +139,9 @@ describe('a UPS service', () => {
     await service.stop();
     assert.equal((await says())[0], none);
     assert.equal((await says())[0], none);
-    assert.equal(log.count(/nothing is known/), 1);
+    assert.equal(log.count(/cannot read the UPS/), 1);
     service = await UpsServer.start(WELL, port);
-    assert.equal((await says())[0], 'mains known: there');
+    assert.equal((await says())[0], 'mains known: present');
   });
 
   for (const garbage of [
@@ -162,8 +162,8 @@ describe('a UPS service', () => {
   }
 
   it('that has lost its UPS reports an error', async () => {
-    assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service says DATA-STALE');
+    assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
     service.says = 'ERR UNKNOWN-UPS\n';
-    assert.equal((await says())[0], 'mains unknown: the service knows no UPS of that name');
+    assert.equal((await says())[0], 'mains unknown: the service has no UPS with that name');
   });
 });

@@ -20,7 +20,7 @@ const WAIT_MS = 20_000;
 async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
   const { clientPort } = ensemble.server(3);
   const rest = 3 - lost;
-  await until('any one to be spare', WAIT_MS, async () => {
+  await until('each server to be safe to take down', WAIT_MS, async () => {
     const codes = await Promise.all([1, 2, 3].map((sid) => spareJson(sid, clientPort)));
     return codes.every(({ code }) => code === 0);
   });
@@ -34,7 +34,7 @@ async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
 }
 
 if (!onApache) {
-  interopTest('picket spare beside Apache servers, one of which leads', ['zookeeper'], async () => {
+  interopTest('picket spare with ZooKeeper servers, one of which is the leader', ['zookeeper'], async () => {
     const mixed = MixedEnsemble.start({
       apache: 2,
       picket: 1,
@@ -47,7 +47,7 @@ if (!onApache) {
       await losesOne(ensemble, 3 - leader);
       const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
       assert.equal(code, 32);
-      assert.match(text, /cannot say who else is there/);
+      assert.match(text, /cannot list the other servers/);
     });
   });
 }
@@ -63,7 +63,7 @@ for (const release of RELEASES) {
       config: ['picket.trial=true'],
     });
     try {
-      await until('an old one to lead', WAIT_MS, async () => {
+      await until('a released server to be the leader', WAIT_MS, async () => {
         const leader = await awaitLeader(ensemble);
         if (leader !== 3) return true;
         await ensemble.kill(leader, 'SIGUSR2');

@@ -21,7 +21,7 @@ const START = `
   upsd -D -u root &
   wait; wait`;
 
-interopTest('a host hears of a UPS, and of its end', ['nut'], async () => {
+interopTest('the host agent reads a UPS and detects its low battery', ['nut'], async () => {
   await withTempDir(async (directory) => {
     const put = (name: string, ...lines: readonly string[]): void => {
       fs.writeFileSync(path.join(directory, name), `${lines.join('\n')}\n`, { mode: 0o640 });
@@ -54,7 +54,7 @@ interopTest('a host hears of a UPS, and of its end', ['nut'], async () => {
         return told.map(({ text }) => text).join() === texts.join();
       });
     try {
-      await says('there', '84 %');
+      await says('present', '84 %');
       ups('OB DISCHRG', 60);
       await says('lost', '60 %');
       assert.deepEqual(reasons, []);

@@ -100,7 +100,7 @@ export class SupervisedBoard {
   }
 
   async boot(): Promise<void> {
-    await until(`the last run of board ${this.sid} to be gone`, START_MS, () => {
+    await until(`the previous server of board ${this.sid} to exit`, START_MS, () => {
       return this.peerPid === undefined;
     });
     command(...setCable(this.sid, true));

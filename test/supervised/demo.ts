@@ -43,11 +43,11 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
   const leader = await all.together();
   const others = all.boards.filter(({ sid }) => sid !== leader);
   const writers = await writeAt(others);
-  say(`Clients write at the other boards. Now board ${leader}, which leads, loses its power.`);
+  say(`Clients write to the other boards. Now the leader, board ${leader}, loses power.`);
   const fromMs = performance.now();
   all.supervisor.on('said', ({ items: [, kind, , count, board] }) => {
     if (kind !== FELL || count !== 0 || board !== leader) return;
-    say(`The supervisor says that the 5 V of board ${board} have fallen. A host tells the others.`);
+    say(`The supervisor reports that board ${board} lost power. A host agent sends its dying gasp.`);
   });
   all.unplug(leader);
   await until('another leader', WAIT_MS, async () => {
@@ -66,7 +66,7 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
 
 async function play(all: SupervisedBoards): Promise<void> {
   const sids = all.boards.map(({ sid }) => sid).join(', ');
-  say(`Your turn. ${sids}: pull the plug of that board, or put it back. s: status. q: end.`);
+  say(`Your turn. ${sids}: unplug that board, or plug it back in. s: status. q: quit.`);
   const input = readline.createInterface({ input: process.stdin, output: process.stdout });
   input.setPrompt('> ');
   input.prompt();
@@ -78,7 +78,7 @@ async function play(all: SupervisedBoards): Promise<void> {
       say(`board ${board.sid} has no power`);
     } else if (board !== undefined) {
       await all.plug(board.sid);
-      say(`board ${board.sid} has power, and its host starts the peer`);
+      say(`board ${board.sid} has power, and its host agent is starting the server`);
     } else if (line.trim() === 's') await status(all);
     else say(`${sids}, s or q`);
     input.prompt();
@@ -87,7 +87,7 @@ async function play(all: SupervisedBoards): Promise<void> {
 }
 
 async function show(): Promise<void> {
-  say('Three boards start, each with a host and a peer, under one supervisor ...');
+  say('Starting three boards, each with a host agent and a server, and one supervisor ...');
   const all = await SupervisedBoards.start();
   await status(all);
   await loseLeader(all);
@@ -97,7 +97,7 @@ async function show(): Promise<void> {
 
 const lack = missing();
 if (lack !== undefined) {
-  say(`This needs more than Node: ${lack}`);
+  say(`Missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, []);

@@ -27,27 +27,27 @@ interface Scene {
 
 /** Each resolves when the fault is over. */
 const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
-  'host killed': async ({ board, random }) => {
+  'host agent killed': async ({ board, random }) => {
     board.host?.kill('SIGKILL');
     await pause(random.below(1500));
     board.startHost();
   },
-  'host stopped for a while': async ({ board, random }) => {
+  'host agent paused': async ({ board, random }) => {
     board.host?.kill('SIGSTOP');
     await pause(200 + random.below(2000));
     board.host?.kill('SIGCONT');
   },
-  'peer killed': async ({ board, lives }) => {
+  'server killed': async ({ board, lives }) => {
     lives.ends(board.sid);
     board.signalPeer('SIGKILL');
   },
-  'peer stopped': async ({ board, lives, random }) => {
+  'server paused': async ({ board, lives, random }) => {
     lives.mayEnd(board.sid);
     board.signalPeer('SIGSTOP');
     await pause(random.below(1500));
     board.signalPeer('SIGCONT');
   },
-  'peer busy': async ({ board }) => {
+  'server busy': async ({ board }) => {
     const connectString = `${board.address}:${CLIENT_PORT}`;
     const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 10_000 });
     try {
@@ -117,7 +117,7 @@ async function run(seed: number, faults: number): Promise<void> {
   const announced = lives.judge();
   await all.stop();
   print(`\n${[...counts].map(([kind, count]) => `${kind} ${count}`).join(', ')}`);
-  print(`${announced} announcements, each of a peer that was dead`);
+  print(`${announced} dying gasps, all for servers that were dead`);
 }
 
 const { values } = parseArgs({
@@ -128,7 +128,7 @@ const { values } = parseArgs({
 });
 const lack = missing();
 if (lack !== undefined) {
-  print(`not on this machine: ${lack}`);
+  print(`missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, process.argv.slice(2));

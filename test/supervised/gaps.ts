@@ -13,7 +13,7 @@ import { enter, missing } from './space.ts';
 
 const HELP = `usage: npm run bench:unplug -- [--rounds N]
 Times are milliseconds without an acknowledged write at the other boards; "before" is the longest
-just before, which the machine makes by itself.`;
+gap just before the failure: the machine's baseline.`;
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 4, dataBytes: 100 };
@@ -30,7 +30,7 @@ async function nothing(): Promise<void> {}
 
 const ENDS: readonly End[] = [
   {
-    name: "the leader's peer is killed",
+    name: "the leader's server is killed",
     isOfLeader: true,
     happens: (all, sid) => all.board(sid).signalPeer('SIGKILL'),
     isOver: nothing,
@@ -42,7 +42,7 @@ const ENDS: readonly End[] = [
     isOver: (all, sid) => all.plug(sid),
   },
   {
-    name: "the leader's peer is stopped",
+    name: "the leader's server is stopped",
     isOfLeader: true,
     happens: (all, sid) => all.board(sid).signalPeer('SIGSTOP'),
     isOver: nothing,
@@ -112,7 +112,7 @@ const { values } = parseArgs({
 const lack = missing();
 if (values.help) print(HELP);
 else if (lack !== undefined) {
-  print(`not on this machine: ${lack}`);
+  print(`missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, process.argv.slice(2));

@@ -17,8 +17,8 @@ interface Life {
 }
 
 /** The host agent's log messages, and a tolerance for clock rounding between two processes. */
-const ANNOUNCED = 'the others were told that peer';
-const KILLED = 'the peer was killed';
+const ANNOUNCED = 'sent a dying gasp for server';
+const KILLED = 'killed the server';
 const ROUNDING_MS = 2;
 
 export class Lives {
@@ -63,14 +63,14 @@ export class Lives {
       for (const { msg = '', time, run } of lines.map((line) => JSON.parse(line))) {
         if (msg.startsWith(KILLED)) {
           const isKnown = [...this.byBoot.values()].some((life) => life.sid === sid && life.mayEnd);
-          assert.ok(isKnown, `host ${sid} has killed a peer that worked: ${msg}`);
+          assert.ok(isKnown, `host agent ${sid} killed a working server: ${msg}`);
         }
         if (!msg.startsWith(ANNOUNCED)) continue;
         announced += 1;
         const life = this.byBoot.get(run);
-        assert.ok(life !== undefined, `host ${sid} has announced an unknown run: ${msg}`);
+        assert.ok(life !== undefined, `host agent ${sid} announced an unknown incarnation: ${msg}`);
         const hasEnded = life.mayEnd || life.endedMs <= Number(new Date(time)) + ROUNDING_MS;
-        assert.ok(hasEnded, `host ${sid} has announced a peer that lived: ${msg}`);
+        assert.ok(hasEnded, `host agent ${sid} announced a live server: ${msg}`);
       }
     }
     return announced;

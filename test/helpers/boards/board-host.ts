@@ -30,6 +30,6 @@ export async function startHosts(ensemble: Ensemble): Promise<ReadonlyMap<number
       return [sid, startHost(path.join(dir, 'zoo.cfg'), ['--watch'])] as const;
     }),
   );
-  for (const host of hosts.values()) await host.waitFor(/the host is up/);
+  for (const host of hosts.values()) await host.waitFor(/the host agent is up/);
   return hosts;
 }

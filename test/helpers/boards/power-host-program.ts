@@ -44,4 +44,4 @@ const part = new PowerPart(
   },
 );
 await part.start();
-say('the host is up');
+say('the host agent is up');

@@ -71,7 +71,7 @@ export class SupervisorBoard extends EventEmitter<Events> {
   static async start(options: BoardOptions = {}): Promise<SupervisorBoard> {
     const board = new SupervisorBoard(options);
     const ended = once(board.chip, 'exit').then(() => {
-      throw new Error('the simulated chip has ended');
+      throw new Error('the simulated chip has exited');
     });
     await Promise.race([once(board, 'ready'), ended]);
     ended.catch(() => undefined);

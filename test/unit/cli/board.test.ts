@@ -32,13 +32,13 @@ describe('picket board', () => {
   it("prints the board's health first, then its signals", async () => {
     const tree = made('pi4');
     const [first, , , heat, voltage, input] = boardLines(await ask(tree));
-    assert.equal(first, 'nothing is known to be wrong with this Raspberry Pi 4');
+    assert.equal(first, 'this Raspberry Pi 4 is healthy: no known faults');
     assert.deepEqual(
       [heat, voltage, input],
       [
         '  heat          48 °C',
         '  voltage       good',
-        '  inputVoltage  –  only a Raspberry Pi 5 measures its input',
+        '  inputVoltage  –  only a Raspberry Pi 5 measures its input voltage',
       ],
     );
     tree.heat(83);
@@ -47,7 +47,7 @@ describe('picket board', () => {
     assert.deepEqual(boardLines(hot).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
       '  the processor was at 83 °C, over its limit of 80 °C',
-      '  if that lasts, a peer here lets another lead, no snapshots',
+      '  if this persists, the server transfers leadership, pauses snapshots',
     ]);
     tree.heat(106);
     assert.equal((await ask(tree)).health, 'failed');
@@ -71,7 +71,7 @@ describe('picket board', () => {
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');
     const report = await ask(tree);
     assert.equal(report.health, 'failed');
-    assert.match(boardLines(report).join('\n'), /read-only: a peer ends with exit code 21/);
+    assert.match(boardLines(report).join('\n'), /read-only: a server exits with code 21/);
   });
 
   it('marks actions that need a host agent, and reads the UPS service', async () => {
@@ -82,8 +82,8 @@ describe('picket board', () => {
       [first, second, third],
       [
         'this Raspberry Pi 4 is degraded:',
-        '  the firmware held the processor back',
-        '  if that lasts, a peer here that has a host lets another lead',
+        '  the firmware throttled the processor',
+        '  if this persists, a server with a host agent transfers leadership',
       ],
     );
     const service = await UpsServer.start({ 'ups.status': 'OB DISCHRG', 'battery.charge': '64' });
@@ -155,27 +155,27 @@ describe('the fault policy table', () => {
     const tree = made('pi4');
     const table = await lines(tree);
     assert.deepEqual(table.slice(0, 5), [
-      'what a peer does on this board, a Raspberry Pi 4:',
-      '  signal      bad from     for             the peer',
-      '  heat        80 °C        10 s in 20 s    lets another lead, no snapshots',
-      '  heat        85 °C        1 min in 2 min  stops, if the others can spare it',
-      '  heat        105 °C       2 s in 10 s     stops',
+      'fault policy for this Raspberry Pi 4:',
+      '  signal      limit        for             the server',
+      '  heat        80 °C        10 s in 20 s    transfers leadership, pauses snapshots',
+      '  heat        85 °C        1 min in 2 min  halts if it is safe to take down',
+      '  heat        105 °C       2 s in 10 s     halts',
     ]);
     assert.equal(table.length, 11);
     assert.equal(
       table.at(-1),
-      'with a host (picket host) also: throttling, a UPS that picket.ups names',
+      'a host agent (picket host) adds: throttling, a UPS configured in picket.ups',
     );
     tree.putAll(UPS);
     const withUps = await lines(tree);
-    assert.ok(withUps.includes('  battery     10 %         4 s in 10 s     stops'));
+    assert.ok(withUps.includes('  battery     10 %         4 s in 10 s     halts'));
     assert.ok(withUps.every((line) => line.length <= 80));
-    assert.equal(withUps.at(-1), 'with a host (picket host) also: throttling');
+    assert.equal(withUps.at(-1), 'a host agent (picket host) adds: throttling');
     const supplies = { ups: undefined, mainsLost: { offset: 6, isLostWhenHigh: true } };
     const { root, device } = made('pi5');
     assert.equal(
       (await policyLines({ rules: USUAL_RULES, root, device, supplies })).at(-1),
-      'with a host (picket host) also: inputVoltage, throttling, mains',
+      'a host agent (picket host) adds: inputVoltage, throttling, mains',
     );
   });
 
@@ -190,7 +190,7 @@ describe('the fault policy table', () => {
 
   it('is omitted on an unknown board', async () => {
     assert.deepEqual(await lines(made('container')), [
-      'signals are only logged on this board, whose limits Picket does not know: unknown board',
+      'signals are only logged, because the limits of this board are unknown: unknown board',
     ]);
   });
 });

@@ -58,7 +58,7 @@ describe('picket power', () => {
       fs.chmodSync(path.join(directory, name), 0);
       const said = run('--input-type=module', '-e', code, config);
       const file = path.join(directory, name);
-      const text = `picket power: ${file} may not be opened by this user; try it with sudo\n`;
+      const text = `picket power: permission denied for ${file}; try again with sudo\n`;
       assert.deepEqual(said, { code: 36, text });
       fs.chmodSync(file, 0o644);
     }
@@ -66,7 +66,7 @@ describe('picket power', () => {
 
   it('prefixes errors with its name, and prints a command that can be pasted', () => {
     const wrong = picket('power', 'off', 'board9', '--config', config);
-    assert.match(wrong.text, /^picket power: there is no board board9/);
+    assert.match(wrong.text, /^picket power: unknown board board9/);
     const alone = picket('power', 'status', '--config', config);
     assert.equal(alone.code, 36);
     assert.match(

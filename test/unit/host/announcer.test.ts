@@ -31,7 +31,7 @@ describe("the host agent's announcer", () => {
     for (const sid of [1, 2, 3]) {
       const socket = dgram.createSocket('udp4', (bytes) => {
         const gasp = decodeGasp(bytes, KEY);
-        heard.push(`${sid} hears ${gasp?.boot}: ${gasp?.reason}`);
+        heard.push(`${sid} receives ${gasp?.boot}: ${gasp?.reason}`);
       });
       await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
       sockets.push(socket);
@@ -58,14 +58,14 @@ describe("the host agent's announcer", () => {
     await eventually('six datagrams', () => heard.length === 6);
     assert.deepEqual(
       new Set(heard),
-      new Set([2, 3].map((sid) => `${sid} hears run of 1: it hung`)),
+      new Set([2, 3].map((sid) => `${sid} receives run of 1: it hung`)),
     );
   });
 
   it('is accepted by servers that read the key file with its byte-order mark', async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
     announcer.processDied('p1', 'it hung');
-    await eventually('the last words', () => heard.includes('2 hears run of 1: it hung'));
+    await eventually('the dying gasp', () => heard.includes('2 receives run of 1: it hung'));
   });
 
   it('also notifies the local server when another board loses power', async () => {
@@ -75,17 +75,17 @@ describe("the host agent's announcer", () => {
     await eventually('six datagrams', () => heard.length === 6);
     assert.deepEqual(
       new Set(heard),
-      new Set([1, 3].map((sid) => `${sid} hears run of 2: no power`)),
+      new Set([1, 3].map((sid) => `${sid} receives run of 2: no power`)),
     );
     announcer.boardDied(1, 'no power');
-    assert.equal(log.count(/yet this host runs on it: see the wiring/), 1);
+    assert.equal(log.count(/but this host agent runs on that board: check the wiring/), 1);
   });
 
   it('logs the remedy if there is no key', async () => {
     await start(undefined);
     announcer.processDied('p1', 'it hung');
-    assert.equal(log.count(/can tell nobody .* set picket\.cluster\.keyFile/), 1);
-    assert.equal(log.count(/nobody was told that peer 1 is dead \(it hung\)/), 1);
+    assert.equal(log.count(/cannot send dying gasps: set picket\.cluster\.keyFile/), 1);
+    assert.equal(log.count(/no dying gasp was sent for server 1 \(it hung\)/), 1);
     assert.equal(heard.length, 0);
   });
 });

@@ -16,7 +16,7 @@ function names(own: string, second: string): { sid: number; runs: Map<number, st
 describe('a dying gasp on behalf of a server', () => {
   it('names the incarnation of the exited process, once', () => {
     const words = new LastWords();
-    assert.equal(words.gone('p1'), null, 'it never said its name');
+    assert.equal(words.gone('p1'), null, 'it never reported its incarnation');
     words.told(0, 'p1', names('a1', 'b1'));
     assert.equal(words.gone('p0'), null);
     assert.deepEqual(words.gone('p1'), { sid: 1, boot: 'a1' });
@@ -33,7 +33,7 @@ describe('a dying gasp on behalf of a server', () => {
 
   it('names the incarnation that started before its board lost power', () => {
     const words = new LastWords();
-    assert.equal(words.fell(0, 2), null, 'nobody has named it');
+    assert.equal(words.fell(0, 2), null, 'its incarnation is unknown');
     words.told(0, 'p1', names('a1', 'b1'));
     assert.deepEqual(words.fell(HOUR_MS, 2), { sid: 2, boot: 'b1' });
     assert.equal(words.fell(HOUR_MS + 5, 2), null);

@@ -26,7 +26,7 @@ describe('off timers', () => {
 
   function timesAt(clock: VirtualClock): OffTimes {
     const restore = async (sid: number): Promise<void> => {
-      if (!isRelayThere) throw new Error('the relay does not answer');
+      if (!isRelayThere) throw new Error('the relay does not respond');
       restored.push(sid);
     };
     return new OffTimes({ directory, clock, log: new RecordingLog(), restore });

@@ -47,7 +47,7 @@ describe('hang detection', () => {
     assert.equal(watch.run(9000, 'R', 'silent'), null);
     assert.equal(watch.run(2000, 'S', 'has leader'), null);
     const verdict = watch.run(20_000, 'R', 'silent');
-    assert.match(verdict?.why ?? '', /not answered for 10 s/);
+    assert.match(verdict?.why ?? '', /not responded for 10 s/);
     assert.ok((verdict?.afterMs ?? 0) >= 10_000);
   });
 
@@ -80,7 +80,7 @@ describe('hang detection', () => {
     assert.equal(watch.judge.look(watch.nowMs + LOOK_MS, 'T'), null);
     watch.nowMs += 3_600_000;
     assert.equal(watch.judge.look(watch.nowMs, 'T'), null, 'both were stopped');
-    assert.equal(watch.run(9500, 'S', 'silent'), null, 'answers may wait to be read');
+    assert.equal(watch.run(9500, 'S', 'silent'), null, 'responses may still be unread');
     assert.notEqual(watch.run(1000, 'S', 'silent'), null);
   });
 

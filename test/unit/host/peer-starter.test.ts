@@ -47,7 +47,7 @@ describe('the server starter', () => {
   it('restarts the server with increasing delays', async () => {
     start('exit 21');
     for (const [i, pauseMs] of [1000, 2000, 4000].entries()) {
-      await eventually('its end', () => log.count(/exit code 21; it is started again/) === i + 1);
+      await eventually('its exit', () => log.count(/exited with code 21; restarting it/) === i + 1);
       timers.advance(pauseMs - 1);
       assert.equal(runs(), i + 1);
       timers.advance(1);
@@ -56,13 +56,13 @@ describe('the server starter', () => {
   });
 
   for (const [why, program] of [
-    ['has a reason that stays', 'exit 20'],
+    ['exited with a permanent error', 'exit 20'],
     ['was stopped on purpose', 'exit 0'],
-    ['was stopped before it could say so', 'kill -TERM $$'],
+    ['was terminated before it could handle the signal', 'kill -TERM $$'],
   ] as const) {
     it(`does not restart a server that ${why}`, async () => {
       start(program);
-      await eventually('its end', () => log.count(/is not started again/) === 1);
+      await eventually('its exit', () => log.count(/will not be restarted/) === 1);
       assert.equal(timers.pendingCount, 0);
     });
   }
@@ -73,7 +73,7 @@ describe('the server starter', () => {
     fs.writeFileSync(path.join(directory, KERNEL_LOCK_NAME), 'somebody\n');
     start('exit 0');
     for (let second = 0; second < 5; second += 1) timers.advance(60_000);
-    assert.equal(log.count(/is in use by a process that cannot be seen/), 1);
+    assert.equal(log.count(/is in use by a process that is not visible/), 1);
     assert.equal(runs(), 0);
     lock.release();
     timers.advance(60_000);
@@ -90,7 +90,7 @@ describe('the server starter', () => {
       onPeer: () => assert.fail(),
     });
     starter.start();
-    await eventually('the error', () => log.count(/the peer cannot be started: .*ENOENT/) === 1);
+    await eventually('the error', () => log.count(/cannot start the server: .*ENOENT/) === 1);
     assert.equal(timers.pendingCount, 1);
   });
 });

@@ -77,7 +77,7 @@ describe('the command port', () => {
       log,
       carryOut: async (order, say) => {
         done.push(order);
-        say('It is being done.');
+        say('In progress.');
         return outcome('done', 'It is done.');
       },
     });
@@ -119,7 +119,7 @@ describe('the command port', () => {
     const { port: through, sent, said } = await recorder(port);
     const steps: string[] = [];
     const result = await hostAt(through).ask(2, OFF, (text) => steps.push(text));
-    assert.deepEqual([result.text, steps, done], ['It is done.', ['It is being done.'], [OFF]]);
+    assert.deepEqual([result.text, steps, done], ['It is done.', ['In progress.'], [OFF]]);
 
     const thief = await RawSocket.connect(port);
     thief.write(Buffer.concat(sent));
@@ -130,7 +130,7 @@ describe('the command port', () => {
     const false2 = await RawServer.listen();
     cleanups.push(() => false2.close());
     const asked = hostAt(false2.port).ask(2, OFF);
-    await eventually('the question', () => false2.accepted.length === 1);
+    await eventually('the connection', () => false2.accepted.length === 1);
     false2.accepted[0]?.write(Buffer.concat(said));
     await assert.rejects(asked, HostSilentError);
   });

@@ -47,7 +47,7 @@ async function shutDownWith(
 
 describe('shutting the board down', () => {
   it('stops the server, then runs the program', async () => {
-    assert.deepEqual(await shutDownWith('true'), ['done', 'Board 1 shuts down.', 1]);
+    assert.deepEqual(await shutDownWith('true'), ['done', 'Board 1 is shutting down.', 1]);
   });
 
   it('reports why the shutdown failed', async () => {
@@ -55,13 +55,13 @@ describe('shutting the board down', () => {
     assert.deepEqual([end, stops], ['failed', 1]);
     assert.match(
       text,
-      /^Board 1 does not shut down: ls \/nowhere\/at\/all has failed \(.*No such file/,
+      /^Board 1 cannot shut down: ls \/nowhere\/at\/all failed \(.*No such file/,
     );
-    assert.match((await shutDownWith('/nowhere/program'))[1], /has failed \(.*ENOENT/);
+    assert.match((await shutDownWith('/nowhere/program'))[1], /failed \(.*ENOENT/);
   });
 
   it('explains how to restart the server if the host agent does not', async () => {
-    assert.match((await shutDownWith('false'))[1], /Its peer starts again\.$/);
+    assert.match((await shutDownWith('false'))[1], /Its server is restarting\.$/);
     assert.match((await shutDownWith('false', false))[1], /`sudo systemctl start picket`/);
   });
 
@@ -88,11 +88,11 @@ describe('shutting the board down', () => {
     };
     await host.start();
     try {
-      await eventually('the peer', () => pids().length === 1);
+      await eventually('the server', () => pids().length === 1);
       const [context] = contexts;
       assert.ok(context !== undefined);
-      assert.match((await shutDown(context)).text, /Its peer starts again\.$/);
-      await eventually('the next peer', () => pids().length === 2);
+      assert.match((await shutDown(context)).text, /Its server is restarting\.$/);
+      await eventually('the next server', () => pids().length === 2);
     } finally {
       await host.stop();
       fs.rmSync(directory, { recursive: true });

@@ -125,7 +125,7 @@ describe('switching a board', () => {
     const others = new OtherHosts({ sid: 1, key: KEY, places: new Map(), timers: clock });
     others.ask = async () => {
       board.shutDownMs = clock.nowMs();
-      return outcome('done', 'Board 2 shuts down.');
+      return outcome('done', 'Board 2 is shutting down.');
     };
     return new Desk(context, {
       ownSid: 1,
@@ -153,7 +153,7 @@ describe('switching a board', () => {
     void desk.carryOut(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
     const end = async (): Promise<Outcome> => {
       await pass(board, 300_000, () => ends.length > 0);
-      assert.ok(ends[0] !== undefined, 'the order has no end');
+      assert.ok(ends[0] !== undefined, 'the command did not complete');
       return ends[0];
     };
     return { lines, end };
@@ -173,7 +173,7 @@ describe('switching a board', () => {
 
   it('does not blame the wiring if the board is back before the others notice', async () => {
     const { end, text } = await order('off', 5000, new SwitchedBoard());
-    assert.deepEqual([end, text], ['done', 'Board 2 was off for 5 s. Its power returns now.']);
+    assert.deepEqual([end, text], ['done', 'Board 2 was off for 5 s. Its power is being restored.']);
   });
 
   it('does not blame the wiring if the board was plugged in again by hand', async () => {
@@ -181,14 +181,14 @@ describe('switching a board', () => {
     void pause(board.clock, 3000).then(() => board.power(true));
     const { end, text } = await order('off', 600_000, board);
     assert.equal(end, 'done', text);
-    assert.match(text, /has power again already: its peer has started anew/);
+    assert.match(text, /already has power again: its server has restarted/);
   });
 
   it('detects an inverted contact before the off timer would cut the power', async () => {
     const board = new SwitchedBoard(true);
     const { end, text } = await order('off', 5000, board);
     assert.equal(end, 'failed');
-    assert.match(text, /wired the other way round/);
+    assert.match(text, /contact is inverted/);
     board.clock.time.runFor(60_000);
     assert.deepEqual(
       board.told.map(([, to]) => to),
@@ -237,8 +237,8 @@ describe('switching a board', () => {
     locked.relay.checkOff = () => Promise.reject(new Error('it is locked'));
     hosting.broker = 'mqtt://board2';
     for (const [board, why] of [
-      [locked, /^Board 2 is not shut down: it is locked/],
-      [hosting, /^Board 2 is not shut down: .* mqtt:\/\/board2, which runs on that board/],
+      [locked, /^Board 2 was not shut down: it is locked/],
+      [hosting, /^Board 2 was not shut down: .* mqtt:\/\/board2, which runs on that board/],
     ] as const) {
       assert.match((await begin(deskFor(board), board, 'off').end()).text, why);
       assert.deepEqual([board.shutDownMs, board.orders], [null, []]);
@@ -255,7 +255,7 @@ describe('switching a board', () => {
     assert.equal(progress.length, 2, off.lines.join('\n'));
     assert.match((await begin(desk, board, 'off').end()).text, /being switched.* To cancel/);
     assert.equal((await begin(desk, board, 'on').end()).end, 'done');
-    assert.match((await off.end()).text, /^Cancelled: the power is not cut\. .* cycle 2 --now/);
+    assert.match((await off.end()).text, /^Canceled: the power was not cut\. .* cycle 2 --now/);
     assert.ok(board.clock.nowMs() < 30_000);
     await pass(board, 1000);
     board.clock.time.runFor(3_600_000);
@@ -279,7 +279,7 @@ describe('switching a board', () => {
     const cycle = begin(desk, board, 'cycle', { forMs: 3_600_000, isNow: true });
     await pass(board, 1000);
     assert.equal((await begin(desk, board, 'on').end()).end, 'done');
-    assert.match((await cycle.end()).text, /^Cancelled/);
+    assert.match((await cycle.end()).text, /^Canceled/);
     const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
     assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 6000, `off for ${backMs - cutMs} ms`);
   });
@@ -292,6 +292,6 @@ describe('switching a board', () => {
     await pass(board, 15_000);
     assert.match(on.lines.join('\n'), /^After 10 s: waiting for server 2 to start/m);
     assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
-    assert.match((await on.end()).text, /^Cancelled/);
+    assert.match((await on.end()).text, /^Canceled/);
   });
 });

@@ -21,7 +21,7 @@ test('the host agent of server 0 skips sequence number 0, which marks a report',
     onState: () => undefined,
   });
   link.start();
-  await eventually('the greeting', () => sent.length > 0);
+  await eventually('the hello', () => sent.length > 0);
   await link.close();
   assert.deepEqual(sent, [encodeFrame(encodeHello(0, 1))]);
 });

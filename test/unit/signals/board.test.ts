@@ -65,23 +65,23 @@ async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<s
   );
 }
 
-const NO_PROGRAM = 'only vcgencmd knows: a host would ask it';
-const NO_UPS = 'the kernel knows of no UPS: a host would ask picket.ups';
+const NO_PROGRAM = 'requires vcgencmd, which the host agent runs';
+const NO_UPS = 'the kernel reports no UPS: a host agent can read one with picket.ups';
 /** A Raspberry Pi with an SD card and no HAT. */
 const BARE = {
   voltage: 'good',
-  inputVoltage: 'only a Raspberry Pi 5 measures its input',
+  inputVoltage: 'only a Raspberry Pi 5 measures its input voltage',
   throttling: NO_PROGRAM,
   battery: NO_UPS,
   mains: NO_UPS,
-  poe: 'the kernel knows of no PoE+ HAT',
+  poe: 'the kernel reports no PoE+ HAT',
   fileSystem: 'mmcblk0p2, no new errors',
-  wear: 'mmcblk0 does not say how worn it is',
+  wear: 'mmcblk0 does not report its wear',
   clock: 'steady',
   link: 'eth0 up, wlan0 down',
   memory: 'the kernel does not measure it: add psi=1 to its command line',
-  pauses: 'only a running peer knows',
-  flushes: 'only a running peer knows',
+  pauses: 'only a running server measures it',
+  flushes: 'only a running server measures it',
 };
 
 describe('board readings', () => {
@@ -96,7 +96,7 @@ describe('board readings', () => {
   });
 
   it('on a Zero 2 W, which has no undervoltage detector', async () => {
-    const voltage = 'this model has no detector for low voltage';
+    const voltage = 'this model has no undervoltage detector';
     assert.deepEqual(await told('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
   });
 
@@ -108,12 +108,12 @@ describe('board readings', () => {
   it('on a PC, whose mouse battery is not a UPS', async () => {
     assert.deepEqual(await told('pc'), {
       ...BARE,
-      heat: 'the kernel shows no temperature of the processor',
-      voltage: 'the kernel shows no detector for low voltage',
-      inputVoltage: 'this is no Raspberry Pi 5',
-      throttling: 'this is no Raspberry Pi that Picket knows',
+      heat: 'the kernel does not report a processor temperature',
+      voltage: 'the kernel reports no undervoltage detector',
+      inputVoltage: 'this is not a Raspberry Pi 5',
+      throttling: 'this is not a known Raspberry Pi model',
       fileSystem: 'nvme0n1p2, no new errors',
-      wear: 'nvme0n1 does not say how worn it is',
+      wear: 'nvme0n1 does not report its wear',
       link: 'enp3s0 up',
       memory: '0 % of the time',
     });
@@ -123,17 +123,17 @@ describe('board readings', () => {
     assert.deepEqual(await told('container'), {
       ...BARE,
       heat: '48 °C',
-      inputVoltage: 'this is no Raspberry Pi 5',
-      throttling: 'this is no Raspberry Pi that Picket knows',
-      fileSystem: 'the journal is on no block device',
-      wear: 'the journal is on no block device',
-      link: 'there is no network card to be seen',
+      inputVoltage: 'this is not a Raspberry Pi 5',
+      throttling: 'this is not a known Raspberry Pi model',
+      fileSystem: 'the journal is not on a block device',
+      wear: 'the journal is not on a block device',
+      link: 'no physical network interface is visible',
     });
   });
 
   it('with a UPS and a PoE+ HAT', async () => {
     const { battery, mains, poe } = await told('pi4', { ...UPS, ...POE_HAT });
-    assert.deepEqual([battery, mains, poe], ['84 %', 'there', 'feeds the board']);
+    assert.deepEqual([battery, mains, poe], ['84 %', 'present', 'powers the board']);
   });
 
   it('in a process that may start subprocesses', async () => {
@@ -147,10 +147,10 @@ describe('board readings', () => {
     const { throttling, inputVoltage } = await told('pi5', {}, { run });
     assert.deepEqual([throttling, inputVoltage], ['full speed', '4.92 V']);
     for (const [output, said] of [
-      ['throttled=0x50005\n', 'held back'],
+      ['throttled=0x50005\n', 'throttled'],
       // The soft limit of a Raspberry Pi 3+.
       ['throttled=0x80008\n', 'full speed'],
-      ['VCHI initialization failed\n', 'vcgencmd does not answer'],
+      ['VCHI initialization failed\n', 'vcgencmd does not respond'],
     ] as const) {
       throttled = output;
       const { throttling } = await told('pi4', {}, { run });
@@ -163,7 +163,7 @@ describe('board readings', () => {
       throw Object.assign(new Error('spawn vcgencmd ENOENT'), { code: 'ENOENT' });
     };
     const { throttling } = await told('pi4', {}, { run });
-    assert.equal(throttling, 'there is no vcgencmd: apt-get install raspi-utils');
+    assert.equal(throttling, 'vcgencmd is not installed: apt-get install raspi-utils');
   });
 });
 
@@ -199,9 +199,9 @@ describe('signal sources', () => {
     const battery = 'sys/class/power_supply/battery';
     for (const [status, said] of [
       ['Discharging', 'lost'],
-      ['Full', 'there'],
-      ['Not charging', 'there'],
-      ['Unknown', 'there'],
+      ['Full', 'present'],
+      ['Not charging', 'present'],
+      ['Unknown', 'present'],
     ] as const) {
       board.tree.put(`${battery}/status`, status);
       assert.equal(await board.says('mains'), said, status);
@@ -223,10 +223,10 @@ describe('signal sources', () => {
     board.tree.put(`${counters}/errors_count`, '4');
     assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 1 new error');
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, no new errors', 'it is as old');
+    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, no new errors', 'the errors predate the boot');
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 80_000));
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 4 new errors', 'another start');
+    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 4 new errors', 'the errors occurred since boot');
     board.tree.put(`${counters}/errors_count`, '0');
     for (const options of ['ro\nbsddf', 'rw\nbsddf\nemergency_ro']) {
       board.tree.put('proc/fs/ext4/mmcblk0p2/options', options);
@@ -240,7 +240,7 @@ describe('signal sources', () => {
     const board = new Watched('cm4');
     board.tree.put('sys/dev/block/179:0/device/pre_eol_info', '0x03');
     const { readings } = await board.look();
-    const text = 'mmcblk0, up to 30 % used, hardly a spare block left';
+    const text = 'mmcblk0, up to 30 % used, almost no spare blocks left';
     assert.deepEqual(readings.get('wear'), { state: 'known', value: 100, text });
   });
 
@@ -308,7 +308,7 @@ describe('a signal that only the host agent can read', () => {
     assert.deepEqual(await now(40), { state: 'unsupported', why: NO_PROGRAM });
     tell(5.1);
     assert.deepEqual(await now(29), { state: 'known', value: 5.1, text: '5.1 V' });
-    const why = 'the host of this board has stopped telling it';
+    const why = 'the host agent has stopped reporting it';
     assert.deepEqual(await now(2), { state: 'unknown', why });
   });
 
@@ -320,7 +320,7 @@ describe('a signal that only the host agent can read', () => {
     assert.deepEqual((await pass(10)).findings, []);
     tell(4.5);
     const [finding] = (await pass(1)).findings;
-    const reason = 'the supply gave 4.5 V, and should have given more than 4.7 V';
+    const reason = 'the input voltage was 4.5 V, below its limit of 4.7 V';
     assert.deepEqual([finding?.action, finding?.reason], ['degrade', reason]);
   });
 
@@ -331,7 +331,7 @@ describe('a signal that only the host agent can read', () => {
     await board.open({ host });
     const lost = { state: 'known', value: 0, text: 'lost' } as const;
     host.take(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
-    assert.deepEqual([await board.says('mains'), await board.says('heat')], ['there', '48 °C']);
+    assert.deepEqual([await board.says('mains'), await board.says('heat')], ['present', '48 °C']);
   });
 });
 
@@ -413,12 +413,12 @@ describe('a poll', () => {
     await board.open({ run });
     isHanging = true;
     const looking = board.look();
-    await eventually('the sensor is asked', () => answers.length === 1);
+    await eventually('the sensor is read', () => answers.length === 1);
     board.timers.advance(1000);
     const { readings } = await looking;
     assert.deepEqual(readings.get('throttling'), {
       state: 'unknown',
-      why: 'the sensor does not answer in time',
+      why: 'the sensor timed out',
     });
     assert.equal(readings.get('fileSystem')?.state, 'known', 'the others are read');
     assert.equal(await board.says('throttling'), 'unknown');
@@ -449,7 +449,7 @@ describe('a poll', () => {
     const { readings } = await board.look(60_000);
     assert.deepEqual(readings.get('heat'), {
       state: 'unknown',
-      why: 'not read: other sensors hang',
+      why: 'not read: other sensors are hung',
     });
     assert.equal(readings.get('flushes')?.state, 'known', 'this needs no thread');
   });

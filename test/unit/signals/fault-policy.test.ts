@@ -57,7 +57,7 @@ class Judged {
   secondsUntil(values: Values, isSo: (findings: readonly Finding[]) => boolean): number {
     const fromMs = this.nowMs + SAMPLE_MS;
     while (!isSo(this.see(values))) {
-      assert.ok(this.nowMs - fromMs < 3_600_000, 'this never ends');
+      assert.ok(this.nowMs - fromMs < 3_600_000, 'no result within an hour');
     }
     return (this.nowMs - fromMs) / 1000;
   }
@@ -117,7 +117,7 @@ describe('each policy rule', () => {
         judged.see(good);
         judged.see(blind, 10);
       }
-      assert.ok(isFound(row)(judged.findings), 'one good reading at a time ends nothing');
+      assert.ok(isFound(row)(judged.findings), 'isolated good readings do not clear it');
     });
 
     it(`ignores readings older than its window: ${name}`, () => {
@@ -148,7 +148,7 @@ describe('each policy rule', () => {
       judged.secondsUntil(bad, isFound(row));
       if (row.slack > 0) {
         judged.see(between, row.goodMs / 1000 + 5);
-        assert.ok(isFound(row)(judged.findings), 'a little better is not good');
+        assert.ok(isFound(row)(judged.findings), 'the hysteresis band does not count as good');
       }
       judged.see(good, row.goodMs / 1000);
       assert.ok(isFound(row)(judged.findings));
@@ -212,7 +212,7 @@ describe('a board', () => {
       judged.see({ voltage: 0 }, 60);
     };
     alarm();
-    assert.deepEqual(judged.words, [], 'one alarm may be a plug that was touched');
+    assert.deepEqual(judged.words, [], 'a single alarm may be a bumped plug');
     for (let time = 0; time < 3; time += 1) {
       alarm();
       assert.deepEqual(judged.words, ['voltage: degrade']);
@@ -226,7 +226,7 @@ describe('a board', () => {
   it('that runs on a UPS until it is nearly empty', () => {
     const judged = new Judged();
     judged.see({ mains: 1, battery: 4 }, 600);
-    assert.deepEqual(judged.words, [], 'it is being loaded');
+    assert.deepEqual(judged.words, [], 'it is charging');
     judged.see({ mains: 0, battery: 50 }, 10);
     assert.deepEqual(judged.words, ['mains: degrade']);
     judged.see({ mains: 0, battery: 9 }, 10);
@@ -260,14 +260,14 @@ describe('a board', () => {
         .join('; ');
     reasons({ mains: 0, battery: 9 }, 10);
     assert.match(reasons({ mains: 0, battery: 4 }), /has 4 left/);
-    assert.match(reasons({ mains: null, battery: null }, 30), /the sensor no longer answers\)$/);
-    assert.doesNotMatch(reasons({ mains: 1, battery: null }), /are lost/);
+    assert.match(reasons({ mains: null, battery: null }, 30), /the sensor no longer responds\)$/);
+    assert.doesNotMatch(reasons({ mains: 1, battery: null }), /is lost/);
   });
 
   it('whose sensor is read infrequently', () => {
     const policy = policyOf();
     const readings = new Map<SignalName, Reading>([
-      ['throttling', { state: 'known', value: 1, text: 'held back' }],
+      ['throttling', { state: 'known', value: 1, text: 'throttled' }],
     ]);
     const nothing = new Map<SignalName, Reading>();
     assert.deepEqual(policy.judge(0, readings), []);
@@ -316,7 +316,7 @@ describe('the policy', () => {
       return policy.wouldFind(0, readings)[0]?.action;
     };
     assert.deepEqual([79, 80, 86, 105].map(first), [undefined, 'degrade', 'degrade', 'halt']);
-    assert.deepEqual(policy.judge(0, new Map()), [], 'that is no finding');
+    assert.deepEqual(policy.judge(0, new Map()), [], 'a prediction is not a finding');
   });
 });
 

@@ -127,7 +127,7 @@ describe('the monitor', () => {
 
   it('warns once a day when writes exceed the budget', () => {
     const { timers, log, cancel } = start(1000);
-    assert.match(log.lines.join(), /ratedTerabytes is not set.*300 times its size/);
+    assert.match(log.lines.join(), /ratedTerabytes is not set.*300 full rewrites/);
     writtenBytes += 1e9;
     timers.advance(HOUR_MS);
     assert.equal(warnings(log), 0, 'the budget itself may be used');
@@ -137,7 +137,7 @@ describe('the monitor', () => {
     assert.equal(warnings(log), 1);
     timers.advance(24 * HOUR_MS);
     timers.advance(HOUR_MS);
-    assert.equal(warnings(log), 1, 'another day has another budget');
+    assert.equal(warnings(log), 1, 'the budget resets every day');
     writtenBytes += 2e9;
     timers.advance(HOUR_MS);
     assert.equal(warnings(log), 2);

@@ -25,9 +25,9 @@ for (const [name, sid] of [
 }
 
 for (const [name, problem] of [
-  ['10', /^there is no board 10: there are 1 \(pi1\.local\), 2 /],
-  ['', /^there is no board/],
-  ['pi4', /^pi4 is the host of servers 4 and 5; give the number/],
+  ['10', /^unknown board 10: the boards are 1 \(pi1\.local\), 2 /],
+  ['', /^unknown board/],
+  ['pi4', /^pi4 is the host of servers 4 and 5; specify the server id/],
 ] as const) {
   test(`'${name}' is rejected`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
 }

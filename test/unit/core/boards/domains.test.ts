@@ -50,7 +50,7 @@ function judge(verifier: QuorumVerifier, places: string): DomainFindings {
 describe('failure domains', () => {
   for (const [what, verifier, places, domains, remedy] of [
     ['two supplies for three', majority(3), 'a a b', ['a'], 'add another power=… for server 2'],
-    ['a crowded one of three', majority(5), 'a a a b c', ['a'], 'move server 3 to power=b'],
+    ['three supplies, one of them crowded', majority(5), 'a a a b c', ['a'], 'move server 3 to power=b'],
     ['seven, badly spread', majority(7), 'a a a a a b c', ['a'], 'move servers 4 and 5 to power=b'],
     [
       'an even number',
@@ -59,20 +59,20 @@ describe('failure domains', () => {
       ['a', 'b'],
       'add another power=… for server 2, and add another power=… for server 4',
     ],
-    ['one that is not said', majority(3), 'a a -', ['a'], 'add another power=… for server 2'],
+    ['a server without a domain', majority(3), 'a a -', ['a'], 'add another power=… for server 2'],
     [
       'two servers',
       majority(2),
       'a b',
       ['a', 'b'],
-      'there is no majority without servers 1 and 2, so more servers have to vote',
+      'there is no quorum without servers 1 and 2, so add more voters',
     ],
     [
       'a server with most of the weight',
       grouped([[1, 2, 3]], { 1: 3 }),
       'a b c',
       ['a'],
-      'there is no majority without server 1, so more servers have to vote',
+      'there is no quorum without server 1, so add more voters',
     ],
     [
       'a supply that crosses groups',
@@ -115,7 +115,7 @@ describe('failure domains', () => {
     const { lethal, shared } = judgeDomains(majority(3), domains);
     assert.deepEqual(shared, ['site=lisbon']);
     assert.deepEqual(lethal.map(lethalText), [
-      'if power=a fails, the majority fails with it (servers 1 and 2): ' +
+      'if power=a fails, the quorum is lost (servers 1 and 2): ' +
         'add another power=… for server 2',
     ]);
   });

@@ -95,7 +95,7 @@ describe('the board monitor', () => {
     watched.isWaiting = true;
     await watched.look({ action: 'halt', reason: 'the processor was at 107 °C' });
     assert.deepEqual([watched.halts.length, watched.told.health], [0, 'degraded']);
-    const said = 'the processor was at 107 °C: this peer goes on waiting';
+    const said = 'the processor was at 107 °C: this server keeps waiting';
     assert.ok(
       watched.log.lines.some((line) => line.includes(said)),
       watched.log.lines.join(),
@@ -107,8 +107,8 @@ describe('the board monitor', () => {
     await watched.look({ reason: 'the processor was at 81 °C' }, 3);
     await watched.look(null, 2);
     assert.deepEqual(watched.log.lines, [
-      'warn: the processor was at 81 °C: this peer lets another lead',
-      'info: the signal "heat" of this board is good again',
+      'warn: the processor was at 81 °C: this server transfers leadership',
+      'info: the board signal "heat" has recovered',
     ]);
     assert.deepEqual(watched.failing, [true, false]);
   });
@@ -119,7 +119,7 @@ describe('the board monitor', () => {
     assert.equal(watched.held.size, 1);
     watched.isSpaceShort = true;
     await watched.look({ holdsSnapshots: true });
-    assert.equal(watched.held.size, 0, 'a card that fills would end the peer');
+    assert.equal(watched.held.size, 0, 'a full disk would halt the server');
     await watched.look({ holdsSnapshots: false });
     assert.equal(watched.held.size, 0);
   });
@@ -129,7 +129,7 @@ describe('the board monitor', () => {
     watched.isLeading = true;
     watched.isAnyBetter = false;
     await watched.look({}, 2);
-    assert.deepEqual(watched.handOvers, [], 'where all are failing the leader stays');
+    assert.deepEqual(watched.handOvers, [], 'the leader stays if all boards are degraded');
     watched.isAnyBetter = true;
     await watched.look({}, 3);
     assert.equal(watched.handOvers.length, 1);
@@ -137,7 +137,7 @@ describe('the board monitor', () => {
     await watched.look({}, 590);
     assert.equal(watched.handOvers.length, 1);
     await watched.look({ signal: 'voltage' });
-    assert.equal(watched.handOvers.length, 2, 'another cause has a time of its own');
+    assert.equal(watched.handOvers.length, 2, 'each cause has its own interval');
     watched.isLeading = true;
     await watched.look({}, 12);
     assert.equal(watched.handOvers.length, 3);
@@ -164,7 +164,7 @@ describe('the board monitor', () => {
     assert.deepEqual([watched.told.health, watched.told.asksToGo], ['degraded', true]);
     watched.watch.answered(false);
     await watched.look({ action: 'halt', asksFirst: true });
-    assert.equal(watched.told.reason, 'the processor is hot; the others cannot spare it');
+    assert.equal(watched.told.reason, 'the processor is hot; it is not safe to take down');
     watched.watch.answered(true);
     watched.clock.time.runFor(1);
     assert.equal(watched.halts.length, 1);
@@ -194,7 +194,7 @@ describe('the board monitor', () => {
     assert.deepEqual(gauges(), { board_temperature_celsius: 80.5, snapshots_held: 1 });
     watched.board.readings.set('heat', { state: 'unknown', why: 'it does not answer' });
     await watched.look({ holdsSnapshots: true });
-    assert.deepEqual(gauges(), { snapshots_held: 1 }, 'an old temperature is none');
+    assert.deepEqual(gauges(), { snapshots_held: 1 }, 'a stale temperature is omitted');
   });
 
   it('stops cleanly, even during a poll', async () => {
@@ -203,7 +203,7 @@ describe('the board monitor', () => {
     const started = watched.watch.start();
     watched.watch.stop();
     await started;
-    assert.equal(watched.clock.time.runNext(Number.POSITIVE_INFINITY), false, 'nothing is planned');
+    assert.equal(watched.clock.time.runNext(Number.POSITIVE_INFINITY), false, 'no timer is pending');
     assert.deepEqual(watched.halts, []);
   });
 });
