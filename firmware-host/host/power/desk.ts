@@ -97,7 +97,8 @@ export class Desk {
     if (earlier !== null && !earlier.job.yieldsTo(order)) {
       const { sid, deed } = earlier.job.order;
       const cancel = deed === 'on' ? '' : ` ${howToCancel(sid)}`;
-      return outcome('failed', `Board ${sid} is being switched. Try again after that.${cancel}`);
+      const text = `Board ${sid} is being switched. Try again after that.${cancel}`;
+      return outcome('failed', text, { isBusy: true });
     }
     const job = new Job(order, this.bench, say);
     const run = async (): Promise<Outcome> => {

@@ -68,6 +68,12 @@ export interface Outcome {
   readonly boards: readonly PowerState[];
   /** With `busy`: the board that is being switched. */
   readonly switching: number | null;
+  /**
+   * With `failed`: another command is in progress, so this one can be retried later. Released host
+   * agents omit the field, and released clients match "Try again after that" and "Try again when
+   * that is done" instead, so the text must keep those phrases.
+   */
+  readonly isBusy: boolean;
 }
 
 export type Word =
@@ -97,7 +103,7 @@ export function plainOrder(deed: Deed, sid = 0): Order {
 }
 
 export function outcome(end: End, text: string, more: Partial<Outcome> = {}): Outcome {
-  return { end, text, number: null, boards: [], switching: null, ...more };
+  return { end, text, number: null, boards: [], switching: null, isBusy: false, ...more };
 }
 
 export function wordOf(text: string, isProgress = false): Word {
@@ -135,12 +141,13 @@ export function decodeWord(fields: Fields): Word | null {
       const { end: said, text, ...rest } = objectOf(fields.get('outcome'));
       const end = ENDS.find((known) => known === said);
       if (end === undefined) return null;
-      const { number, boards, switching } = rest;
+      const { number, boards, switching, isBusy } = rest;
       const states: readonly unknown[] = Array.isArray(boards) ? boards.slice(0, SID_MAX + 1) : [];
       const more = {
         number: countOf(number),
         boards: states.flatMap(stateOf),
         switching: countOf(switching, SID_MAX),
+        isBusy: isBusy === true,
       };
       return { type: 'outcome', outcome: outcome(end, textOf(text), more) };
     }

@@ -66,7 +66,7 @@ class Off {
     const found = busy.findIndex((each) => each !== null);
     if (found === -1) return null;
     const what = `The host agent of board ${sids[found]} is switching board ${busy[found]}`;
-    return outcome('failed', `${what}. Try again when that is done.`);
+    return outcome('failed', `${what}. Try again when that is done.`, { isBusy: true });
   }
 
   async isNeeded(): Promise<Outcome | null> {

@@ -5,6 +5,7 @@ import {
   decodeOrder,
   decodeWord,
   OFF_MS_MAX,
+  outcome,
   plainOrder,
 } from '../../../firmware-host/host/power/orders.ts';
 import { whyNot } from '../../../firmware-host/host/power/who-may.ts';
@@ -56,6 +57,16 @@ describe("a host agent's response", () => {
     ];
     assert.equal(decodeWord(new Map(words)), null);
     assert.equal(decodeWord(new Map()), null);
+  });
+
+  it('is busy only if it has the mark, which released host agents omit', () => {
+    for (const mark of [{ isBusy: true }, { isBusy: 'yes' }, {}]) {
+      const sent = { type: 'outcome', outcome: { end: 'failed', text: 'No.', ...mark } };
+      assert.deepEqual(decodeWord(new Map(Object.entries(sent))), {
+        type: 'outcome',
+        outcome: outcome('failed', 'No.', { isBusy: mark.isBusy === true }),
+      });
+    }
   });
 });
 
