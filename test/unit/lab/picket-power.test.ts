@@ -1,20 +1,103 @@
-/** When the lab repeats an order to `picket power`. A script stands for a host that refuses. */
+/** When the lab retries `picket power`. A script replays the refusals of real host agents. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { test } from 'node:test';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { Outcome } from '../../../firmware-host/host/power/orders.ts';
+import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import type { Relay } from '../../../firmware-host/relays/relay.ts';
+import { type Action, runPower } from '../../../node/cli/power/power-command.ts';
+import { loadConfigFile } from '../../../node/config/load-config.ts';
 import { type Launch, picketPower } from '../../../node/lab/boards/real/picket-power.ts';
+import { systemClock } from '../../../node/net/system-clock.ts';
+import { eventually, RecordingLog } from '../../helpers/net/ports.ts';
+import { claimPorts } from '../../helpers/system/processes.ts';
 
-async function afterOneRefusal(action: string, text: string): Promise<string | undefined> {
+/** Whether the lab runs the command again after this output of `picket power --json`. */
+async function isRetried(action: Action, refusal: object): Promise<boolean> {
   const scripts = ['echo "$0"; exit 36'];
-  const launch: Launch = () => spawn('sh', ['-c', scripts.pop() ?? '', JSON.stringify({ text })]);
-  return (await picketPower(launch, 'zoo.cfg', action, '2')).problem;
+  const launch: Launch = () => spawn('sh', ['-c', scripts.pop() ?? '', JSON.stringify(refusal)]);
+  return (await picketPower(launch, 'zoo.cfg', action, '2')).problem === undefined;
 }
 
-test('on is repeated after any refusal, and off only while the host is busy', async () => {
-  const problems = await Promise.all([
-    afterOneRefusal('on', 'The command came too late.'),
-    afterOneRefusal('off', 'Board 3 is being switched. Try again after that.'),
-    afterOneRefusal('off', 'The ensemble needs board 2.'),
+/** Starts the host agent of server `sid`, and returns a function that runs `picket power` there. */
+async function startAgent(t: TestContext, sid: number, port: number, relays: Map<number, Relay>) {
+  const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-power-'));
+  const file = path.join(dataDir, 'zoo.cfg');
+  const lines = [`dataDir=${dataDir}`, 'picket.trial=true', `picket.host.port=${port}`];
+  const servers = [1, 2, 3].map((each) => `server.${each}=127.0.0.${each}:2888:3888`);
+  fs.writeFileSync(file, [...lines, ...servers].join('\n'));
+  fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
+  const peer = {
+    word: null,
+    tell: () => undefined,
+    powerFails: () => undefined,
+    stop: async () => undefined,
+    startAgain: () => false,
+  };
+  const { config } = loadConfigFile(file);
+  const clusterKey = Buffer.from('the key of these boards');
+  const agent = new PowerPart(
+    { config, clock: systemClock, log: new RecordingLog(), clusterKey, peer },
+    {
+      relays: new Map([...relays].map(([board, relay]) => [board, async () => relay])),
+      ensemble: {
+        maySpare: async () => ({ isSpare: false, text: 'No.' }),
+        lookAt: async () => ({ answers: true, isAtWork: true, away: [] }),
+      },
+    },
+  );
+  await agent.start();
+  t.after(async () => {
+    await agent.stop();
+    fs.rmSync(dataDir, { recursive: true });
+  });
+  return async (action: Action, board: number): Promise<Outcome> => {
+    let json = '';
+    const print = (text: string): void => {
+      json += text;
+    };
+    const options = { config: file, now: false, json: true };
+    await runPower(action, `${board}`, options, { print, printError: () => undefined });
+    return JSON.parse(json);
+  };
+}
+
+test('on is retried after any refusal, and off only while a host agent is busy', async (t) => {
+  let finishOn: (() => void) | undefined;
+  const relay: Relay = {
+    name: 'the test relay',
+    hasTimer: false,
+    isOn: async () => true,
+    on: () =>
+      new Promise((resolve) => {
+        finishOn = resolve;
+      }),
+    off: () => assert.fail('no board is switched off'),
+    close: async () => undefined,
+  };
+  const [port = 0] = await claimPorts(1);
+  const first = await startAgent(t, 1, port, new Map([[3, relay]]));
+  const second = await startAgent(t, 2, port, new Map([[1, relay]]));
+
+  const on = first('on', 3);
+  await eventually('the relay to be switched', () => finishOn !== undefined);
+  // Refused locally, refused after being forwarded, and refused because another agent is busy.
+  const busy = [await first('off', 3), await second('off', 3), await second('off', 1)];
+  finishOn?.();
+  assert.equal((await on).end, 'done');
+  const needed = await first('off', 3);
+  assert.equal(needed.end, 'needed');
+
+  const markOnly = busy.map((refusal) => ({ ...refusal, text: 'Reworded.' }));
+  const released = busy.map((refusal) => ({ ...refusal, isBusy: undefined }));
+  await Promise.all([
+    ...[...markOnly, ...released].map(async (refusal) => {
+      assert.ok(await isRetried('off', refusal), JSON.stringify(refusal));
+    }),
+    isRetried('off', needed).then((result) => assert.equal(result, false)),
+    isRetried('on', needed).then((result) => assert.equal(result, true)),
   ]);
-  assert.deepEqual(problems, [undefined, undefined, 'The ensemble needs board 2.']);
 });

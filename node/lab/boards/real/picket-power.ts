@@ -5,14 +5,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { PACES } from '../../../../firmware-host/host/power/workbench.ts';
 import { type Command, PICKET_MAIN } from '../commands.ts';
 import { finished } from '../finished.ts';
-import { parsed, textAt } from './json.ts';
+import { at, parsed, textAt } from './json.ts';
 
 const RETRY_MS = 1000;
 /** A relay may refuse once, as over a noisy line, and its board must not stay off for that. */
 const ON_RETRIES = 5;
 /** A host switches one board at a time, and is busy with it until it has started. */
 const BUSY_MS_MAX = PACES.startMsMax + PACES.seenMsMax;
-const IS_BUSY = /Try again (after that|when that is done)/;
+/** Released host agents do not set `isBusy`, so their refusal is recognized by its text. */
+const BUSY_TEXT = /Try again (after that|when that is done)/;
 
 /** Starts a command with pipes for its output. */
 export type Launch = (command: Command) => ChildProcess;
@@ -42,7 +43,8 @@ export async function picketPower(
     const { isOk, stdout, stderr } = await finished(child);
     const json = parsed(stdout);
     const problem = isOk ? undefined : (textAt(json, 'text') ?? stderr.trim());
-    if (!IS_BUSY.test(problem ?? '')) retriesLeft -= 1;
+    const isBusy = at(json, 'isBusy') === true || BUSY_TEXT.test(problem ?? '');
+    if (!isBusy) retriesLeft -= 1;
     const isFinal = isOk || json === undefined || retriesLeft < 0 || performance.now() > untilMs;
     if (isFinal) return { problem, switchedMs, json };
   }
