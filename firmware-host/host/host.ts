@@ -7,6 +7,7 @@
  * when it fails itself.
  */
 
+import { errorMessage } from '../../node/core/system-error.ts';
 import type { PeerConfig } from '../../node/config/peer-config.ts';
 import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Clock } from '../../node/core/clock.ts';
@@ -103,8 +104,7 @@ export class Host {
     try {
       await act();
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      this.options.log.error(`the host agent cannot ${what}: ${why}`);
+      this.options.log.error(`the host agent cannot ${what}: ${errorMessage(error)}`);
     }
   }
 }

@@ -1,4 +1,5 @@
-/** Defensive access to JSON from devices, which may have any shape. */
+/** Handles untrusted responses from devices: JSON of any shape, and text for error messages. */
+import { errorMessage } from '../../node/core/system-error.ts';
 
 /** Returns undefined if the field does not exist. */
 export function fieldOf(value: unknown, name: string): unknown {
@@ -13,4 +14,15 @@ export function parsed(text: string): unknown {
   } catch {
     return undefined;
   }
+}
+
+const LENGTH_MAX = 120;
+
+/** Truncates the text and replaces control characters. */
+export function said(text: string): string {
+  return text.slice(0, LENGTH_MAX).replace(/\p{C}/gu, '?');
+}
+
+export function reasonOf(error: unknown): string {
+  return said(errorMessage(error).replace(/^Error:? /, ''));
 }

@@ -3,7 +3,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './said.ts';
+import { reasonOf } from './fields.ts';
 
 const ANSWER_MS = 5000;
 const ANSWER_BYTES_MAX = 65_536;

@@ -8,7 +8,7 @@ import type { MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../../node/core/broker-url.ts';
 import { type NetworkDevice, placeOf } from './network-device.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './said.ts';
+import { reasonOf } from './fields.ts';
 
 const CONNECT_MS = 5000;
 const ANSWER_MS = 5000;

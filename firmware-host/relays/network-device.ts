@@ -4,7 +4,7 @@ import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { DigestLogin } from './digest-login.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './said.ts';
+import { reasonOf } from './fields.ts';
 
 export interface NetworkDevice {
   /** The broker's URL if `topic` is set, or else the device's. */

@@ -5,7 +5,7 @@
 import type { Timers } from '../../node/core/clock.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
-import { said } from './said.ts';
+import { said } from './fields.ts';
 import { type Talk, talkTo } from './serial-talk.ts';
 
 export function numatoOutput(port: string, relay: string, timers: Timers): Output {

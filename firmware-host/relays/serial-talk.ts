@@ -6,7 +6,7 @@ import type { Timers } from '../../node/core/clock.ts';
 import { type OpenPort, openPort } from '../serial/open-port.ts';
 import { inTurn } from '../serial/turns.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './said.ts';
+import { reasonOf } from './fields.ts';
 
 const ANSWER_MS = 2000;
 

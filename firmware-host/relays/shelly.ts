@@ -4,13 +4,12 @@
  */
 import { randomBytes } from 'node:crypto';
 import { inTurn } from '../serial/turns.ts';
-import { fieldOf, parsed } from './fields.ts';
+import { fieldOf, parsed, said } from './fields.ts';
 import { askOverHttp } from './http-question.ts';
 import { askOverMqtt } from './mqtt-question.ts';
 import { type NetworkDevice, placeOf } from './network-device.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
-import { said } from './said.ts';
 
 /** A timer configured on the device would cut the power soon after the board is switched on. */
 const TIMER_REMEDY = 'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';

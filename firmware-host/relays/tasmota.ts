@@ -3,13 +3,12 @@
  * switches immediately and reverts on a timer in the device.
  */
 import { inTurn } from '../serial/turns.ts';
-import { fieldOf, parsed } from './fields.ts';
+import { fieldOf, parsed, said } from './fields.ts';
 import { askOverHttp } from './http-question.ts';
 import { askOverMqtt } from './mqtt-question.ts';
 import { type NetworkDevice, placeOf } from './network-device.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
-import { said } from './said.ts';
 
 /** The `PowerOnState` in which the device ignores all switch commands. */
 const ALWAYS_ON = 4;

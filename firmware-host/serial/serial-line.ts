@@ -2,6 +2,7 @@
  * A serial port that reconnects when its device is plugged in again. While the port is closed,
  * writes are dropped, not queued.
  */
+import { errorMessage } from '../../node/core/system-error.ts';
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
 import { type OpenPort, openPort, type PortEvents } from './open-port.ts';
@@ -78,7 +79,7 @@ export class SerialLine {
         },
       });
     } catch (error) {
-      this.lost(error instanceof Error ? error.message : String(error));
+      this.lost(errorMessage(error));
       return;
     }
     this.openedMs = timers.nowMs();

@@ -1,6 +1,7 @@
-/** Formats the fault policy for display: when a rule triggers, and what the server then does. */
+/** Formats the fault policy and the power supply signals for display. */
+import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
 import type { FaultRow } from './fault-table.ts';
-import type { Finding } from './signal.ts';
+import type { Finding, BoardState, SignalName } from './signal.ts';
 
 export interface PolicyWords {
   readonly signal: string;
@@ -33,4 +34,21 @@ export function whatFollows(
 
 function time(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1000} s`;
+}
+
+const SUPPLY: readonly (readonly [signal: SignalName, word: string])[] = [
+  ['voltage', 'voltage'],
+  ['inputVoltage', 'input'],
+  ['mains', 'mains'],
+  ['battery', 'battery'],
+  ['poe', 'PoE'],
+];
+
+/** For example `voltage good, battery 80 %`. Empty if the board has no such sensor. */
+export function supplyFact(state: BoardState | null): BoardFacts {
+  const known = SUPPLY.flatMap(([signal, word]) => {
+    const reading = state?.readings.get(signal);
+    return reading?.state === 'known' ? [`${word} ${reading.text}`] : [];
+  });
+  return known.length === 0 ? {} : { supply: known.join(', ') };
 }

@@ -2,23 +2,14 @@
  * Dispatches power commands from local users and from other host agents. A command is executed here
  * or forwarded to a host agent that can reach the relay.
  */
+import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import type { HostContext } from '../part.ts';
 import { howToCancel, Job } from './job.ts';
-import {
-  OFF_MS_MAX,
-  OFF_MS_MIN,
-  type Order,
-  type Outcome,
-  outcome,
-  type PowerState,
-  plainOrder,
-  type Say,
-} from './orders.ts';
+import { OFF_MS_MAX, OFF_MS_MIN, type Order, type Outcome, outcome, type PowerState, plainOrder, type Say } from './orders.ts';
 import { HostSilentError, LOOK_MS_MAX } from './other-hosts.ts';
 import { shutDown } from './shut-down.ts';
-import { restartText, switchOff } from './switch-off.ts';
-import { switchOn } from './switch-on.ts';
+import { contradiction, restartText, switchOff } from './switch-off.ts';
 import { type Asker, whyNot } from './who-may.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
 
@@ -54,7 +45,7 @@ export class Desk {
       this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker, end: result.end });
       return result;
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorMessage(error);
       this.log.error(`power ${deed} of board ${sid} failed: ${why}`);
       return outcome('failed', `The command failed: ${why}.`);
     }
@@ -151,7 +142,7 @@ export class Desk {
       const how = others.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
       return `Board ${sid} cannot ${what}: another board must do it${how}.`;
     } catch (error) {
-      return `From board ${ownSid}: ${error instanceof Error ? error.message : error}.`;
+      return `From board ${ownSid}: ${errorMessage(error)}.`;
     }
   }
 
@@ -205,7 +196,7 @@ export class Desk {
       const isOff = state === false ? since : { offForMs: null, returnsInMs: null };
       return { sid, relay: relay.name, isOn: state, ...isOff, problem: '' };
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = errorMessage(error);
       return { sid, relay: '', isOn: null, ...since, problem };
     }
   }
@@ -234,4 +225,37 @@ function doubtText({ sid, deed, isNow }: Order): string {
  */
 function worthOf({ problem, returnsInMs }: PowerState): number {
   return (problem === '' ? 2 : 0) + (returnsInMs === null ? 0 : 1);
+}
+
+/** Switches a board on and waits until the other servers see it online. */
+async function switchOn(sid: number, bench: Workbench, job: Job): Promise<Outcome> {
+  const { ensemble, paces, relays, times } = bench;
+  const { relay, isOn } = await relays.reach(sid);
+  const wrong = contradiction(sid, isOn, await ensemble.lookAt(sid));
+  if (wrong !== null) return wrong;
+  await relay.on();
+  times.forget(sid);
+  const patience = inWords(paces.startMsMax);
+  job.say(
+    `Switched board ${sid} on with ${relay.name}. Its server may take up to ${patience} to start.`,
+  );
+  return await job.during(`waiting for server ${sid} to start.`, () => started(sid, bench, job));
+}
+
+async function started(sid: number, bench: Workbench, job: Job): Promise<Outcome> {
+  const { clock, ensemble, paces } = bench;
+  const untilMs = clock.nowMs() + paces.startMsMax;
+  for (;;) {
+    const { answers, isAtWork } = await ensemble.lookAt(sid);
+    if (isAtWork === true) return outcome('done', `Board ${sid} is on, and its server is online.`);
+    if (clock.nowMs() > untilMs) {
+      const what = answers ? 'its server has no leader yet' : 'its server does not respond';
+      const after = `after ${inWords(paces.startMsMax)} ${what}`;
+      return outcome('failed', `The relay reports that board ${sid} is on, but ${after}.`);
+    }
+    if (job.isCancelled) {
+      return outcome('failed', `Canceled by another command before server ${sid} started.`);
+    }
+    await job.pause(paces.lookMs);
+  }
 }

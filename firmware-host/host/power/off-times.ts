@@ -3,6 +3,7 @@
  * written to disk before the power is cut, so a host agent that was killed restores overdue boards
  * after a restart.
  */
+import { errorMessage } from '../../../node/core/system-error.ts';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
@@ -74,7 +75,7 @@ export class OffTimes {
       this.write(this.times());
     } catch (error) {
       // A stale entry is harmless: it only switches on a board that is already on.
-      this.options.log.warn(`cannot write ${FILE}: ${messageOf(error)}`);
+      this.options.log.warn(`cannot write ${FILE}: ${errorMessage(error)}`);
     }
   }
 
@@ -112,7 +113,7 @@ export class OffTimes {
       log.info(`restored power to board ${sid}: its off time has elapsed`);
     } catch (error) {
       if (this.pending.get(sid) !== pending) return;
-      log.error(`cannot restore power to board ${sid}: ${messageOf(error)}`);
+      log.error(`cannot restore power to board ${sid}: ${errorMessage(error)}`);
       pending.cancel = clock.after(AGAIN_MS, () => void this.due(sid));
     }
   }
@@ -125,7 +126,7 @@ export class OffTimes {
       return Array.isArray(items) ? items.flatMap(timeOf) : [];
     } catch (error) {
       const remedy = 'check with `picket power status` that every board has power';
-      this.options.log.error(`cannot read ${file} (${messageOf(error)}); ${remedy}`);
+      this.options.log.error(`cannot read ${file} (${errorMessage(error)}); ${remedy}`);
       return [];
     }
   }
@@ -158,8 +159,4 @@ function timeOf(item: unknown): OffTime[] {
     return [];
   if (!Number.isInteger(sid) || sid < 0 || sid > SID_MAX) return [];
   return [{ sid, sinceMs, forMs, hasTimer: fields.get('hasTimer') === true }];
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

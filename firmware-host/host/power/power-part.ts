@@ -5,8 +5,9 @@
  * It must never leave a board off for longer than requested, or execute a command that `whyNot`
  * rejects.
  */
+import type { PeerConfig } from '../../../node/config/peer-config.ts';
+import { isLoopback, type Names, systemNames } from '../../../node/net/names.ts';
 import type { HostContext, HostPart } from '../part.ts';
-import { brokerOnBoard } from './broker-place.ts';
 import { CommandPort } from './command-port.ts';
 import { Desk } from './desk.ts';
 import type { Ensemble } from './ensemble.ts';
@@ -96,4 +97,23 @@ export class PowerPart implements HostPart {
     this.times.stop();
     await this.relays.close();
   }
+}
+
+/** Returns the URL of the relay's MQTT broker if it runs on the board being switched, or null. */
+export async function brokerOnBoard(
+  { power, servers }: Pick<PeerConfig, 'power' | 'servers'>,
+  sid: number,
+  names: Pick<Names, 'lookUp'> = systemNames,
+): Promise<string | null> {
+  const line = power.get(sid);
+  const server = servers.find((each) => each.sid === sid);
+  if (line === undefined || server === undefined) return null;
+  if (!('access' in line) || line.access.topic === undefined) return null;
+  const { url } = line.access;
+  const hosts = [new URL(url).hostname.replace(/^\[|\]$/g, ''), server.host];
+  const [broker = [], board = []] = await Promise.all(
+    hosts.map((host) => names.lookUp(host).catch((): readonly string[] => [host])),
+  );
+  // A loopback address refers to this host agent's board, which stays up.
+  return broker.some((address) => !isLoopback(address) && board.includes(address)) ? url : null;
 }

@@ -1,4 +1,5 @@
 /** Shuts this board down: stops the server gracefully, then the operating system. */
+import { errorMessage } from '../../../node/core/system-error.ts';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { HostContext } from '../part.ts';
@@ -23,7 +24,7 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Outc
     await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX, killSignal: 'SIGKILL' });
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
-    const [why = ''] = (error instanceof Error ? error.message : String(error))
+    const [why = ''] = errorMessage(error)
       .split('\n')
       .slice(-2);
     const fate = peer.startAgain() ? 'Its server is restarting.' : `Its server has stopped: ${START}.`;

@@ -8,7 +8,6 @@ import type { Sight } from './ensemble.ts';
 import { howToCancel, type Job } from './job.ts';
 import { type Order, type Outcome, outcome, plainOrder } from './orders.ts';
 import { HostSilentError } from './other-hosts.ts';
-import { contradiction, exchangedText } from './wiring.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
 
 const PULL = 'Its power was not cut; --now cuts it without a shutdown.';
@@ -112,9 +111,8 @@ class Off {
       times.note(sid, forMs + paces.downMsMax, this.relay.hasTimer);
       return null;
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
       const what = 'cannot store the time to switch it on again';
-      return outcome('failed', `Board ${sid} stays on: ${what} (${why}).`);
+      return outcome('failed', `Board ${sid} stays on: ${what} (${errorMessage(error)}).`);
     }
   }
 
@@ -259,4 +257,20 @@ class Off {
 
 export function restartText(sid: number): string {
   return `run \`picket power cycle ${sid} --now\``;
+}
+
+/**
+ * Returns a failure if the relay reports off while the board responds: `on` might then cut its
+ * power.
+ */
+export function contradiction(sid: number, isOn: boolean | null, sight: Sight): Outcome | null {
+  if (isOn !== false || !sight.answers) return null;
+  const what = `The relay of board ${sid} reports that it is off, but its server responds`;
+  return outcome('failed', `${what}. ${exchangedText(sid)} Nothing was switched.`);
+}
+
+/** The likely cause and the remedy, in one sentence. */
+function exchangedText(sid: number): string {
+  const remedy = `correct contact= in picket.power.${sid}`;
+  return `The relay contact is inverted, or it powers something else: ${remedy}.`;
 }

@@ -8,7 +8,7 @@ import type { LineConfig } from '../../../node/config/peer-config.ts';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { printable } from '../../../node/core/printable.ts';
-import { errorCode } from '../../../node/core/system-error.ts';
+import { errorCode, errorMessage } from '../../../node/core/system-error.ts';
 import type { Reading } from '../../signals/signal.ts';
 import { known, unknown } from '../../signals/sources/source.ts';
 import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
@@ -51,7 +51,7 @@ export class MainsLine {
       this.watch(child);
       this.set(level);
     } catch (error) {
-      this.fail(errorCode(error) === 'ENOENT' ? NO_PROGRAM : textOf(error));
+      this.fail(errorCode(error) === 'ENOENT' ? NO_PROGRAM : printable(errorMessage(error)));
     }
   }
 
@@ -117,8 +117,4 @@ export class MainsLine {
     this.cancel?.();
     this.cancel = timers.after(AGAIN_MS, () => void this.start());
   }
-}
-
-function textOf(error: unknown): string {
-  return printable(error instanceof Error ? error.message : String(error));
 }

@@ -3,12 +3,15 @@
  * need a subprocess or another service. The server evaluates the readings. The host agent acts by
  * itself only on an imminent power failure, when seconds matter.
  */
+import { readBoardModel } from '../../signals/board-model.ts';
+import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
+import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
+import { findThrottling } from '../../signals/sources/throttling.ts';
 import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
 import type { Cancel } from '../../../node/core/clock.ts';
 import { mayHalt } from '../../signals/fault-rules.ts';
 import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
 import type { HostContext, HostPart } from '../part.ts';
-import { findFirmwareSense } from './firmware-sense.ts';
 import { readFacts } from './read-facts.ts';
 import { runProgram } from './run-program.ts';
 import { SupplySense } from './supply-sense.ts';
@@ -93,4 +96,18 @@ export class Senses implements HostPart {
     };
     if (!this.isStopped) void round();
   }
+}
+
+/** Resolves to a function that reads the input voltage and throttling state from the firmware. */
+export async function findFirmwareSense(
+  root: string,
+  run: RunProgram,
+): Promise<() => Promise<ToldReading[]>> {
+  const model = await readBoardModel(root);
+  const inputVoltage = findInputVoltage(model, run);
+  const throttling = findThrottling(model, run);
+  return async () => [
+    told('inputVoltage', 'read' in inputVoltage ? await inputVoltage.read() : inputVoltage),
+    told('throttling', 'read' in throttling ? await throttling.read() : throttling),
+  ];
 }

@@ -2,6 +2,7 @@
  * `picket board`: reports the local board's health, in its output and its exit code. It needs
  * neither a running server nor sensors, and changes nothing except with `--clear`.
  */
+import { errorMessage } from '../../core/system-error.ts';
 import process from 'node:process';
 import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
@@ -62,8 +63,7 @@ function clearFaults(): number {
   try {
     faults = clearFaultsOfBoard();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    process.stderr.write(`cannot remove a fault record: ${reason}; try again with sudo\n`);
+    process.stderr.write(`cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`);
     return ExitCode.unexpected;
   }
   const lines = faults.map(({ reason }) => printable(`cleared: ${reason}`));

@@ -1,4 +1,12 @@
 /** `picket host FILE`: runs the host agent in the foreground. */
+import { errorMessage } from '../../core/system-error.ts';
+import type { Announcer } from '../../../firmware-host/host/announcer.ts';
+import type { HostContext, HostPart } from '../../../firmware-host/host/part.ts';
+import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import { Senses } from '../../../firmware-host/host/senses/senses.ts';
+import { SupervisorPart } from '../../../firmware-host/host/supervisor-part.ts';
+import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
+import { ensembleOf } from '../spare/ensemble-eyes.ts';
 import process from 'node:process';
 import { Host } from '../../../firmware-host/host/host.ts';
 import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
@@ -14,7 +22,6 @@ import { onStopSignal } from '../../server/signals.ts';
 import { asTyped } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
 import { setUpDaemon } from './daemon.ts';
-import { hostParts } from './host-parts.ts';
 
 export interface HostCommandOptions {
   /** Only watch the server, which is started externally. */
@@ -65,7 +72,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     await host.stop();
     return ExitCode.ok;
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     for (const line of asTyped(message).split('\n')) log.error(line);
     const exitCode = error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
@@ -77,4 +84,17 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
 
 function serverCommand(file: string): readonly string[] {
   return [process.execPath, ...process.execArgv, MAIN_FILE, 'server', file];
+}
+
+/** The components that run in addition to managing the server, in start order. */
+function hostParts(context: HostContext, announcer: Announcer): readonly HostPart[] {
+  const { config, clock: timers } = context;
+  const supervisor = new SupervisorPart(context, announcer);
+  const relays = new Map(
+    Array.from(config.power, ([sid, line]) => {
+      return [sid, () => openRelay(line, { timers, supervisor: supervisor.link })] as const;
+    }),
+  );
+  const power = new PowerPart(context, { relays, ensemble: ensembleOf(config) });
+  return [supervisor, power, new Senses(context)];
 }

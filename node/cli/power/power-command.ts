@@ -2,13 +2,11 @@
  * `picket power`: sends a command to the local host agent, which executes it or forwards it to a
  * host agent that can reach the relay. This process switches nothing itself.
  */
+import { errorMessage } from '../../core/system-error.ts';
+import { quoted } from '../../config/shell-word.ts';
+import { inWords } from '../../../firmware-host/host/power/workbench.ts';
 import process from 'node:process';
-import {
-  type End,
-  type Order,
-  type Outcome,
-  plainOrder,
-} from '../../../firmware-host/host/power/orders.ts';
+import { type End, type Order, type Outcome, plainOrder, type PowerState } from '../../../firmware-host/host/power/orders.ts';
 import { NUMBER_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -18,8 +16,6 @@ import { ExitCode } from '../../runtime/exit-codes.ts';
 import { asTyped } from '../invocation.ts';
 import { askOwnHost } from './ask-own-host.ts';
 import { loadOwnConfig, NotAllowedError } from './own-config.ts';
-import { powerLines } from './power-text.ts';
-import { isUnderSudo, repeatCommand } from './repeat-line.ts';
 
 export type Action = 'status' | 'off' | 'on' | 'cycle';
 
@@ -82,7 +78,7 @@ export async function runPower(
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error), ExitCode.notSwitched);
+    return fail(errorMessage(error), ExitCode.notSwitched);
   }
   const lines = linesOf(outcome, order, config, board === undefined);
   const text = options.json ? JSON.stringify(outcome, null, 2) : asTyped(lines.join('\n'));
@@ -128,4 +124,66 @@ function linesOf(
   const typed = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
   const how = `To override, run this command within ${NUMBER_MINUTES} minutes:`;
   return [text, how, `  ${repeatCommand(order, number, typed)}`];
+}
+
+interface Server {
+  readonly sid: number;
+  readonly host: string;
+}
+
+const HEADER = ['server', 'host', 'power', 'off for', 'returns in', 'relay'];
+const NOTHING = '–';
+
+/** The table of `picket power status`, including servers without a relay. */
+function powerLines(servers: readonly Server[], states: readonly PowerState[]): string[] {
+  const rows = servers.map(({ sid, host }) => {
+    const state = states.find((each) => each.sid === sid);
+    return [String(sid), host, ...cellsOf(state)];
+  });
+  const all = [HEADER, ...rows];
+  const widths = HEADER.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  return all.map((row) => {
+    return row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd();
+  });
+}
+
+function cellsOf(state: PowerState | undefined): readonly string[] {
+  if (state === undefined) return [NOTHING, NOTHING, NOTHING, 'none in zoo.cfg'];
+  const { isOn, offForMs, returnsInMs, relay, problem } = state;
+  const power = isOn === null ? 'unknown' : isOn ? 'on' : 'off';
+  const times = [offForMs, returnsInMs].map((ms) => (ms === null ? NOTHING : inWords(ms)));
+  return [power, ...times, problem === '' ? relay : problem];
+}
+
+interface Typed {
+  /** Undefined for the default file. */
+  readonly configFile: string | undefined;
+  /** The command was run with `sudo`. */
+  readonly isSudo: boolean;
+}
+
+/** Builds the command line that overrides a refusal, with the confirmation number. */
+export function repeatCommand(
+  { deed, sid, forMs, isNow }: Order,
+  number: number,
+  { configFile, isSudo }: Typed,
+): string {
+  const words = [
+    isSudo ? 'sudo picket power' : 'picket power',
+    deed,
+    sid,
+    `--for ${forMs / 1000}s`,
+  ];
+  if (isNow) words.push('--now');
+  if (configFile !== undefined) words.push(`--config ${quoted(configFile)}`);
+  return `${words.join(' ')} --anyway ${number}`;
+}
+
+/** Whether this process runs as root through `sudo`, so that the repeated command needs it too. */
+export function isUnderSudo(uid = process.getuid?.(), env = process.env): boolean {
+  const { SUDO_USER: user } = env;
+  return uid === 0 && user !== undefined;
 }

@@ -2,6 +2,7 @@
  * `picket spare BOARD`: reports whether the board is safe to take down. The exit code carries the
  * same result, for rolling restarts and upgrades.
  */
+import { errorMessage } from '../../core/system-error.ts';
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -25,7 +26,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
   try {
     ({ hosts } = parseConnectString(server));
   } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error), ExitCode.invalidInvocation);
+    return fail(errorMessage(error), ExitCode.invalidInvocation);
   }
   const outcome = await askSpare(board, hosts);
   switch (outcome.kind) {

@@ -101,3 +101,13 @@ function movesText(kind: string, moves: readonly Move[]): string {
   });
   return clauses.join(', and ');
 }
+
+/** Counts the failure domains that two boards share, except those that contain every board. */
+export function nearness(domains: Domains, sids: readonly number[], a: number, b: number): number {
+  let shared = 0;
+  for (const [kind, name] of domains.get(a) ?? []) {
+    const isIn = (sid: number): boolean => domains.get(sid)?.get(kind) === name;
+    if (isIn(b) && !sids.every(isIn)) shared += 1;
+  }
+  return shared;
+}

@@ -5,9 +5,9 @@
  */
 import { mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
 import type { Finding } from '../../../firmware-host/signals/signal.ts';
-import { supplyFact } from '../../../firmware-host/signals/supply-words.ts';
+import { supplyFact } from '../../../firmware-host/signals/policy-words.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
-import { nearness } from '../../core/boards/nearness.ts';
+import { nearness } from '../../core/boards/domains.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Input } from '../../core/zab/inputs.ts';
 import type { ZabMessage } from '../../core/zab/messages.ts';

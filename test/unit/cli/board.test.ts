@@ -127,7 +127,7 @@ describe('picket board', () => {
     const { health, signals, facts } = JSON.parse(stdout);
     assert.match(facts.memory, /^[\d.]+ GB \([\d.]+ free\)$/);
     assert.match(facts.disk, /^\/\S* [\d.]+ GB \([\d.]+ free\)/);
-    assert.equal(status, { sound: 0, degraded: 33, failing: 34 }[String(health)]);
+    assert.equal(status, { sound: 0, degraded: 33, failed: 34 }[String(health)]);
     assert.equal(signals.clock.text, 'steady');
     const wrong = run('/no/such/zoo.cfg');
     assert.deepEqual([wrong.status, wrong.stdout], [2, '']);

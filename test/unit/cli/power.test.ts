@@ -7,7 +7,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { plainOrder } from '../../../firmware-host/host/power/orders.ts';
-import { isUnderSudo, repeatCommand } from '../../../node/cli/power/repeat-line.ts';
+import { isUnderSudo, repeatCommand } from '../../../node/cli/power/power-command.ts';
 
 const CLI = path.join(import.meta.dirname, '../../../node/cli');
 /** The conventional uid and gid of `nobody`. */

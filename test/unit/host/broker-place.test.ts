@@ -1,7 +1,7 @@
 /** Which relays depend on an MQTT broker on the board that they switch. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { brokerOnBoard } from '../../../firmware-host/host/power/broker-place.ts';
+import { brokerOnBoard } from '../../../firmware-host/host/power/power-part.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
 
 const ADDRESSES = new Map([

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { nearness } from '../../../../node/core/boards/nearness.ts';
+import { nearness } from '../../../../node/core/boards/domains.ts';
 
 it('counts the domains that two boards share, except those that contain all boards', () => {
   const at = (power: string, rack: string) =>
