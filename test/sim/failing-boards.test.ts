@@ -189,12 +189,12 @@ describe('boards that fail', () => {
     hot.heat(106);
     while (hot.halts.length === 0) await room.after(50);
     await room.after(500);
-    const reason = 'the processor was at 106 °C, and the board will soon switch itself off';
+    const reason = 'the processor was at 106 °C, close to the board\'s thermal shutdown';
     assert.deepEqual(hot.halts, [{ exitCode: 26, reason }]);
     assert.deepEqual(told(room.view(room.leader), hot), ['offline', 'failed', reason]);
     await room.after(20_000);
     assert.deepEqual([hot.isRunning, hot.isServing], [true, false]);
-    const waits = `it waits until its board is well again: ${reason}. ${overrideOf('heat')}`;
+    const waits = `waiting for the board to recover: ${reason}. ${overrideOf('heat')}`;
     assert.deepEqual(told(room.view(hot), hot), ['waiting', 'failed', waits]);
     hot.heat(50);
     await room.after(20_000);
@@ -341,7 +341,7 @@ describe('a board that has recovered', () => {
     await room.after(3000);
     const { reason, celsius, rejoinsAtMs } = room.own(hot);
     assert.equal(celsius, 50);
-    assert.doesNotMatch(reason, /106|switch itself off/);
+    assert.doesNotMatch(reason, /106|thermal shutdown/);
     while (!hot.isServing) await room.after(500);
     assert.ok(Math.abs(hot.clock.wallMs() - (rejoinsAtMs ?? 0)) < 4000);
   });
@@ -363,7 +363,7 @@ describe('a board that has recovered', () => {
     await room.after(20_000);
     for (const { sensors } of room.all) sensors.restoreMains();
     await room.after(1500);
-    for (const board of [empty, carried]) assert.match(room.own(board).reason, /mains are back/);
+    for (const board of [empty, carried]) assert.match(room.own(board).reason, /mains power is back/);
     await room.after(70_000);
     assert.deepEqual([room.serving, empty.halts.length], [5, 1]);
   });

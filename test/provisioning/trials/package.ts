@@ -66,7 +66,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
   it('waits for its board after SIGPWR, and is no failed service', async () => {
     await settledLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
-    await statusBecomes(first, /^Has no vote; it waits until its board is well again: SIGPWR/);
+    await statusBecomes(first, /^Has no vote; waiting for the board to recover: SIGPWR/);
     assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|hears nothing/);
     await first.sh('picket board --clear');
   });

@@ -10,7 +10,7 @@ import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'soft-faults';
 /** Words of the policy for faults after which a board has to ask. */
-const SOFT = /was over .* for long|again and again/;
+const SOFT = /stayed over .* for too long|repeatedly/;
 
 export class SoftFaults implements Checker {
   private readonly scene: Pick<Scene, 'plan' | 'ensemble'>;

@@ -196,7 +196,7 @@ export class BoardHost {
 
   private fell(sid: number): void {
     const run = this.words.fell(this.clock.nowMs(), sid);
-    if (run !== null) this.options.announce(run, 'its board has lost its power');
+    if (run !== null) this.options.announce(run, 'its board lost power');
   }
 
   private ping(): void {

@@ -118,10 +118,9 @@ describe('what picket status prints', () => {
       'Server 1, which was asked, has no leader; server 2 has told this.',
       'Nothing is known of the health of server 5: Apache ZooKeeper and earlier',
       'versions of Picket do not say.',
-      'Warning: if power=a fails, the majority fails with it (servers 1 and 2): move',
-      'server 2 to power=c.',
-      'Note: every server that votes stands in site=x: if it fails, so does the',
-      'ensemble.',
+      'Warning: if power=a fails, the quorum is lost (servers 1 and 2): move server 2',
+      'to power=c.',
+      'Note: all voters are in site=x: if it fails, so does the ensemble.',
     ]);
   });
 

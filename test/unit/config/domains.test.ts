@@ -74,9 +74,9 @@ describe('picket check', () => {
       'picket.domain.3=site=lisbon,power=ups2',
     ]);
     assert.deepEqual(domainLines(config), [
-      'warning: zoo.cfg: if power=ups1 fails, the majority fails with it (servers 1 and 2): add ' +
+      'warning: zoo.cfg: if power=ups1 fails, the quorum is lost (servers 1 and 2): add ' +
         'another power=… for server 2',
-      'every server that votes stands in site=lisbon: if it fails, so does the ensemble',
+      'all voters are in site=lisbon: if it fails, so does the ensemble',
     ]);
   });
 
