@@ -105,7 +105,8 @@ function take(items) {
   silence.refresh();
   const [version, kind, , seq, boot, now, ...rest] = items;
   if (version !== VERSION) {
-    if (!isOtherVersionTold) print('its firmware is a different version: flash the one from this directory');
+    if (!isOtherVersionTold)
+      print('its firmware is a different version: flash the one from this directory');
     isOtherVersionTold = true;
     return;
   }
@@ -114,7 +115,8 @@ function take(items) {
   if (kind !== STATUS && kind !== REFUSAL) return;
   if (seq === command.seq && !command.isAnswered) {
     command.isAnswered = true;
-    if (kind === REFUSAL) fail(`the supervisor rejected the command: ${REASONS.get(rest[0]) ?? rest[0]}`);
+    if (kind === REFUSAL)
+      fail(`the supervisor rejected the command: ${REASONS.get(rest[0]) ?? rest[0]}`);
   }
   if (kind === REFUSAL) return;
   if (seq === greeting.seq && !greeting.isAnswered) {

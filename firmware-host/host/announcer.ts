@@ -23,8 +23,7 @@ export interface AnnouncerOptions {
 
 /** Datagrams can be lost, and there is no time for retransmission. */
 const COPIES = 3;
-const REMEDY =
-  'set picket.cluster.keyFile on every board: see docs/failures.md, "Power failures"';
+const REMEDY = 'set picket.cluster.keyFile on every board: see docs/failures.md, "Power failures"';
 
 export class Announcer {
   private readonly options: AnnouncerOptions;
@@ -64,7 +63,11 @@ export class Announcer {
     const run = this.words.fell(timers.nowMs(), sid);
     this.announce(run, reason);
     if (sid === config.sid) {
-      log.warn(`the supervisor reports "${reason}", but this host agent runs on that board: check the ` + 'wiring', { sid });
+      log.warn(
+        `the supervisor reports "${reason}", but this host agent runs on that board: check the ` +
+          'wiring',
+        { sid },
+      );
     }
   }
 

@@ -142,7 +142,9 @@ export class BoardPeer implements OwnPeer {
   private identify(): boolean {
     const owner = this.options.findOwner();
     if (owner === null) {
-      this.options.log.warn('the local server is reachable, but its process is not visible to the host agent');
+      this.options.log.warn(
+        'the local server is reachable, but its process is not visible to the host agent',
+      );
       return false;
     }
     this.watch(owner);
@@ -195,7 +197,9 @@ export class BoardPeer implements OwnPeer {
       this.process?.signal(signal);
     } catch (error) {
       const { log } = this.options;
-      log.error(`the host agent cannot signal the server: run both as the same user (${String(error)})`);
+      log.error(
+        `the host agent cannot signal the server: run both as the same user (${String(error)})`,
+      );
     }
   }
 }

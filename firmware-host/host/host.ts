@@ -7,11 +7,11 @@
  * when it fails itself.
  */
 
-import { errorMessage } from '../../node/core/system-error.ts';
 import type { PeerConfig } from '../../node/config/peer-config.ts';
 import type { ClusterKey } from '../../node/core/boards/key-forms.ts';
 import type { Clock } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { lockOwner } from '../../node/log/lock/lock-file.ts';
 import { type Network, systemNetwork } from '../../node/net/network.ts';
 import { Announcer } from './announcer.ts';

@@ -59,7 +59,9 @@ export class PeerLink {
     socket.once('error', (error) => {
       if (errorCode(error) !== 'EACCES' || this.isRefused) return;
       this.isRefused = true;
-      this.options.log.error('the host agent is not permitted to connect to the server: run both as the same user');
+      this.options.log.error(
+        'the host agent is not permitted to connect to the server: run both as the same user',
+      );
     });
     socket.once('connect', () => {
       this.link = link;

@@ -85,7 +85,8 @@ export class PeerStarter {
     const owner = pid === null ? null : WatchedProcess.of(pid);
     if (owner === null) {
       const problem = `${directory} is in use by a process that is not visible to the host agent`;
-      if (!this.hasNamedStranger) log.warn(`${problem}; the server will start when that process exits`);
+      if (!this.hasNamedStranger)
+        log.warn(`${problem}; the server will start when that process exits`);
       this.hasNamedStranger = true;
       return this.startLater();
     }

@@ -1,9 +1,9 @@
 /** Sends one HTTP request to a device, on a new connection. */
 import http from 'node:http';
 import https from 'node:https';
+import { reasonOf } from './fields.ts';
 import type { NetworkDevice } from './network-device.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './fields.ts';
 
 const ANSWER_MS = 5000;
 const ANSWER_BYTES_MAX = 65_536;

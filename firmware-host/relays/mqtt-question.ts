@@ -6,9 +6,9 @@
 import { randomBytes } from 'node:crypto';
 import type { MqttClient } from 'mqtt';
 import { withIpv6Brackets } from '../../node/core/broker-url.ts';
+import { reasonOf } from './fields.ts';
 import { type NetworkDevice, placeOf } from './network-device.ts';
 import { RelayError } from './relay.ts';
-import { reasonOf } from './fields.ts';
 
 const CONNECT_MS = 5000;
 const ANSWER_MS = 5000;
@@ -44,7 +44,9 @@ export async function askOverMqtt<Answer>(
     return await answer;
   } catch (error) {
     if (error instanceof RelayError) throw error;
-    throw new RelayError(`the broker ${device.url} rejected the request (${reasonOf(error)}); see its log`);
+    throw new RelayError(
+      `the broker ${device.url} rejected the request (${reasonOf(error)}); see its log`,
+    );
   } finally {
     client.end(true);
   }
@@ -89,7 +91,9 @@ function heardBy<Answer>(
       const remedy = `${isOrder ? LOOK : ''}check its topic and Wi-Fi`;
       reject(new RelayError(`${placeOf(device)} does not respond (${reason}); ${remedy}`));
     };
-    const cancel = device.timers.after(ANSWER_MS, () => fail(`timed out after ${ANSWER_MS / 1000} s`));
+    const cancel = device.timers.after(ANSWER_MS, () =>
+      fail(`timed out after ${ANSWER_MS / 1000} s`),
+    );
     client.once('close', () => {
       cancel();
       fail('the broker closed the connection');

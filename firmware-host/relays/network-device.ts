@@ -3,8 +3,8 @@ import type { NetworkAccess } from '../../node/config/keys/power-line.ts';
 import { readSecret } from '../../node/config/secret-file.ts';
 import type { Timers } from '../../node/core/clock.ts';
 import { DigestLogin } from './digest-login.ts';
-import { RelayError } from './relay.ts';
 import { reasonOf } from './fields.ts';
+import { RelayError } from './relay.ts';
 
 export interface NetworkDevice {
   /** The broker's URL if `topic` is set, or else the device's. */

@@ -3,9 +3,9 @@
  * prompt.
  */
 import type { Timers } from '../../node/core/clock.ts';
+import { said } from './fields.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
-import { said } from './fields.ts';
 import { type Talk, talkTo } from './serial-talk.ts';
 
 export function numatoOutput(port: string, relay: string, timers: Timers): Output {

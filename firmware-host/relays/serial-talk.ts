@@ -5,8 +5,8 @@
 import type { Timers } from '../../node/core/clock.ts';
 import { type OpenPort, openPort } from '../serial/open-port.ts';
 import { inTurn } from '../serial/turns.ts';
-import { RelayError } from './relay.ts';
 import { reasonOf } from './fields.ts';
+import { RelayError } from './relay.ts';
 
 const ANSWER_MS = 2000;
 
@@ -56,7 +56,8 @@ async function opened({ port, baudRate }: SerialDevice, ears: Ears): Promise<Ope
   try {
     return await openPort(port, baudRate, ears);
   } catch (error) {
-    const remedy = 'check that it is plugged in, not in use, and accessible to this user (group dialout)';
+    const remedy =
+      'check that it is plugged in, not in use, and accessible to this user (group dialout)';
     throw new RelayError(`cannot open ${port} (${reasonOf(error)}); ${remedy}`);
   }
 }

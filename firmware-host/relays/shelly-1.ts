@@ -14,7 +14,9 @@ export function shelly1Output(device: NetworkDevice, relay: number): Output {
     const question = { path: `/relay/${relay}${query}`, isOrder: query !== '' };
     const isOn = fieldOf(await askOverHttp(device, question), 'ison');
     if (typeof isOn === 'boolean') return isOn;
-    throw new RelayError(`${name} does not report its state; check the generation and the relay number`);
+    throw new RelayError(
+      `${name} does not report its state; check the generation and the relay number`,
+    );
   };
   const set = async (isOn: boolean, forMs: number | null): Promise<void> => {
     const timer = forMs === null ? '' : `&timer=${Math.ceil(forMs / 1000)}`;

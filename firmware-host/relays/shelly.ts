@@ -12,7 +12,8 @@ import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';
 
 /** A timer configured on the device would cut the power soon after the board is switched on. */
-const TIMER_REMEDY = 'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
+const TIMER_REMEDY =
+  'will switch back by itself; disable its Auto-ON and Auto-OFF timers, then try again';
 
 export function shellyOutput(device: NetworkDevice, relay: number): Output {
   const name = `relay ${relay} of the Shelly ${placeOf(device)}`;
@@ -57,5 +58,7 @@ async function call(device: NetworkDevice, method: string, params: object): Prom
   const result = fieldOf(answer, 'result');
   if (result !== undefined) return result;
   const why = fieldOf(fieldOf(answer, 'error') ?? answer, 'message') ?? 'unrecognized response';
-  throw new RelayError(`${placeOf(device)} responded: ${said(String(why))}; check the relay number`);
+  throw new RelayError(
+    `${placeOf(device)} responded: ${said(String(why))}; check the relay number`,
+  );
 }

@@ -16,7 +16,9 @@ const ALWAYS_ON = 4;
 export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
   const name = `relay ${relay} of the Tasmota ${placeOf(device)}`;
   const tooOld = (command: string): RelayError => {
-    return new RelayError(`${name} does not support ${command}; update it to Tasmota 13.4 or later`);
+    return new RelayError(
+      `${name} does not support ${command}; update it to Tasmota 13.4 or later`,
+    );
   };
   const order = async (command: string, argument: string, wanted?: boolean): Promise<boolean> => {
     const answer = await ask(device, `${command}${relay}`, argument, (json) => {

@@ -94,7 +94,7 @@ export function encodeItems(items: readonly number[]): Uint8Array {
   return codec.encode(items);
 }
 
-/** Returns null unless the bytes are a message of this version: one array of integers below 2³². */
+/** Returns null unless this is a message of this version: one array of integers below 2³². */
 export function decodeItems(bytes: Uint8Array): number[] | null {
   const items = decoded(bytes);
   if (!Array.isArray(items) || !items.every(isUint32) || items[0] !== VERSION) return null;

@@ -2,9 +2,10 @@
  * A serial port that reconnects when its device is plugged in again. While the port is closed,
  * writes are dropped, not queued.
  */
-import { errorMessage } from '../../node/core/system-error.ts';
+
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { type OpenPort, openPort, type PortEvents } from './open-port.ts';
 
 /** The retry delay doubles up to the maximum. */

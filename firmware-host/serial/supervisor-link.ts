@@ -166,7 +166,9 @@ export class SupervisorLink {
     const { path, sid, timers } = this.options;
     const { clock } = this.watch;
     if (this.known === null || clock === null || this.isStopped) {
-      throw new RelayError(`the supervisor at ${path} does not respond; check its power supply and cable`);
+      throw new RelayError(
+        `the supervisor at ${path} does not respond; check its power supply and cable`,
+      );
     }
     const now = clock.nowAt(timers.nowMs());
     const seq = this.nextSeq();

@@ -78,7 +78,8 @@ export class FlashMonitor {
     if (device === null || estimate?.dailyBudgetBytes == null) return () => undefined;
     if (estimate.isRatingAssumed && device.isCard) {
       log.info(
-        'picket.flash.ratedTerabytes is not set: assuming that the card lasts for ' + `${ASSUMED_REWRITES} full rewrites`,
+        'picket.flash.ratedTerabytes is not set: assuming that the card lasts for ' +
+          `${ASSUMED_REWRITES} full rewrites`,
         { device: device.name, rated: bytesText(estimate.ratedBytes ?? 0) },
       );
     }

@@ -1,7 +1,7 @@
 /** Formats the fault policy and the power supply signals for display. */
 import type { BoardFacts } from '../../node/core/boards/board-facts.ts';
 import type { FaultRow } from './fault-table.ts';
-import type { Finding, BoardState, SignalName } from './signal.ts';
+import type { BoardState, Finding, SignalName } from './signal.ts';
 
 export interface PolicyWords {
   readonly signal: string;

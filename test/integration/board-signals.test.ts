@@ -257,7 +257,9 @@ describe('board signals on real servers', { skip: missing() }, () => {
   });
 
   for (const row of DEGRADING) {
-    it(`"${row.signal}" makes a leader transfer leadership`, { skip: row.skip ?? false }, async () => {
+    it(`"${row.signal}" makes a leader transfer leadership`, {
+      skip: row.skip ?? false,
+    }, async () => {
       const sid = await awaitLeader(ensemble);
       ill.set(row.signal, sid);
       const isNoted = (): boolean => loggedReason(sid, row, 'transfers leadership') !== undefined;

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
-import { findFirmwareSense } from '../../firmware-host/host/senses/senses.ts';
 import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
+import { findFirmwareSense } from '../../firmware-host/host/senses/senses.ts';
 import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
 import { BoardTree } from '../helpers/boards/board-tree.ts';
 

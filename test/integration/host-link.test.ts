@@ -87,7 +87,7 @@ async function interrupted(test: TestContext, port: number, nextPort = port) {
   return { result };
 }
 
-it('reconnects after a timeout and gets the outcome without repeating the command', async (test) => {
+it('reconnects after a timeout and resumes the command without repeating it', async (test) => {
   const { port, deeds, finish } = await agent(test);
   const { result } = await interrupted(test, port);
   finish(outcome('done', 'Board 3 is off.'));

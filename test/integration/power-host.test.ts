@@ -100,10 +100,7 @@ it('a hung host agent does not block commands', { timeout: 45_000 }, async () =>
   process.kill(hanging.pid, 'SIGSTOP');
   const elsewhere = await picketPower(configOf(1), 'on', 3);
   assert.equal(elsewhere.code, 36);
-  assert.match(
-    elsewhere.text,
-    /no relay is configured for board 3: .* board 2 does not respond\./,
-  );
+  assert.match(elsewhere.text, /no relay is configured for board 3: .* board 2 does not respond\./);
   const here = await picketPower(configOf(2), 'status');
   assert.equal(here.code, 36);
   assert.match(here.text, /the local host agent has stopped responding/);

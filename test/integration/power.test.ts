@@ -219,7 +219,10 @@ describe('picket power', () => {
     await boards.startHost(asked, { relays: new Map([[leader, wrong]]) });
     const { code, text } = await boards.power(asked, 'off', leader, NOW);
     assert.equal(code, 36);
-    assert.match(text, new RegExp(`board ${other} went offline instead, and its power was restored`));
+    assert.match(
+      text,
+      new RegExp(`board ${other} went offline instead, and its power was restored`),
+    );
     assert.deepEqual(wrong.told, ['off 600000', 'on']);
   });
 
@@ -230,7 +233,10 @@ describe('picket power', () => {
     await boards.startHost(asked, plan);
     const noHost = await boards.power(asked, 'off', other);
     assert.equal(noHost.code, 36);
-    assert.match(noHost.text, /The host agent of board \d does not respond\. Its power was not cut/);
+    assert.match(
+      noHost.text,
+      /The host agent of board \d does not respond\. Its power was not cut/,
+    );
 
     // Accepts connections but never responds, like a hung host agent.
     const mute = net.createServer(() => undefined);
@@ -246,7 +252,7 @@ describe('picket power', () => {
     assert.ok(boards.peers.pid(other) !== undefined);
   });
 
-  it('rejects a host agent with another key, and switches no other board without a key', async () => {
+  it('rejects another key, and switches no other board without a key', async () => {
     const [, asked, other] = await roles();
     const [third = 0] = [1, 2, 3].filter((sid) => sid !== asked && sid !== other);
     const [relay, far] = [relayOf(other), relayOf(third)];

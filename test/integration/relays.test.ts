@@ -147,7 +147,10 @@ describe('network relays', () => {
       const line = { driver: 'tasmota', relay: 1, contact: 'no' } as const;
       const relay = await openRelay({ ...line, access: accessTo(device) }, context);
       await assert.rejects(async () => relay.checkOff?.(), /does not support TimedPower/);
-      await assert.rejects(relay.off(1000), /does not support TimedPower; update it to Tasmota 13\.4/);
+      await assert.rejects(
+        relay.off(1000),
+        /does not support TimedPower; update it to Tasmota 13\.4/,
+      );
       assert.equal(device.isOn, true);
     }
   });
@@ -210,7 +213,7 @@ describe('network relays', () => {
     await assert.rejects(relay.on(), /stays busy \(status 429\)/);
   });
 
-  it('warn that an unresponsive device may have switched, but only after a command', async (test) => {
+  it('warn that an unresponsive device may have switched after a command', async (test) => {
     const silent = await RawServer.listen();
     test.after(() => silent.close());
     const timers = { ...systemTimers, after: quickly };
@@ -221,8 +224,14 @@ describe('network relays', () => {
       { driver: 'shelly', relay: 0, contact: 'no', generation: 2 },
     ] as const) {
       const relay = await openRelay({ ...options, access }, { ...context, timers });
-      await assert.rejects(relay.isOn(), /does not respond \(timed out after 5 s\); check its address/);
-      await assert.rejects(relay.on(), /does not respond \(timed out after 5 s\); check whether it switched/);
+      await assert.rejects(
+        relay.isOn(),
+        /does not respond \(timed out after 5 s\); check its address/,
+      );
+      await assert.rejects(
+        relay.on(),
+        /does not respond \(timed out after 5 s\); check whether it switched/,
+      );
     }
   });
 
@@ -234,7 +243,10 @@ describe('network relays', () => {
     device.output.set = (isOn, forMs) => set.call(device.output, isOn, forMs || 60_000);
     const line = { driver: 'shelly', relay: 0, contact: 'no', generation: 2 } as const;
     const relay = await openRelay({ ...line, access: accessTo(device) }, context);
-    await assert.rejects(relay.on(), /will switch back by itself; disable its Auto-ON and Auto-OFF/);
+    await assert.rejects(
+      relay.on(),
+      /will switch back by itself; disable its Auto-ON and Auto-OFF/,
+    );
   });
 
   it('send the password if required, and never put it in a message', async (test) => {
@@ -313,7 +325,7 @@ describe('the supervisor', { skip: NO_SOCAT }, () => {
     assert.match(await until('the refusal', 20_000, problem), /does not receive|does not respond/);
   });
 
-  it('leaves its port without HUPCL, so that a restart does not reset the Arduino', async (test) => {
+  it('clears HUPCL on its port, so that a restart does not reset the Arduino', async (test) => {
     const cable = new SerialCable();
     new PretendedSupervisor(cable);
     const { plug } = cable;

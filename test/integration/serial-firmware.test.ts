@@ -64,7 +64,9 @@ describe('two host agents on one supervisor', { skip: missing('board'), timeout:
     await one?.off(4, 60_000);
     const boot = one?.state?.boot;
     board.pressReset();
-    await until('a new incarnation', WAIT_MS, () => links.every(({ state }) => state?.boot !== boot));
+    await until('a new incarnation', WAIT_MS, () =>
+      links.every(({ state }) => state?.boot !== boot),
+    );
     assert.deepEqual(await board.relaysNow(4), ['on']);
     assert.deepEqual(fallen, [[4], [4]]);
     await one?.off(4, 60_000);

@@ -123,7 +123,7 @@ describe('the link to the supervisor', { skip: NO_SOCAT, timeout: 120_000 }, () 
     assert.deepEqual(fallen, []);
   });
 
-  it('rejects commands while the supervisor is unresponsive, and never sends them later', async () => {
+  it('rejects commands to an unresponsive supervisor, and never sends them later', async () => {
     supervisor.isSilent = true;
     await isSilent();
     assert.deepEqual(states.at(-1), null);

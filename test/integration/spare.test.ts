@@ -53,7 +53,10 @@ describe('picket spare', () => {
     const { clientPort } = await leader([{}, {}]);
     const { code, text } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
-    assert.match(text, / Server 1 is the leader: stop it first, so that it transfers leadership\.\n$/);
+    assert.match(
+      text,
+      / Server 1 is the leader: stop it first, so that it transfers leadership\.\n$/,
+    );
   });
 
   it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
@@ -78,7 +81,7 @@ describe('picket spare', () => {
     const { clientPort } = await leader([{}, {}, {}, {}]);
     assert.match(
       (await picketSpare(2, clientPort)).text,
-      /They tolerate 1 more failure; a failure of servers 1 and 3 together would cost the quorum\.$/m,
+      /tolerate 1 more failure; a failure of servers 1 and 3 together would cost the quorum\.$/m,
     );
     const view = boardsView(
       ensemble({

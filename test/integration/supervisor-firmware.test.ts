@@ -102,7 +102,9 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
       supervisor.volts(board, 5100);
       await supervisor.run(80);
     }
-    t.diagnostic(`detected within ${Math.max(...seen)} ms, reported within ${Math.max(...said)} ms`);
+    t.diagnostic(
+      `detected within ${Math.max(...seen)} ms, reported within ${Math.max(...said)} ms`,
+    );
     assert.ok(Math.max(...seen) <= 2, `the report started after ${Math.max(...seen)} ms`);
     assert.ok(Math.max(...said) <= 5, `the report finished after ${Math.max(...said)} ms`);
   });
@@ -257,7 +259,7 @@ describe('the supervisor firmware', { skip: missing('board') }, () => {
     assert.equal(relays(), ALL_ON);
   });
 
-  it('rejects commands that are late, for another incarnation or out of range, with a reason', async () => {
+  it('rejects late, out-of-range and wrong-incarnation commands, with a reason', async () => {
     const { boot } = await report();
     const reasonOf = async (given: Command) => {
       const { kind, reason } = await command(given);

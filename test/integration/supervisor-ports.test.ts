@@ -27,7 +27,9 @@ function open(port: string) {
   return host;
 }
 
-it('both ports receive the same messages, and each gets its response', { skip: missing('board') }, async () => {
+it('both ports receive the same messages, and each gets its response', {
+  skip: missing('board'),
+}, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const hosts = supervisor.ports.map(open);

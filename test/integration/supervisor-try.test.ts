@@ -45,7 +45,9 @@ it('prints what the manual shows at each step of the bench test', {
       await shown.waitFor(new RegExp(`board ${board}: not connected`));
     }
     // A periodic status may arrive before or after the response to the hello.
-    await until('the answer', 30_000, () => shown.output.includes('the supervisor receives our messages'));
+    await until('the answer', 30_000, () =>
+      shown.output.includes('the supervisor receives our messages'),
+    );
     const known = shown.output.length;
     // The free end of the first resistor is connected to 5 V, left open, and then grounded.
     supervisor.mendWire(1);
@@ -63,7 +65,9 @@ it('prints what the manual shows at each step of the bench test', {
   }
 });
 
-it('switches a board from each of the two ports concurrently', { skip: missing('board') }, async () => {
+it('switches a board from each of the two ports concurrently', {
+  skip: missing('board'),
+}, async () => {
   const supervisor = await SupervisorBoard.start();
   try {
     const [first = '', second = ''] = supervisor.ports;

@@ -34,22 +34,26 @@ async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
 }
 
 if (!onApache) {
-  interopTest('picket spare with ZooKeeper servers, one of which is the leader', ['zookeeper'], async () => {
-    const mixed = MixedEnsemble.start({
-      apache: 2,
-      picket: 1,
-      first: 'apache',
-      clientAddresses: true,
-      picketConfig: ['picket.trial=true'],
-    });
-    await withEnsemble(mixed, async (ensemble) => {
-      const leader = (await ensemble.leader()) ?? 0;
-      await losesOne(ensemble, 3 - leader);
-      const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
-      assert.equal(code, 32);
-      assert.match(text, /cannot list the other servers/);
-    });
-  });
+  interopTest(
+    'picket spare with ZooKeeper servers, one of which is the leader',
+    ['zookeeper'],
+    async () => {
+      const mixed = MixedEnsemble.start({
+        apache: 2,
+        picket: 1,
+        first: 'apache',
+        clientAddresses: true,
+        picketConfig: ['picket.trial=true'],
+      });
+      await withEnsemble(mixed, async (ensemble) => {
+        const leader = (await ensemble.leader()) ?? 0;
+        await losesOne(ensemble, 3 - leader);
+        const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
+        assert.equal(code, 32);
+        assert.match(text, /cannot list the other servers/);
+      });
+    },
+  );
 }
 
 for (const release of RELEASES) {

@@ -47,7 +47,9 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
   const fromMs = performance.now();
   all.supervisor.on('said', ({ items: [, kind, , count, board] }) => {
     if (kind !== FELL || count !== 0 || board !== leader) return;
-    say(`The supervisor reports that board ${board} lost power. A host agent sends its dying gasp.`);
+    say(
+      `The supervisor reports that board ${board} lost power. A host agent sends its dying gasp.`,
+    );
   });
   all.unplug(leader);
   await until('another leader', WAIT_MS, async () => {

@@ -21,7 +21,9 @@ export function missing(): string | undefined {
   if (spawnSync('ip', ['-V']).error !== undefined) return 'apt-get install iproute2';
   const [program, ...args] = inNewNetwork(0, ['true']);
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8' });
-  return status === 0 ? undefined : `run it as root: ${stderr.trim() || 'unshare is not installed'}`;
+  return status === 0
+    ? undefined
+    : `run it as root: ${stderr.trim() || 'unshare is not installed'}`;
 }
 
 /**

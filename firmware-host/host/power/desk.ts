@@ -2,11 +2,21 @@
  * Dispatches power commands from local users and from other host agents. A command is executed here
  * or forwarded to a host agent that can reach the relay.
  */
-import { errorMessage } from '../../../node/core/system-error.ts';
+
 import type { Log } from '../../../node/core/log-sink.ts';
+import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../part.ts';
 import { howToCancel, Job } from './job.ts';
-import { OFF_MS_MAX, OFF_MS_MIN, type Order, type Outcome, outcome, type PowerState, plainOrder, type Say } from './orders.ts';
+import {
+  OFF_MS_MAX,
+  OFF_MS_MIN,
+  type Order,
+  type Outcome,
+  outcome,
+  type PowerState,
+  plainOrder,
+  type Say,
+} from './orders.ts';
 import { HostSilentError, LOOK_MS_MAX } from './other-hosts.ts';
 import { shutDown } from './shut-down.ts';
 import { contradiction, restartText, switchOff } from './switch-off.ts';
@@ -76,7 +86,7 @@ export class Desk {
     return outcome('failed', [...new Set(problems)].join(' '));
   }
 
-  /** Several host agents may reach one relay, but only the one that runs a command can cancel it. */
+  /** Several host agents may reach one relay, but only the one running a command can cancel it. */
   private async hostToCancel(order: Order, sids: readonly number[]): Promise<number | undefined> {
     if (this.running !== null || !(order.deed === 'on' || order.isNow)) return undefined;
     const boards = await Promise.all(sids.map((sid) => this.bench.others.switchingAt(sid)));

@@ -3,11 +3,12 @@
  * written to disk before the power is cut, so a host agent that was killed restores overdue boards
  * after a restart.
  */
-import { errorMessage } from '../../../node/core/system-error.ts';
+
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
+import { errorMessage } from '../../../node/core/system-error.ts';
 import { SID_MAX } from '../../../node/core/tree/sessions/session-id-generator.ts';
 
 export interface OffTimesOptions {

@@ -139,7 +139,9 @@ export class OtherHosts {
         const isRefused = answer.isAsked && !hasBegun && !isGivenUp;
         // A command that was sent may have arrived even if no response did.
         hasBegun ||= answer.isAsked && !isRefused;
-        const what = isRefused ? REFUSES : `${hasBegun ? 'has stopped responding' : 'does not respond'}`;
+        const what = isRefused
+          ? REFUSES
+          : `${hasBegun ? 'has stopped responding' : 'does not respond'}`;
         const message = `The host agent of board ${sid} ${what}.`;
         reject(new HostSilentError(message, { hasBegun, isRefused }));
       });

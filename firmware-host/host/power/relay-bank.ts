@@ -42,9 +42,7 @@ export class RelayBank {
     const open = this.openers.get(sid);
     if (open === undefined) {
       const remedy = `add a line picket.power.${sid} to zoo.cfg`;
-      return Promise.reject(
-        new RelayError(`no relay is configured for board ${sid}: ${remedy}`),
-      );
+      return Promise.reject(new RelayError(`no relay is configured for board ${sid}: ${remedy}`));
     }
     const relay = open();
     this.opened.set(sid, relay);

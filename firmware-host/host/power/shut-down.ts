@@ -1,7 +1,8 @@
 /** Shuts this board down: stops the server gracefully, then the operating system. */
-import { errorMessage } from '../../../node/core/system-error.ts';
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../part.ts';
 import { type Outcome, outcome } from './orders.ts';
 
@@ -14,7 +15,10 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Outc
   const [program, ...args] = host.poweroff;
   if (program === undefined) {
     const remedy = 'set picket.host.poweroff to a shutdown command';
-    return outcome('failed', `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`);
+    return outcome(
+      'failed',
+      `With picket.trial=true, board ${sid} has no shutdown command: ${remedy}.`,
+    );
   }
   // A leader transfers leadership before it exits.
   await peer.stop();
@@ -24,10 +28,10 @@ export async function shutDown({ config, log, peer }: HostContext): Promise<Outc
     await promisify(execFile)(program, args, { timeout: PROGRAM_MS_MAX, killSignal: 'SIGKILL' });
     return outcome('done', `Board ${sid} is shutting down.`);
   } catch (error) {
-    const [why = ''] = errorMessage(error)
-      .split('\n')
-      .slice(-2);
-    const fate = peer.startAgain() ? 'Its server is restarting.' : `Its server has stopped: ${START}.`;
+    const [why = ''] = errorMessage(error).split('\n').slice(-2);
+    const fate = peer.startAgain()
+      ? 'Its server is restarting.'
+      : `Its server has stopped: ${START}.`;
     log.error(`cannot shut down the board: ${why}. ${fate}`);
     const remedy = "allow the host agent's user to run it";
     const text = `Board ${sid} cannot shut down: ${command} failed (${why}); ${remedy}.`;

@@ -193,7 +193,8 @@ class Off {
   }
 
   private isOff({ isAtWork }: Sight, returnsInMs: number): Outcome {
-    const who = isAtWork === false ? 'The other servers see it as offline' : 'Its server does not respond';
+    const who =
+      isAtWork === false ? 'The other servers see it as offline' : 'Its server does not respond';
     const text = `Board ${this.order.sid} is off. ${who}.`;
     return outcome('done', `${text} Its power returns in ${inWords(returnsInMs)}.`);
   }
@@ -211,7 +212,8 @@ class Off {
     if (wrong.length > 0) {
       await this.relay.on();
       times.forget(sid);
-      const text = `${what}; board ${wrong.join(', ')} went offline instead, and its power was restored.`;
+      const boards = wrong.join(', ');
+      const text = `${what}; board ${boards} went offline instead, and its power was restored.`;
       return outcome('failed', `${text} Correct the picket.power.N lines: they are swapped.`);
     }
     // With inverted wiring, switching the relay on later would cut the power to a running board.

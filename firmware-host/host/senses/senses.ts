@@ -3,13 +3,14 @@
  * need a subprocess or another service. The server evaluates the readings. The host agent acts by
  * itself only on an imminent power failure, when seconds matter.
  */
+
+import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
+import type { Cancel } from '../../../node/core/clock.ts';
 import { readBoardModel } from '../../signals/board-model.ts';
+import { mayHalt } from '../../signals/fault-rules.ts';
 import { type ToldReading, told } from '../../signals/sources/host-readings.ts';
 import { findInputVoltage } from '../../signals/sources/input-voltage.ts';
 import { findThrottling } from '../../signals/sources/throttling.ts';
-import type { BoardFacts } from '../../../node/core/boards/board-facts.ts';
-import type { Cancel } from '../../../node/core/clock.ts';
-import { mayHalt } from '../../signals/fault-rules.ts';
 import { PROGRAM_EVERY_MS, type RunProgram } from '../../signals/sources/vcgencmd.ts';
 import type { HostContext, HostPart } from '../part.ts';
 import { readFacts } from './read-facts.ts';

@@ -3,7 +3,9 @@ import path from 'node:path';
 import { devicesIn, readText } from '../kernel-files.ts';
 import { unsupported } from './source.ts';
 
-export const NO_UPS = unsupported('the kernel reports no UPS: a host agent can read one with picket.ups');
+export const NO_UPS = unsupported(
+  'the kernel reports no UPS: a host agent can read one with picket.ups',
+);
 
 export interface PowerSupplies {
   /** The battery that powers the board during a mains outage. */

@@ -2,7 +2,7 @@
  * `picket board`: reports the local board's health, in its output and its exit code. It needs
  * neither a running server nor sensors, and changes nothing except with `--clear`.
  */
-import { errorMessage } from '../../core/system-error.ts';
+
 import process from 'node:process';
 import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
@@ -11,6 +11,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
 import { overrideText } from '../../runtime/board/way-back.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -63,7 +64,9 @@ function clearFaults(): number {
   try {
     faults = clearFaultsOfBoard();
   } catch (error) {
-    process.stderr.write(`cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`);
+    process.stderr.write(
+      `cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`,
+    );
     return ExitCode.unexpected;
   }
   const lines = faults.map(({ reason }) => printable(`cleared: ${reason}`));

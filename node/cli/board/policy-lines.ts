@@ -27,9 +27,7 @@ export async function policyLines(asked: PolicyQuestion): Promise<string[]> {
   });
   const { model, policy, watched } = board;
   if (!model.isKnown) {
-    return [
-      `signals are only logged, because the limits of this board are unknown: ${model.name}`,
-    ];
+    return [`signals are only logged, because the limits of this board are unknown: ${model.name}`];
   }
   const rows = policy.rows.filter(({ signal, action }) => {
     return watched.has(signal) && action !== 'observe';

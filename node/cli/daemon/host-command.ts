@@ -1,17 +1,17 @@
 /** `picket host FILE`: runs the host agent in the foreground. */
-import { errorMessage } from '../../core/system-error.ts';
+
+import process from 'node:process';
 import type { Announcer } from '../../../firmware-host/host/announcer.ts';
+import { Host } from '../../../firmware-host/host/host.ts';
+import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
 import type { HostContext, HostPart } from '../../../firmware-host/host/part.ts';
 import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
 import { Senses } from '../../../firmware-host/host/senses/senses.ts';
 import { SupervisorPart } from '../../../firmware-host/host/supervisor-part.ts';
 import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
-import { ensembleOf } from '../spare/ensemble-eyes.ts';
-import process from 'node:process';
-import { Host } from '../../../firmware-host/host/host.ts';
-import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -21,6 +21,7 @@ import { reportFailedStart } from '../../server/failed-start.ts';
 import { onStopSignal } from '../../server/signals.ts';
 import { asTyped } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
+import { ensembleOf } from '../spare/ensemble-eyes.ts';
 import { setUpDaemon } from './daemon.ts';
 
 export interface HostCommandOptions {

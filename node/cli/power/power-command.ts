@@ -2,16 +2,23 @@
  * `picket power`: sends a command to the local host agent, which executes it or forwards it to a
  * host agent that can reach the relay. This process switches nothing itself.
  */
-import { errorMessage } from '../../core/system-error.ts';
-import { quoted } from '../../config/shell-word.ts';
-import { inWords } from '../../../firmware-host/host/power/workbench.ts';
+
 import process from 'node:process';
-import { type End, type Order, type Outcome, plainOrder, type PowerState } from '../../../firmware-host/host/power/orders.ts';
+import {
+  type End,
+  type Order,
+  type Outcome,
+  type PowerState,
+  plainOrder,
+} from '../../../firmware-host/host/power/orders.ts';
 import { NUMBER_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
+import { inWords } from '../../../firmware-host/host/power/workbench.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { quoted } from '../../config/shell-word.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { asTyped } from '../invocation.ts';
 import { askOwnHost } from './ask-own-host.ts';

@@ -2,9 +2,10 @@
  * `picket spare BOARD`: reports whether the board is safe to take down. The exit code carries the
  * same result, for rolling restarts and upgrades.
  */
-import { errorMessage } from '../../core/system-error.ts';
+
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { silenceText } from '../status/ask-any.ts';
 import { askSpare } from './spare-answer.ts';
@@ -34,7 +35,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
       return fail(silenceText(hosts), ExitCode.notAsked);
     case 'notKnown': {
       const names = hosts.map(formatHostPort).join(', ');
-      const message = `${names} cannot list the other servers; query a server that runs this version of Picket`;
+      const message = `${names} cannot list the other servers; query a current Picket server`;
       return fail(message, ExitCode.notAsked);
     }
     case 'noSuchBoard':

@@ -4,8 +4,8 @@
  * persists.
  */
 import { mayHalt } from '../../../firmware-host/signals/fault-rules.ts';
-import type { Finding } from '../../../firmware-host/signals/signal.ts';
 import { supplyFact } from '../../../firmware-host/signals/policy-words.ts';
+import type { Finding } from '../../../firmware-host/signals/signal.ts';
 import type { EnsembleView } from '../../core/boards/board-report.ts';
 import { nearness } from '../../core/boards/domains.ts';
 import type { Clock } from '../../core/clock.ts';

@@ -119,7 +119,8 @@ export class WayBack {
     if (stop.memory.read() === null) return this.return('its fault was cleared', true);
     const { reason, wellInMs } = this.outlook(stop.fault, state);
     if (wellInMs <= 0) return this.return('the board has recovered', true);
-    if (othersLead() === false) return this.return('the other servers have no leader without it', false);
+    if (othersLead() === false)
+      return this.return('the other servers have no leader without it', false);
     const leftMs = times.waitMaxMs - this.agoMs;
     if (leftMs <= 0) return this.return('the maximum wait has elapsed', false);
     this.waitFor(reason, clock.nowMs() + Math.min(wellInMs, leftMs));

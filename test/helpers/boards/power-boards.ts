@@ -5,6 +5,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import type { OwnPeer } from '../../../firmware-host/host/part.ts';
 import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
 import type { RelayOpeners } from '../../../firmware-host/host/power/relay-bank.ts';
 import type { Paces } from '../../../firmware-host/host/power/workbench.ts';
@@ -101,7 +102,7 @@ export class PowerBoards {
     const relays: RelayOpeners = new Map(
       [...(plan.relays ?? [])].map(([board, relay]) => [board, async () => relay]),
     );
-    const peer = {
+    const peer: OwnPeer = {
       word: null,
       tell: () => undefined,
       powerFails: () => undefined,

@@ -26,7 +26,8 @@ export class UpsServer {
 
   get ups(): UpsConfig {
     const address = this.server.address();
-    if (typeof address !== 'object' || address === null) throw new Error('the service is not listening');
+    if (typeof address !== 'object' || address === null)
+      throw new Error('the service is not listening');
     return { name: 'board', host: '127.0.0.1', port: address.port };
   }
 

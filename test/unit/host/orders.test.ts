@@ -78,7 +78,10 @@ describe('authorization', () => {
     const person = { asker: 'person', deed: 'off' } as const;
     assert.equal(whyNot({ ...person, ...other, hasKey: true }), null);
     assert.equal(whyNot({ ...person, ...own, hasKey: false }), null);
-    assert.match(whyNot({ ...person, ...other, hasKey: false }) ?? '', /cannot switch other boards/);
+    assert.match(
+      whyNot({ ...person, ...other, hasKey: false }) ?? '',
+      /cannot switch other boards/,
+    );
   });
 
   it('allows only another host agent to request a shutdown, and only of this board', () => {

@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { Host } from '../../../firmware-host/host/host.ts';
-import type { HostContext } from '../../../firmware-host/host/part.ts';
+import type { HostContext, OwnPeer } from '../../../firmware-host/host/part.ts';
 import { findMachine } from '../../../firmware-host/host/power/machine.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -25,7 +25,7 @@ async function shutDownWith(
   if (poweroff !== undefined) lines.push(`picket.host.poweroff=${poweroff}`);
   const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg', readText: () => undefined });
   let stops = 0;
-  const peer = {
+  const peer: OwnPeer = {
     word: null,
     tell: () => undefined,
     startAgain: () => isOurs,
@@ -53,10 +53,7 @@ describe('shutting the board down', () => {
   it('reports why the shutdown failed', async () => {
     const [end, text, stops] = await shutDownWith('ls /nowhere/at/all');
     assert.deepEqual([end, stops], ['failed', 1]);
-    assert.match(
-      text,
-      /^Board 1 cannot shut down: ls \/nowhere\/at\/all failed \(.*No such file/,
-    );
+    assert.match(text, /^Board 1 cannot shut down: ls \/nowhere\/at\/all failed \(.*No such file/);
     assert.match((await shutDownWith('/nowhere/program'))[1], /failed \(.*ENOENT/);
   });
 

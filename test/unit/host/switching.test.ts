@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import type { OwnPeer } from '../../../firmware-host/host/part.ts';
 import { Desk } from '../../../firmware-host/host/power/desk.ts';
 import type { Sight } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
@@ -113,7 +114,7 @@ describe('switching a board', () => {
     const log = new RecordingLog();
     const text = `dataDir=${directory}\npicket.trial=true`;
     const { config } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
-    const peer = {
+    const peer: OwnPeer = {
       word: null,
       tell: () => undefined,
       powerFails: () => undefined,
@@ -173,7 +174,10 @@ describe('switching a board', () => {
 
   it('does not blame the wiring if the board is back before the others notice', async () => {
     const { end, text } = await order('off', 5000, new SwitchedBoard());
-    assert.deepEqual([end, text], ['done', 'Board 2 was off for 5 s. Its power is being restored.']);
+    assert.deepEqual(
+      [end, text],
+      ['done', 'Board 2 was off for 5 s. Its power is being restored.'],
+    );
   });
 
   it('does not blame the wiring if the board was plugged in again by hand', async () => {

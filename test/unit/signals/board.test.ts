@@ -223,10 +223,18 @@ describe('signal sources', () => {
     board.tree.put(`${counters}/errors_count`, '4');
     assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 1 new error');
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, no new errors', 'the errors predate the boot');
+    assert.equal(
+      await board.says('fileSystem'),
+      'mmcblk0p2, no new errors',
+      'the errors predate the boot',
+    );
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 80_000));
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 4 new errors', 'the errors occurred since boot');
+    assert.equal(
+      await board.says('fileSystem'),
+      'mmcblk0p2, 4 new errors',
+      'the errors occurred since boot',
+    );
     board.tree.put(`${counters}/errors_count`, '0');
     for (const options of ['ro\nbsddf', 'rw\nbsddf\nemergency_ro']) {
       board.tree.put('proc/fs/ext4/mmcblk0p2/options', options);

@@ -50,7 +50,13 @@ function judge(verifier: QuorumVerifier, places: string): DomainFindings {
 describe('failure domains', () => {
   for (const [what, verifier, places, domains, remedy] of [
     ['two supplies for three', majority(3), 'a a b', ['a'], 'add another power=… for server 2'],
-    ['three supplies, one of them crowded', majority(5), 'a a a b c', ['a'], 'move server 3 to power=b'],
+    [
+      'three supplies, one of them crowded',
+      majority(5),
+      'a a a b c',
+      ['a'],
+      'move server 3 to power=b',
+    ],
     ['seven, badly spread', majority(7), 'a a a a a b c', ['a'], 'move servers 4 and 5 to power=b'],
     [
       'an even number',

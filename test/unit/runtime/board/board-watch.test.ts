@@ -203,7 +203,11 @@ describe('the board monitor', () => {
     const started = watched.watch.start();
     watched.watch.stop();
     await started;
-    assert.equal(watched.clock.time.runNext(Number.POSITIVE_INFINITY), false, 'no timer is pending');
+    assert.equal(
+      watched.clock.time.runNext(Number.POSITIVE_INFINITY),
+      false,
+      'no timer is pending',
+    );
     assert.deepEqual(watched.halts, []);
   });
 });
