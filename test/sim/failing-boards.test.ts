@@ -189,7 +189,7 @@ describe('boards that fail', () => {
     hot.heat(106);
     while (hot.halts.length === 0) await room.after(50);
     await room.after(500);
-    const reason = 'the processor was at 106 °C, close to the board\'s thermal shutdown';
+    const reason = "the processor was at 106 °C, close to the board's thermal shutdown";
     assert.deepEqual(hot.halts, [{ exitCode: 26, reason }]);
     assert.deepEqual(told(room.view(room.leader), hot), ['offline', 'failed', reason]);
     await room.after(20_000);
@@ -363,7 +363,8 @@ describe('a board that has recovered', () => {
     await room.after(20_000);
     for (const { sensors } of room.all) sensors.restoreMains();
     await room.after(1500);
-    for (const board of [empty, carried]) assert.match(room.own(board).reason, /mains power is back/);
+    for (const board of [empty, carried])
+      assert.match(room.own(board).reason, /mains power is back/);
     await room.after(70_000);
     assert.deepEqual([room.serving, empty.halts.length], [5, 1]);
   });

@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import type { OwnPeer } from '../../../firmware-host/host/part.ts';
 import type { Outcome } from '../../../firmware-host/host/power/orders.ts';
 import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
 import type { Relay } from '../../../firmware-host/relays/relay.ts';
@@ -30,7 +31,7 @@ async function startAgent(t: TestContext, sid: number, port: number, relays: Map
   const servers = [1, 2, 3].map((each) => `server.${each}=127.0.0.${each}:2888:3888`);
   fs.writeFileSync(file, [...lines, ...servers].join('\n'));
   fs.writeFileSync(path.join(dataDir, 'myid'), `${sid}\n`);
-  const peer = {
+  const peer: OwnPeer = {
     word: null,
     tell: () => undefined,
     powerFails: () => undefined,
