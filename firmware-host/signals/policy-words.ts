@@ -29,7 +29,7 @@ export function whatFollows(
   const { action, asksFirst, holdsSnapshots } = found;
   if (action === 'halt') return asksFirst ? 'halts if it is safe to take down' : 'halts';
   const words = action === 'observe' ? 'observes it (log only)' : 'transfers leadership';
-  return holdsSnapshots ? `${words}, pauses snapshots` : words;
+  return holdsSnapshots ? `${words}, holds snapshots` : words;
 }
 
 function time(ms: number): string {

@@ -47,7 +47,7 @@ describe('picket board', () => {
     assert.deepEqual(boardLines(hot).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
       '  the processor was at 83 °C, over its limit of 80 °C',
-      '  if this persists, the server transfers leadership, pauses snapshots',
+      '  if this persists, the server transfers leadership, holds snapshots',
     ]);
     tree.heat(106);
     assert.equal((await ask(tree)).health, 'failed');
@@ -157,7 +157,7 @@ describe('the fault policy table', () => {
     assert.deepEqual(table.slice(0, 5), [
       'fault policy for this Raspberry Pi 4:',
       '  signal      limit        for             the server',
-      '  heat        80 °C        10 s in 20 s    transfers leadership, pauses snapshots',
+      '  heat        80 °C        10 s in 20 s    transfers leadership, holds snapshots',
       '  heat        85 °C        1 min in 2 min  halts if it is safe to take down',
       '  heat        105 °C       2 s in 10 s     halts',
     ]);

@@ -44,8 +44,9 @@ function picket(...args: readonly string[]): { code: number | null; text: string
 
 describe('picket power', () => {
   it('advises sudo for whichever file the user cannot read', () => {
+    const command = path.join(CLI, 'power/power-command.js');
     const code = `
-      const { runPower } = await import(${JSON.stringify(path.join(CLI, 'power/power-command.js'))});
+      const { runPower } = await import(${JSON.stringify(command)});
       if (process.getuid() === 0) {
         process.setgroups([]);
         process.setgid(${NOBODY});
