@@ -131,9 +131,7 @@ function take(items) {
   repeatCommand();
 }
 
-/**
- * Each board has three numbers: its state, its millivolts, and the time until its power returns.
- */
+/** Each board has three numbers: its state, its millivolts, and its remaining off time. */
 function show(numbers) {
   for (let index = 0; index < 6; index += 1) {
     const [state, millivolts = 0] = numbers.slice(3 * index);
@@ -165,9 +163,7 @@ function itemsIn(frame) {
   return items;
 }
 
-/**
- * Encodes a number in its shortest CBOR form: one byte below 24, or else with 1, 2 or 4 more bytes.
- */
+/** Encodes a number in its shortest CBOR form: one byte below 24, or else 1, 2 or 4 more. */
 function encoded(item) {
   if (item < 24) return [item];
   const power = item > 0xffff ? 2 : item > 0xff ? 1 : 0;

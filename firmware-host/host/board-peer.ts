@@ -23,10 +23,7 @@ export interface BoardPeerOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly announcer: Pick<Announcer, 'told' | 'processDied'>;
-  /**
-   * Returns the process that has locked the directory, or null if it is not visible. May block
-   * briefly.
-   */
+  /** Returns the holder of the directory lock, or null if it is not visible. May block briefly. */
   readonly findOwner: () => WatchedProcess | null;
   readonly onGone: (process: WatchedProcess) => void;
   /** The server is being stopped and must not be restarted. */
@@ -50,10 +47,7 @@ export class BoardPeer implements OwnPeer {
   private judge = new PeerJudge();
   /** Whether the watched process is at the other end of the link; null while there is no link. */
   private isLinked: boolean | null = null;
-  /**
-   * Until its first message, the process may still be starting, or be another program that uses the
-   * directory.
-   */
+  /** Until its first message, the process may be starting, or may not be a server at all. */
   private hasSpoken = false;
   private isStopping = false;
   private killed: { readonly why: string; readonly atMs: number } | null = null;

@@ -12,14 +12,9 @@ export interface OwnPeer {
   tell(word: ReadingsWord | FactsWord): void;
   /** This board is about to lose power: the server sends its dying gasp and halts. */
   powerFails(reason: string): void;
-  /**
-   * Stops the server gracefully, so that a leader transfers leadership first. It is not restarted.
-   */
+  /** Stops the server gracefully (a leader transfers leadership first), without a restart. */
   stop(): Promise<void>;
-  /**
-   * Undoes `stop`. Returns false if the server was started externally and must be restarted that
-   * way.
-   */
+  /** Undoes `stop`. Returns false if the server must be restarted externally. */
   startAgain(): boolean;
 }
 

@@ -37,23 +37,16 @@ export class PeerJudge {
     this.unansweredMs = null;
   }
 
-  /**
-   * The server is shutting down or its link has closed: suspends the timeout until its next
-   * message.
-   */
+  /** Suspends the timeout until the next message. Call on shutdown or when the link closes. */
   excuse(): void {
     this.heard(false);
   }
 
-  /**
-   * Call every LOOK_MS with the state of the server's process. Returns the reason to kill the
-   * server, or null.
-   */
+  /** Call every LOOK_MS with the process state. Returns the reason to kill the server, or null. */
   look(nowMs: number, state: string): string | null {
     const wasHeldUp = nowMs - this.lookedAtMs > HELD_UP_MS;
     this.lookedAtMs = nowMs;
-    // Whatever stalled the host agent may have stalled the server too, and responses may still be
-    // unread.
+    // The same stall may have affected the server, and its responses may still be unread.
     const isStoppedAgain = this.wasStopped && !wasHeldUp;
     this.wasStopped = state === STOPPED;
     if (this.wasStopped && isStoppedAgain) return 'its process is stopped';

@@ -36,9 +36,7 @@ interface Found {
 /** A server that was started externally. */
 const SOMEBODYS: Omit<Found, 'name'> = { isOurs: false, isPeer: true };
 
-/**
- * Set in the server's environment, so that a restarted host agent recognizes the server as its own.
- */
+/** Marks the server's environment, so that a restarted host agent recognizes its own server. */
 const MARK = 'PICKET_STARTED_BY=host';
 /** These belong to the host agent's systemd unit; the server must not send notifications for it. */
 const UNIT_VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
@@ -116,10 +114,7 @@ export class PeerStarter {
     this.cancel();
   }
 
-  /**
-   * Undoes `stop`. Returns false if the server was started externally and must be restarted that
-   * way.
-   */
+  /** Undoes `stop`. Returns false if the server must be restarted externally. */
   resume(): boolean {
     if (!this.mayResume) return false;
     this.isDue = true;
@@ -140,8 +135,7 @@ export class PeerStarter {
     env[name] = value;
     this.startedMs = timers.nowMs();
     this.hasNamedStranger = false;
-    // Use a separate process group, so that Ctrl-C reaches only the host agent, which then stops
-    // the server gracefully.
+    // Detached, so that Ctrl-C reaches only the host agent, which stops the server gracefully.
     const stdio = ['ignore', 'inherit', 'inherit'] as const;
     const child = spawn(program, args, { env, detached: true, stdio: [...stdio] });
     this.childPid = child.pid;

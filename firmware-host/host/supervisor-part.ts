@@ -1,16 +1,10 @@
-/**
- * Connects the supervisor link to the announcer: when a board's 5 V rail drops, its dying gasp is
- * sent immediately.
- */
+/** Sends a board's dying gasp as soon as the supervisor reports that its 5 V rail has dropped. */
 import { SupervisorLink } from '../serial/supervisor-link.ts';
 import type { Announcer } from './announcer.ts';
 import type { HostContext, HostPart } from './part.ts';
 
 export class SupervisorPart implements HostPart {
-  /**
-   * Shared with the relays, because only one process can hold the serial line. Null without a
-   * supervisor.
-   */
+  /** Shared with the relays, because only one process can hold the port. Null if there is none. */
   readonly link: SupervisorLink | null;
 
   constructor(

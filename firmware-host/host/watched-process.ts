@@ -1,7 +1,4 @@
-/**
- * A handle on one process. Its `/proc` entry stays open, so reads refer to the same process even if
- * the pid has been reused.
- */
+/** A handle on one process. Its `/proc` entry stays open, which makes it safe from pid reuse. */
 import fs from 'node:fs';
 import process from 'node:process';
 

@@ -1,7 +1,4 @@
-/**
- * Driver for the Devantech USB-RLY02, USB-RLY08 and USB-RLY16: one-byte commands and a one-byte
- * state.
- */
+/** Driver for the Devantech USB-RLY02, USB-RLY08 and USB-RLY16: one-byte commands and state. */
 import type { Timers } from '../../node/core/clock.ts';
 import type { Output } from './output.ts';
 import { RelayError } from './relay.ts';

@@ -1,7 +1,4 @@
-/**
- * HTTP Digest authentication (RFC 7616), which never transmits the password. Shelly devices request
- * it with SHA-256.
- */
+/** HTTP Digest authentication (RFC 7616). Shelly devices request it with SHA-256. */
 import { createHash, randomBytes } from 'node:crypto';
 
 /**

@@ -71,8 +71,7 @@ async function loggedIn(device: NetworkDevice, question: HttpQuestion): Promise<
     question,
     digest.accept(answer.challenge) ? header() : basic,
   );
-  // Devices lock a client out after too many failed logins, so never send rejected credentials
-  // preemptively.
+  // Devices lock out clients after repeated failed logins, so do not resend this one unasked.
   if (second.status === 401) digest.accept(undefined);
   return second;
 }

@@ -7,9 +7,7 @@ import type { Output } from './output.ts';
 import { talkTo } from './serial-talk.ts';
 
 const START = 0xa0;
-/**
- * The bytes take 4 ms, and then the contacts move. A command sent right afterwards could be lost.
- */
+/** The bytes take 4 ms, then the contacts move. An immediate next command could be lost. */
 const SETTLE_MS = 100;
 
 export function lcusOutput(port: string, relay: number, timers: Timers): Output {

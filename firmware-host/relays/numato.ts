@@ -1,7 +1,4 @@
-/**
- * Driver for Numato USB relay modules with 1 to 64 relays: text commands, each followed by a
- * prompt.
- */
+/** Driver for Numato USB modules with 1 to 64 relays: text commands, each followed by a prompt. */
 import type { Timers } from '../../node/core/clock.ts';
 import { said } from './fields.ts';
 import type { Output } from './output.ts';

@@ -14,9 +14,7 @@ export interface Relay {
   readonly name: string;
   /** Whether the device restores power by itself after the time given to `off`. */
   readonly hasTimer: boolean;
-  /**
-   * Null if the device cannot report its state. Rejects with a RelayError if it does not respond.
-   */
+  /** Null if the device cannot report its state. Rejects with a RelayError on a timeout. */
   isOn(): Promise<boolean | null>;
   /** Rejects with a RelayError if the device responds but would refuse `off`. Does not switch. */
   checkOff?(): Promise<void>;

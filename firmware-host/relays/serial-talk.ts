@@ -19,10 +19,7 @@ export interface SerialDevice {
 export interface Talk {
   /** Resolves when the bytes have been transmitted. */
   say(bytes: Uint8Array): Promise<void>;
-  /**
-   * Sends a request. `read` parses all bytes received so far, and returns undefined until the
-   * response is complete.
-   */
+  /** Sends a request. `read` parses the bytes so far, and returns undefined if it needs more. */
   ask<Answer>(bytes: Uint8Array, read: (answer: Buffer) => Answer | undefined): Promise<Answer>;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Driver for generation 1 Shelly devices, over HTTP. With `timer`, the device reverts by itself.
- */
+/** Driver for generation 1 Shelly devices, over HTTP. With `timer`, the device reverts itself. */
 import { inTurn } from '../serial/turns.ts';
 import { fieldOf } from './fields.ts';
 import { askOverHttp } from './http-question.ts';

@@ -59,10 +59,7 @@ export function tasmotaOutput(device: NetworkDevice, relay: number): Output {
   };
 }
 
-/**
- * `read` returns undefined for an unrelated message. Resolves to null if the command is
- * unsupported.
- */
+/** `read` returns undefined for unrelated messages. Resolves to null for an unknown command. */
 async function ask<Answer>(
   device: NetworkDevice,
   command: string,

@@ -14,9 +14,7 @@ const STTY_MS_MAX = 5000;
 
 export interface PortEvents {
   onData(bytes: Uint8Array): void;
-  /**
-   * Called once when the device disappears or the port is closed, never before `openPort` resolves.
-   */
+  /** Called once when the device disappears or the port closes, after `openPort` has resolved. */
   onClose(reason: string): void;
   /** The port works, but closing it will hang up the line. */
   onHangUpKept?(reason: string): void;
@@ -59,10 +57,7 @@ export class OpenPort {
   }
 }
 
-/**
- * Rejects with the system error. Opening flushes the kernel's buffers in both directions, so no
- * stale bytes are received.
- */
+/** Rejects with the system error. Opening discards stale bytes in both kernel buffers. */
 export async function openPort(
   path: string,
   baudRate: number,

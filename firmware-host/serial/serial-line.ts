@@ -1,7 +1,4 @@
-/**
- * A serial port that reconnects when its device is plugged in again. While the port is closed,
- * writes are dropped, not queued.
- */
+/** A serial port that reconnects automatically. While it is closed, writes are dropped. */
 
 import type { Cancel, Timers } from '../../node/core/clock.ts';
 import type { Log } from '../../node/core/log-sink.ts';

@@ -124,9 +124,7 @@ export class SupervisorLink {
     return this.known;
   }
 
-  /**
-   * The supervisor also sends unsolicited reports, so only responses prove that commands reach it.
-   */
+  /** Only responses, not unsolicited reports, prove that commands reach the supervisor. */
   get isHeard(): boolean {
     return this.heardMs - this.answeredMs < UNHEARD_MS;
   }

@@ -45,10 +45,7 @@ export class FaultPolicy {
     return gathered([...confirmed, ...this.watches.flatMap((watch) => watch.found(current) ?? [])]);
   }
 
-  /**
-   * Returns a current reading that would halt the server without permission if it persisted. A
-   * single reading is enough here.
-   */
+  /** Returns any single current reading that, if it persisted, would halt without permission. */
   critical(nowMs: number): Finding | undefined {
     const current = this.current(nowMs);
     const row = this.rows.find(
@@ -91,10 +88,7 @@ export class FaultPolicy {
   }
 }
 
-/**
- * `between` is the hysteresis band: not bad, but not good enough to clear a finding. Null is
- * unknown.
- */
+/** `between` is the hysteresis band: not bad, but too poor to clear a finding. Null is unknown. */
 type Side = 'bad' | 'between' | 'good' | null;
 
 /** An interval during which a signal was bad. */

@@ -79,9 +79,7 @@ export function blockDeviceOf(root: string, device: number): BlockDevice | null 
   }
 }
 
-/**
- * `life_time` has one number for each of two cell types: n means up to n × 10 %, and 0 is unknown.
- */
+/** `life_time` has a number for each of two cell types: n is up to n × 10 %, and 0 is unknown. */
 export function usedPercentOf(lifeTime: string | null): number | null {
   const used = Math.max(0, ...(lifeTime?.trim().split(/\s+/) ?? []).map(Number));
   return used > 0 ? used * 10 : null;

@@ -72,10 +72,7 @@ export interface Finding {
   readonly reason: string;
   /** When it started, on the monotonic clock. */
   readonly sinceMs: number;
-  /**
-   * The last reading was still beyond the limit. A finding persists for a while after the signal
-   * recovers.
-   */
+  /** The last reading was still beyond the limit. A finding outlasts the signal's recovery. */
   readonly isBadNow: boolean;
   /** The time until the finding clears; absent unless the signal is good now. */
   readonly endsInMs?: number;

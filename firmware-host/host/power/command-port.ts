@@ -1,7 +1,4 @@
-/**
- * The Unix socket on which the host agent accepts `picket power` commands. Only its owner can open
- * it.
- */
+/** The host agent's Unix socket for `picket power` commands. Only its owner can open it. */
 import fs from 'node:fs';
 import net from 'node:net';
 import type { Timers } from '../../../node/core/clock.ts';

@@ -61,10 +61,7 @@ export class Desk {
     }
   }
 
-  /**
-   * Executes the command here, or on the first other host agent that reaches the relay. A command
-   * is forwarded at most once.
-   */
+  /** Executes the command here, or forwards it (one hop only) to an agent that has the relay. */
   private async pass(order: Order, asker: Asker, say: Say): Promise<Outcome> {
     // A board cannot cut its own power once it is down.
     const others = this.bench.others.sids.filter((sid) => sid !== order.sid);
@@ -117,10 +114,7 @@ export class Desk {
     }
   }
 
-  /**
-   * Cancels the earlier command and waits for it to finish. Returns null if `job` still has work to
-   * do.
-   */
+  /** Cancels the earlier command and waits for it. Returns null if `job` still has work to do. */
   private async takeOver(
     earlier: Job,
     result: Promise<Outcome>,
@@ -131,8 +125,7 @@ export class Desk {
     earlier.cancel();
     const ended = await job.during('waiting for it to finish.', () => result.catch(() => null));
     if (deed !== 'on') return null;
-    // The board has power and its server will not restart by itself, so there is nothing to wait
-    // for.
+    // The board has power and its server will not restart, so there is nothing to wait for.
     if (earlier.isLeftRunning && ended !== null) return outcome('done', ended.text);
     // After a shorter cut, a halted board might not start.
     const offForMs = this.bench.times.of(sid)?.offForMs ?? OFF_MS_MIN;
@@ -140,9 +133,7 @@ export class Desk {
     return null;
   }
 
-  /**
-   * Returns the reason why another host agent must execute the command, or null if this one can.
-   */
+  /** Returns why another host agent must execute the command, or null if this one can. */
   private async obstacleHere({ sid, deed, isNow }: Order): Promise<string | null> {
     const { others, ownSid, relays } = this.bench;
     try {
@@ -229,10 +220,7 @@ function doubtText({ sid, deed, isNow }: Order): string {
   return `${see} Board ${sid} may be halted with its power on; if so, ${restartText(sid)}.`;
 }
 
-/**
- * Ranks reports: best is one from the host agent that switched the relay, then from any that
- * reaches it.
- */
+/** Prefers the report of the agent that switched the relay, then of any that reaches it. */
 function worthOf({ problem, returnsInMs }: PowerState): number {
   return (problem === '' ? 2 : 0) + (returnsInMs === null ? 0 : 1);
 }

@@ -11,9 +11,7 @@ export class Job {
   readonly say: Say;
   /** Cancellation is a request: a step honors it only if that leaves no board halted. */
   isCancelled = false;
-  /**
-   * The job was canceled after the board was asked to shut down, while the board still responded.
-   */
+  /** The job was canceled after the shutdown request, while the board still responded. */
   isLeftRunning = false;
   private readonly bench: Workbench;
   private wake: () => void = () => undefined;

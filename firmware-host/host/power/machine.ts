@@ -1,7 +1,4 @@
-/**
- * Checks whether a board is still running. Its kernel answers TCP connection attempts even when no
- * program is listening.
- */
+/** Checks whether a board is running. Its kernel answers TCP even if no program is listening. */
 import net from 'node:net';
 import { errorCode } from '../../../node/core/system-error.ts';
 import { systemNames } from '../../../node/net/names.ts';
@@ -15,10 +12,7 @@ const PATIENCE_MS = 1000;
 /** These errors come from the remote kernel. */
 const REPLIES: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET']);
 
-/**
- * Resolves the host name immediately, because a board stops answering name queries early in its
- * shutdown.
- */
+/** Resolves the name now, because a board stops answering name queries early in its shutdown. */
 export async function findMachine({ host, port }: HostPort): Promise<Machine> {
   const addresses = await systemNames.lookUp(host).catch(() => [host]);
   const answers = async (): Promise<boolean> => {

@@ -79,19 +79,14 @@ export interface Outcome {
 export type Word =
   /** A user-facing description of the current step. */
   | { readonly type: 'step'; readonly text: string }
-  /**
-   * A heartbeat. It also carries progress reports, because 0.2.0 disconnects on an unknown type.
-   */
+  /** A heartbeat. It also carries progress, because 0.2.0 disconnects on an unknown type. */
   | { readonly type: 'beat'; readonly text?: string }
   | { readonly type: 'outcome'; readonly outcome: Outcome };
 
 /** `isProgress` marks a progress report on the current step, as opposed to a new step. */
 export type Say = (text: string, isProgress?: boolean) => void;
 
-/**
- * The heartbeat interval during a command, and the timeout after which the host agent counts as
- * hung.
- */
+/** The heartbeat interval during a command, and the timeout for declaring the agent hung. */
 export const BEAT_MS = 1000;
 export const SILENCE_MS = 5000;
 

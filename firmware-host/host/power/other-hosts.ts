@@ -59,10 +59,7 @@ export class OtherHosts {
     return this.options.key === undefined ? [] : [...this.options.places.keys()];
   }
 
-  /**
-   * Returns the board that host agent `sid` is switching; null if there is none or it does not
-   * respond.
-   */
+  /** Returns the board that host agent `sid` is switching; null if none or unreachable. */
   async switchingAt(sid: number): Promise<number | null> {
     try {
       return (await this.ask(sid, plainOrder('busy'), undefined, LOOK_MS_MAX)).switching;

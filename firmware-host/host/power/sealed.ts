@@ -98,10 +98,7 @@ export class FrameCutter {
     this.bytesMax = bytesMax;
   }
 
-  /**
-   * Returns the payloads of all complete frames, or null if a frame is too long and the stream is
-   * unusable.
-   */
+  /** Returns the payloads of all complete frames, or null after an oversized frame (fatal). */
   cut(chunk: Buffer): readonly Buffer[] | null {
     let bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk]);
     const contents: Buffer[] = [];

@@ -1,7 +1,4 @@
-/**
- * Executes an `off` command, from the safety checks to verifying its effect. `switchOff` lists the
- * steps.
- */
+/** Executes an `off` command, from the safety checks to verifying its effect. */
 import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Relay } from '../../relays/relay.ts';
 import type { Sight } from './ensemble.ts';
@@ -23,8 +20,7 @@ export async function switchOff(order: Order, bench: Workbench, job: Job): Promi
   const wrong = contradiction(order.sid, isOn, before);
   if (wrong !== null) return wrong;
   const off = new Off(order, bench, job, relay, before);
-  // If the relay cannot report its state, assume the last state that was set, unless the server
-  // responds.
+  // If the relay cannot report its state, assume the last one set, unless the server responds.
   const wasOff = isOn === null ? bench.times.of(order.sid) !== null : !isOn;
   if (wasOff && !before.answers) return (await off.cut()) ?? (await off.effect());
   return (
@@ -221,9 +217,7 @@ class Off {
     return outcome('failed', `${what}. ${exchangedText(sid)} The relay was left as it is.`);
   }
 
-  /**
-   * Returns null once the board is down, or else user-facing sentences that describe the problem.
-   */
+  /** Returns null once the board is down, or else a user-facing description of the problem. */
   private async shutDownProblem(): Promise<string | null> {
     const { clock, findMachine, others, paces } = this.bench;
     const { sid } = this.order;
@@ -261,10 +255,7 @@ export function restartText(sid: number): string {
   return `run \`picket power cycle ${sid} --now\``;
 }
 
-/**
- * Returns a failure if the relay reports off while the board responds: `on` might then cut its
- * power.
- */
+/** Fails if the relay reports off while the board responds: `on` might then cut its power. */
 export function contradiction(sid: number, isOn: boolean | null, sight: Sight): Outcome | null {
   if (isOn !== false || !sight.answers) return null;
   const what = `The relay of board ${sid} reports that it is off, but its server responds`;

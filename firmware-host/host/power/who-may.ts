@@ -10,9 +10,7 @@ export type Asker = 'person' | 'host';
 /** The boards for which an action is allowed. */
 type Reach = 'every' | 'own' | 'none';
 
-/**
- * Without a cluster key, other host agents are rejected and only the local board can be switched.
- */
+/** Without a cluster key, other agents are rejected and only the local board can be switched. */
 const MAY: Readonly<Record<Deed, Readonly<Record<Asker | 'personWithoutKey', Reach>>>> = {
   status: /*  */ { person: 'every', personWithoutKey: 'every', host: 'every' },
   on: /*      */ { person: 'every', personWithoutKey: 'own', host: 'every' },

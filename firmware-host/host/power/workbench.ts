@@ -26,10 +26,7 @@ export interface Workbench {
 export interface Paces {
   /** The polling interval. */
   readonly lookMs: number;
-  /**
-   * How long a board must be unreachable before it counts as halted, to allow for its last disk
-   * writes.
-   */
+  /** How long a board must be unreachable to count as halted. Allows for its last disk writes. */
   readonly haltMs: number;
   /** systemd gives a service 90 seconds to stop. */
   readonly downMsMax: number;

@@ -77,8 +77,7 @@ export class MainsLine {
     ).trim();
     if (level !== '0' && level !== '1') throw new Error('gpioget did not print a level');
     const flags = [...(isFirstVersion ? ['--line-buffered'] : []), '--format=%e'];
-    // An orphaned gpiomon would keep the line from the next host agent, so it must die with its
-    // parent.
+    // gpiomon must die with its parent, or it would keep the line from the next host agent.
     const command = ['--pdeathsig', 'KILL', 'gpiomon', ...flags, ...place];
     const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'ignore'] });
     return { level: level === '1', child };

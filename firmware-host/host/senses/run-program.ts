@@ -6,9 +6,7 @@ import type { RunProgram } from '../../signals/sources/vcgencmd.ts';
 /** Just below the timeout for reading a sensor. */
 const PATIENCE_MS = 900;
 
-/**
- * Rejects if the program fails, does not exist (ENOENT), or times out, in which case it is killed.
- */
+/** Rejects if the program fails, does not exist (ENOENT), or is killed after the timeout. */
 export const runProgram: RunProgram = async (program, args) => {
   const limits = { timeout: PATIENCE_MS, killSignal: 'SIGKILL' } as const;
   const { stdout } = await promisify(execFile)(program, args, limits);

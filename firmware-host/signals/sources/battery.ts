@@ -1,7 +1,4 @@
-/**
- * The remaining UPS charge in percent. The `mains` signal tells whether the UPS is charging or
- * discharging.
- */
+/** The remaining UPS charge in percent. Whether it is discharging is the `mains` signal. */
 import path from 'node:path';
 import { readNumber } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';

@@ -10,10 +10,7 @@ import { known, unknown, unsupported } from './source.ts';
 export const HOST_READS = ['inputVoltage', 'throttling', 'battery', 'mains'] as const;
 export type HostSignal = (typeof HOST_READS)[number];
 
-/**
- * A reading as sent by the host agent. `text` is the value for display, or the reason why there is
- * none.
- */
+/** A reading from the host agent. `text` is the display value, or the reason why there is none. */
 export interface ToldReading {
   readonly signal: string;
   readonly state: Reading['state'];

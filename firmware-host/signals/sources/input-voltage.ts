@@ -1,7 +1,4 @@
-/**
- * The input voltage of a Raspberry Pi 5, measured after its protection circuit: a good supply may
- * show 4.9 V.
- */
+/** The input voltage of a Raspberry Pi 5, after its protection circuit: 4.9 V is still normal. */
 import type { BoardModel } from '../board-model.ts';
 import { type Found, known, unsupported } from './source.ts';
 import {

@@ -1,7 +1,4 @@
-/**
- * The number of physical network interfaces with a link. Bridges, tunnels and container interfaces
- * are virtual and ignored.
- */
+/** The number of physical network interfaces with a link. Virtual interfaces are ignored. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { namesIn, readText } from '../kernel-files.ts';

@@ -1,7 +1,4 @@
-/**
- * Signals that only a running server can measure: its longest event-loop pause and its longest
- * journal flush, in milliseconds.
- */
+/** Signals that only a running server measures: its longest event-loop pause and journal flush. */
 import { type Found, known, unsupported } from './source.ts';
 
 /**

@@ -1,7 +1,4 @@
-/**
- * The Raspberry Pi's undervoltage detector: 1 if the voltage was low at any time in the last two
- * seconds.
- */
+/** The Raspberry Pi's undervoltage detector: 1 if it triggered in the last two seconds. */
 import path from 'node:path';
 import type { BoardModel } from '../board-model.ts';
 import { devicesIn, readNumber } from '../kernel-files.ts';

@@ -31,10 +31,7 @@ const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
   failed: ExitCode.boardFailed,
 };
 
-/**
- * Resolves to the exit code. `file` is a zoo.cfg, which supplies the fault rules and the journal
- * directory.
- */
+/** Resolves to the exit code. `file` is a zoo.cfg with the fault rules and journal directory. */
 export async function runBoard(
   file: string | undefined,
   { json, clear }: BoardOptions,

@@ -89,10 +89,7 @@ export async function askBoard(asked: Asked): Promise<BoardLook> {
   };
 }
 
-/**
- * Queries the service in `picket.ups`. A GPIO line is not read, because the host agent holds it
- * exclusively.
- */
+/** Queries the service in `picket.ups`. The GPIO line is exclusive to the host agent. */
 async function askUps(supplies: SupplyConfig | undefined): Promise<HostReadings> {
   const host = new HostReadings(systemClock);
   if (supplies?.ups === undefined) return host;

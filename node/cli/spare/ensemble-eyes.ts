@@ -1,7 +1,4 @@
-/**
- * Implements the host agent's view of the ensemble, with the same four-letter words as `picket
- * spare` and `picket status`.
- */
+/** The host agent's view of the ensemble, from the same queries as `picket spare` and `status`. */
 import type { Ensemble, Sight, SpareWord } from '../../../firmware-host/host/power/ensemble.ts';
 import type { HostPort } from '../../client/connect-string.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
@@ -49,10 +46,7 @@ async function lookAt(sid: number, places: Places): Promise<Sight> {
   };
 }
 
-/**
- * The client address of each server. A server line without a client port uses the local server's
- * port.
- */
+/** The client address of each server. The port defaults to the local server's. */
 function clientPlaces(config: PeerConfig): Places {
   const places = new Map<number, HostPort>();
   for (const { sid, host, clientHost, clientPort = config.clientPort } of config.servers) {

@@ -6,10 +6,7 @@ import { mayFail } from '../../core/boards/spare.ts';
 import { MajorityVerifier } from '../../core/zab/quorum-verifier.ts';
 import { type EnsembleStatus, WORKING } from '../status/ensemble-status.ts';
 
-/**
- * Servers whose joint failure would cost the quorum, and their shared failure domain, if any:
- * `power=ups1`.
- */
+/** Servers whose joint failure would cost the quorum, and their shared failure domain, if any. */
 export interface FatalFailure {
   readonly sids: readonly number[];
   readonly domain: string | null;
@@ -56,9 +53,7 @@ export function outlookWithout(sid: number, status: EnsembleStatus): Outlook {
   };
 }
 
-/**
- * If several servers must fail, those that share a power supply, rack or site are the most likely.
- */
+/** If several must fail, servers that share a power supply, rack or site are the most likely. */
 function fatalFailure(
   left: readonly number[],
   spares: number,

@@ -12,10 +12,7 @@ export type BoardFacts = Readonly<Partial<Record<FactName, string>>>;
 /** Kept short, because the facts are part of every board report. */
 const TEXT_CHARS_MAX = 120;
 
-/**
- * Extracts the recognized facts from `fields`, which is untrusted and may come from a later
- * version.
- */
+/** Extracts the recognized facts. `fields` is untrusted and may come from a later version. */
 export function boardFactsOf(fields: unknown): BoardFacts {
   const facts: Partial<Record<FactName, string>> = {};
   if (typeof fields !== 'object' || fields === null) return facts;

@@ -1,6 +1,4 @@
-/**
- * Resolves a board name: the host in its server line, that host's first label, or the server id.
- */
+/** Resolves a board name: the host in a server line, that host's first label, or a server id. */
 import { serversText } from './domains.ts';
 
 interface Named {

@@ -1,7 +1,4 @@
-/**
- * The health reports that servers exchange, and the view of the ensemble that a server builds from
- * them.
- */
+/** The health reports that servers exchange, and the ensemble view that is built from them. */
 import type { Zxid } from '../zxid.ts';
 import type { BoardFacts } from './board-facts.ts';
 
@@ -28,10 +25,7 @@ export interface BoardReport {
   readonly health: Health;
   /** A user-facing sentence; empty while the board is healthy. */
   readonly reason: string;
-  /**
-   * How long the board has been in this state. A duration, because clocks may differ between
-   * boards.
-   */
+  /** The time spent in this state. It is a duration because the boards' clocks may differ. */
   readonly forMs: number;
   readonly celsius: number | null;
   /** Describes the journal's disk, for example `mmcblk0, 3 % used`; empty if unknown. */
@@ -86,10 +80,7 @@ export interface BoardView {
   /** Null for ZooKeeper and earlier Picket versions, which do not report health. */
   readonly health: Health | null;
   readonly reason: string;
-  /**
-   * When the current health state started, in milliseconds since 1970 on the queried server's
-   * clock.
-   */
+  /** The start of the current health state, in Unix milliseconds on the queried server's clock. */
   readonly sinceMs: number | null;
   /**
    * When a waiting server will rejoin, on the same clock; null if it cannot with its current
@@ -101,10 +92,7 @@ export interface BoardView {
   readonly facts: BoardFacts;
   /** The number of transactions by which it lags. */
   readonly behind: number | null;
-  /**
-   * Whether the others form a synchronized quorum without it, according to the leader; null without
-   * a leader.
-   */
+  /** The leader's verdict on whether it is safe to take down; null without a leader. */
   readonly isSpare: boolean | null;
 }
 
@@ -115,9 +103,6 @@ export interface EnsembleView {
   readonly leaderSid: number | null;
   /** Ordered by sid. */
   readonly boards: readonly BoardView[];
-  /**
-   * How many more arbitrary failures the quorum tolerates; null if this server has no leader that
-   * reports it.
-   */
+  /** How many more arbitrary failures the quorum tolerates; null unless a leader reports it. */
   readonly mayFail: number | null;
 }

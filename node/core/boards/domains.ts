@@ -20,10 +20,7 @@ export interface LethalDomain {
 export interface DomainFindings {
   /** The loss of any one of these leaves no quorum. */
   readonly lethal: readonly LethalDomain[];
-  /**
-   * Domains that contain every voter, such as the only site. They are reported, but not as an
-   * error.
-   */
+  /** Domains that contain every voter, such as the only site. Reported, but not as an error. */
   readonly shared: readonly string[];
 }
 

@@ -43,10 +43,7 @@ export function findMoves(
   return null;
 }
 
-/**
- * Iterative deepening: tries one move, then two, and so on, each out of a domain whose loss is
- * still fatal.
- */
+/** Iterative deepening over the number of moves, each out of a domain whose loss is fatal. */
 class Search {
   private readonly verifier: QuorumVerifier;
   private readonly places: readonly Move['to'][];
@@ -95,10 +92,7 @@ class Search {
     return null;
   }
 
-  /**
-   * Voters of equal weight in one group are interchangeable, so only the last of each kind is
-   * tried.
-   */
+  /** Voters of equal weight in a group are interchangeable, so only the last one is tried. */
   private candidates(from: ReadonlySet<number>): number[] {
     const kinds = new Map<string, number>();
     for (const sid of from) {

@@ -20,10 +20,7 @@ export function mayFail(verifier: QuorumVerifier, present: ReadonlySet<number>):
   return losses.slice(0, groupsToFall).reduce((sum, count) => sum + count, 0) - 1;
 }
 
-/**
- * Whether the others still tolerate one arbitrary failure without `sid`. Always true for a
- * non-voter.
- */
+/** Whether the others tolerate one more failure without `sid`. Always true for a non-voter. */
 export function canSpare(
   verifier: QuorumVerifier,
   present: ReadonlySet<number>,
@@ -46,9 +43,7 @@ export function isQuorumWithout(
   return verifier.containsQuorum(others);
 }
 
-/**
- * The fewest failures that cost a group the majority of its weight; 0 if it has already lost it.
- */
+/** The fewest failures that cost a group the majority of its weight; 0 if already lost. */
 function lossesUntilMinority(
   verifier: QuorumVerifier,
   { members, weight }: QuorumGroup,

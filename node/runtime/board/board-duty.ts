@@ -183,10 +183,7 @@ export class BoardDuty {
     );
   }
 
-  /**
-   * The halt from which the server has not rejoined yet, unless its signal has since been
-   * overridden.
-   */
+  /** The halt from which the server has not rejoined, unless its signal is now overridden. */
   private lastStop(): Stop | null {
     const { faults: memory, config } = this.options;
     const fault = memory?.read() ?? null;

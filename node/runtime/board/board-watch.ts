@@ -29,10 +29,7 @@ export interface BoardSource {
   look(): Promise<BoardState>;
   /** True if the server may start without waiting for `look`: no reading can be critical. */
   readonly isClear: boolean;
-  /**
-   * The server had halted for this signal, so it counts as bad until it has been good for long
-   * enough.
-   */
+  /** The server had halted for this signal, so it counts as bad until it has stayed good. */
   resume(signal: SignalName, reason: string): void;
 }
 
@@ -45,10 +42,7 @@ export interface BoardWatchOptions {
   readonly log: Log;
   readonly isObserver: boolean;
   readonly isLeading: () => boolean;
-  /**
-   * The server is waiting for its board to recover, so there is no leadership to transfer and no
-   * need to halt.
-   */
+  /** The server is waiting to rejoin, so it has no leadership to transfer and need not halt. */
   readonly isWaiting: () => boolean;
   /** A degraded server becomes leader only if no other can. */
   readonly setDegraded: (isDegraded: boolean) => void;
@@ -125,8 +119,7 @@ export class BoardWatch {
     this.note(findings);
     const shouldHold = findings.some(({ holdsSnapshots }) => holdsSnapshots);
     this.hold(shouldHold && !this.options.store.isSpaceShort);
-    // Check all findings, not only the most severe: one that has outlasted its cause must not hide
-    // a current one.
+    // Check all findings: a more severe one that outlasted its cause must not hide a current one.
     const urgent = findings.find((it) => it.action === 'halt' && this.stopsAtOnce(it));
     if (urgent !== undefined) return this.options.halt(urgent);
     const halt = findings.find(wantsToStop);

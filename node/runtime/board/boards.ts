@@ -63,9 +63,7 @@ export interface BoardsOptions {
 }
 
 const LOOK_MS = 1000;
-/**
- * The interval for reporting figures such as the temperature. State changes are sent immediately.
- */
+/** The reporting interval for figures such as the temperature. State changes are sent sooner. */
 const TELL_MS = 5000;
 /** A server in the LOOKING state repeats its notification within this time. */
 const LOOKING_MS = 10_000;
@@ -467,9 +465,7 @@ export class Boards {
     return mayFail(verifier, this.present());
   }
 
-  /**
-   * Calls `onChange` if the view changed. Returns true if more than this board's figures changed.
-   */
+  /** Calls `onChange` on any change. Returns true if more than this board's figures changed. */
   private show(): boolean {
     const view = this.view();
     const { leaderSid, mayFail: more, boards } = view;
@@ -499,10 +495,7 @@ function isChange(before: State, now: State): boolean {
   return before.health !== health || before.reason !== reason || before.asksToGo !== asksToGo;
 }
 
-/**
- * The number of transactions by which a tree lags; null across epochs, where counters are not
- * comparable.
- */
+/** How many transactions a tree lags; null across epochs, whose counters are not comparable. */
 function lag(last: Zxid, zxid: Zxid): number | null {
   if (zxid >= last) return 0;
   return epochOf(zxid) === epochOf(last) ? counterOf(last) - counterOf(zxid) : null;

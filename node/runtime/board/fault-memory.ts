@@ -52,10 +52,7 @@ export function faultsOfBoard(): Fault[] {
   });
 }
 
-/**
- * Deletes the records, so that their servers rejoin immediately. Returns the deleted faults. Throws
- * if permission is denied.
- */
+/** Deletes and returns the faults, so that their servers rejoin. Throws without permission. */
 export function clearFaultsOfBoard(): Fault[] {
   const files = candidates().flatMap(recordFilesIn);
   const faults = files.flatMap((file) => readRecord(file) ?? []);

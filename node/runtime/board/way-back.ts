@@ -22,10 +22,7 @@ export interface WayBackTimes {
   readonly calmMs: number;
   /** How long to wait if no sensor can tell whether the cause has cleared. */
   readonly blindMs: number;
-  /**
-   * The maximum wait, counted from the fault. The server then rejoins even if the board has not
-   * recovered.
-   */
+  /** The maximum wait after the fault. The server then rejoins even without a recovery. */
   readonly waitMaxMs: number;
   /** A fault after this much time in the ensemble is a new fault, not a relapse. */
   readonly soundMs: number;
@@ -79,10 +76,7 @@ export interface WayBackOptions {
   readonly log: Log;
   /** Whether the other servers have a leader; null if not known yet. */
   readonly othersLead: () => boolean | null;
-  /**
-   * `isWell` is true if the board has recovered, and false if the server is needed or the wait has
-   * timed out.
-   */
+  /** `isWell` is false if the server rejoins because it is needed or the wait has timed out. */
   readonly onReturn: (isWell: boolean) => void;
 }
 
