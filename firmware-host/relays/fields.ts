@@ -1,16 +1,28 @@
-/** What devices answer as JSON, field by field: nothing about its form is taken for granted. */
+/** Handles untrusted responses from devices: JSON of any shape, and text for error messages. */
+import { errorMessage } from '../../node/core/system-error.ts';
 
-/** Undefined where there is no such field. */
+/** Returns undefined if the field does not exist. */
 export function fieldOf(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null) return undefined;
   return Object.entries(value).find(([key]) => key === name)?.[1];
 }
 
-/** Undefined for what is no JSON. */
+/** Returns undefined for invalid JSON. */
 export function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
     return undefined;
   }
+}
+
+const LENGTH_MAX = 120;
+
+/** Truncates the text and replaces control characters. */
+export function said(text: string): string {
+  return text.slice(0, LENGTH_MAX).replace(/\p{C}/gu, '?');
+}
+
+export function reasonOf(error: unknown): string {
+  return said(errorMessage(error).replace(/^Error:? /, ''));
 }

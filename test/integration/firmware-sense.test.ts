@@ -1,11 +1,12 @@
 /**
- * What a host hears from `vcgencmd`, a real process: answers, none in time, and no such program.
+ * The host agent's readings from `vcgencmd` as a real process: output, timeout, and missing
+ * program.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { afterEach, beforeEach, test } from 'node:test';
-import { findFirmwareSense } from '../../firmware-host/host/senses/firmware-sense.ts';
 import { runProgram } from '../../firmware-host/host/senses/run-program.ts';
+import { findFirmwareSense } from '../../firmware-host/host/senses/senses.ts';
 import { BoardPrograms, setPath } from '../helpers/boards/board-programs.ts';
 import { BoardTree } from '../helpers/boards/board-tree.ts';
 
@@ -27,22 +28,22 @@ async function says(): Promise<string[]> {
   return (await look()).map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
 }
 
-test('the firmware tells its input voltage, and whether it throttles', async () => {
+test('reads the input voltage and the throttling state', async () => {
   programs.firmware({ volts: 4.62, throttled: 0x50005 });
-  assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: held back']);
+  assert.deepEqual(await says(), ['inputVoltage known: 4.62 V', 'throttling known: throttled']);
 });
 
-test('a vcgencmd that hangs is ended, and nothing is known', async () => {
+test('a hung vcgencmd is killed, and the readings are unknown', async () => {
   programs.hang();
-  const silent = 'unknown: vcgencmd does not answer';
+  const silent = 'unknown: vcgencmd does not respond';
   assert.deepEqual(await says(), [`inputVoltage ${silent}`, `throttling ${silent}`]);
   assert.ok(programs.hung > 0);
   assert.equal(fs.existsSync(`/proc/${programs.hung}`), false);
 });
 
-test('without the program the remedy is told', async () => {
+test('a missing vcgencmd is reported with the remedy', async () => {
   setPath('/nowhere');
-  const remedy = 'there is no vcgencmd: apt-get install raspi-utils';
+  const remedy = 'vcgencmd is not installed: apt-get install raspi-utils';
   const missing = `unsupported: ${remedy}`;
   assert.deepEqual(await says(), [`inputVoltage ${missing}`, `throttling ${missing}`]);
 });

@@ -1,6 +1,6 @@
 /**
- * Real peers, each on a board of its own whose temperature the test sets, with clients that write
- * all the time: a hot leader lets another lead, one that boils tells the others and stops, and no
+ * Real servers on fake boards whose temperature the test sets, under continuous writes. A hot
+ * leader transfers leadership, a critically hot one sends a dying gasp and halts, and no
  * acknowledged write is lost.
  */
 import assert from 'node:assert/strict';
@@ -25,7 +25,7 @@ let rounds = 0;
 
 function boardOf(sid: number): OwnBoard {
   const board = boards.get(sid);
-  assert.ok(board !== undefined, `board ${sid} is there`);
+  assert.ok(board !== undefined, `board ${sid} exists`);
   return board;
 }
 
@@ -35,7 +35,7 @@ before(async () => {
   ensemble = await PicketEnsemble.start(3, {
     clientAddresses: true,
     within: (sid) => boardOf(sid).within,
-    // Each peer's record has a name of its own.
+    // The directory can be shared, because each server's fault record has a unique name.
     env: boardOf(1).env,
   });
   const first = new Writer('first', ensemble.connectString);
@@ -50,7 +50,7 @@ after(async () => {
   for (const board of boards.values()) board.remove();
 });
 
-/** Writes through the boards that stay well while something happens to the other. */
+/** Writes through the healthy boards while a fault is injected on the other. */
 async function whileWriting(ill: number, happens: () => Promise<void>): Promise<void> {
   const well = SIDS.filter((sid) => sid !== ill);
   rounds += 1;
@@ -63,7 +63,7 @@ async function whileWriting(ill: number, happens: () => Promise<void>): Promise<
   await Promise.race([happens(), runs]).finally(() => {
     isOver = true;
   });
-  await within(WAIT_MS, 'the writers to end', runs);
+  await within(WAIT_MS, 'the writers to finish', runs);
   const reader = await clientOf(ensemble, well);
   const tree = await readTree(reader);
   await reader.close();
@@ -71,18 +71,18 @@ async function whileWriting(ill: number, happens: () => Promise<void>): Promise<
   await Promise.all(writers.map((writer) => writer.client.close()));
 }
 
-test('a hot leader lets another lead, and follows', { skip }, async () => {
+test('a hot leader transfers leadership and becomes a follower', { skip }, async () => {
   const hot = await awaitLeader(ensemble);
   await whileWriting(hot, async () => {
     boardOf(hot).heat(84);
-    await until('another to lead', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
+    await until('a new leader', WAIT_MS, async () => (await awaitLeader(ensemble)) !== hot);
     await until('it to follow', WAIT_MS, async () => (await ensemble.mode(hot)) === 'follower');
   });
   assert.match(ensemble.log(hot, 400), /the processor was at 84 °C, over its limit of 80 °C/);
   boardOf(hot).heat(50);
 });
 
-test('a leader that boils stops at once, and waits when it is started again', {
+test('a critically hot leader halts immediately, and waits after a restart', {
   skip,
 }, async () => {
   const hot = await awaitLeader(ensemble);
@@ -91,21 +91,21 @@ test('a leader that boils stops at once, and waits when it is started again', {
     await until('it to stop', WAIT_MS, () => ensemble.exitCode(hot) === 26);
     await awaitLeader(ensemble, hot);
     await ensemble.restart(hot, false);
-    const waits = 'it waits until its board is well again';
+    const waits = 'waiting for the board to recover';
     await until('it to wait', WAIT_MS, () => ensemble.log(hot, 400).includes(waits));
   });
   assert.notEqual(await ensemble.mode(hot), 'follower');
   const { env } = boardOf(1);
   const board = new Program(process.execPath, [MAIN, 'board'], { env });
-  await board.waitFor(/a peer here stopped \d+ s ago: the processor was at 107 °C/);
+  await board.waitFor(/a server on this board halted \d+ s ago: the processor was at 107 °C/);
   boardOf(hot).heat(50);
   const other = ensemble.server(hot === 1 ? 2 : 1).clientPort;
   await until('the status to show the present reading', WAIT_MS, async () => {
     const { text } = await picketStatus(other);
-    return /waiting +failed +50 °C.*is good again.*rejoins in \d/s.test(text);
+    return /waiting +failed +50 °C.*has recovered.*rejoins in \d/s.test(text);
   });
   const clear = new Program(process.execPath, [MAIN, 'board', '--clear'], { env });
-  await clear.waitFor(/^forgotten: the processor was at 107 °C/);
+  await clear.waitFor(/^cleared: the processor was at 107 °C/);
   await ensemble.serving([hot]);
   await awaitEqualZxids(ensemble);
 });

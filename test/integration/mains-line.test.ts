@@ -1,4 +1,4 @@
-/** A GPIO line that says whether the mains are lost, through a real child process on PATH. */
+/** The GPIO line that signals a mains outage, read through a real child process on PATH. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import process from 'node:process';
@@ -35,14 +35,14 @@ class Watched {
   }
 
   async hears(text: string): Promise<void> {
-    await eventually(`the mains are ${text}`, () => this.says === text);
+    await eventually(`mains power is ${text}`, () => this.says === text);
   }
 
-  /** Before that, a change might go unseen. */
+  /** Waits until gpiomon is ready; an earlier edge could be missed. */
   async listens(count = 1): Promise<void> {
     await eventually('gpiomon runs', () => this.programs.monitors.length === count);
     const pid = this.programs.monitors.at(-1) ?? 0;
-    await eventually('it waits for a change', () => nameOf(pid) === 'tail');
+    await eventually('it waits for an edge', () => nameOf(pid) === 'tail');
   }
 }
 
@@ -54,7 +54,7 @@ function nameOf(pid: number): string {
   }
 }
 
-describe('the line of a HAT', () => {
+describe('the mains line of a UPS HAT', () => {
   const all: Watched[] = [];
   const watch = (...args: ConstructorParameters<typeof Watched>): Watched => {
     const watched = new Watched(...args);
@@ -69,27 +69,27 @@ describe('the line of a HAT', () => {
   });
 
   for (const gpiod of [1, 2] as const) {
-    it(`is watched by gpiomon of libgpiod ${gpiod}`, async () => {
+    it(`is watched with gpiomon from libgpiod ${gpiod}`, async () => {
       const watched = watch(gpiod);
       await watched.line.start();
-      assert.equal(watched.says, 'there');
+      assert.equal(watched.says, 'present');
       await watched.listens();
       watched.programs.edge('rising');
       await watched.hears('lost');
       watched.programs.edge('falling');
-      await watched.hears('there');
+      await watched.hears('present');
       assert.equal(watched.changes, 3);
       assert.equal(watched.programs.monitors.length, 1, 'started once');
     });
   }
 
-  it('may be lost before the host starts, and mean it by the low level', async () => {
+  it('reports an active-low outage that started before the host agent', async () => {
     const watched = watch(2, false);
     await watched.line.start();
     assert.equal(watched.says, 'lost');
   });
 
-  it('is not known while gpiomon does not run; it is started again', async () => {
+  it('is unknown while gpiomon is not running, and gpiomon is restarted', async () => {
     const watched = watch(2);
     await watched.line.start();
     await watched.listens();
@@ -98,19 +98,19 @@ describe('the line of a HAT', () => {
     watched.programs.level(true);
     watched.timers.advance(10_000);
     await watched.hears('lost');
-    assert.equal(watched.log.count(/cannot watch gpio6 for the mains: gpiomon has ended/), 1);
+    assert.equal(watched.log.count(/cannot watch gpio6 for mains power: gpiomon exited/), 1);
   });
 
-  it('cannot be watched without the programs, which is said once', async () => {
+  it('logs once that the programs are missing', async () => {
     const watched = watch(2);
     setPath('/nowhere');
     await watched.line.start();
     await watched.line.start();
     assert.equal(watched.says, 'unknown');
-    assert.equal(watched.log.count(/there is no gpiomon.*: apt-get install gpiod/), 1);
+    assert.equal(watched.log.count(/gpiomon .* is not installed: apt-get install gpiod/), 1);
   });
 
-  it('is free again when its host was killed', async () => {
+  it('is released when the host agent is killed', async () => {
     const { programs } = watch(2);
     const script = `
       const { MainsLine } = await import('${new URL('mains-line.js', SOURCE)}');
@@ -123,6 +123,6 @@ describe('the line of a HAT', () => {
     await host.waitFor(/it watches/);
     const pid = await until('gpiomon to run', 10_000, () => programs.monitors[0]);
     process.kill(host.pid, 'SIGKILL');
-    await until('gpiomon to end', 10_000, () => ['', 'Z'].includes(nameOf(pid)));
+    await until('gpiomon to exit', 10_000, () => ['', 'Z'].includes(nameOf(pid)));
   });
 });

@@ -1,6 +1,6 @@
 /**
- * `picket spare` as users run it: of servers that know certain things, and of three real peers of
- * which one after the other is taken away.
+ * `picket spare` as a process: against fake servers with given views, and against three real
+ * servers that are killed in turn.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -18,7 +18,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** One that says this of the boards; null: it knows nothing of them. */
+/** Starts a fake server with this view; null makes it a server without board views. */
 async function server(view: EnsembleView | null, more = {}): Promise<WordServer> {
   const boards = view === null ? {} : { boards: boardsView(view) };
   const started = await WordServer.start({ ...boards, ...more }, view !== null);
@@ -26,7 +26,7 @@ async function server(view: EnsembleView | null, more = {}): Promise<WordServer>
   return started;
 }
 
-/** The leader, server 1, is asked, and says this of the others. */
+/** Starts a fake leader, server 1, with this view of the others. */
 async function leader(others: readonly Partial<BoardView>[], more = {}): Promise<WordServer> {
   const boards = [
     board(1, { role: 'leading', isSpare: true }),
@@ -36,49 +36,52 @@ async function leader(others: readonly Partial<BoardView>[], more = {}): Promise
 }
 
 describe('picket spare', () => {
-  it('says who is left, and whose failure would be fatal then', async () => {
+  it('reports the remaining servers and the failure that would cost the quorum', async () => {
     const { clientPort } = await leader([{}, {}]);
     for (const name of ['2', 'board2', 'Board2.local']) {
       const { code, text } = await picketSpare(name, clientPort);
       assert.equal(code, 0);
       assert.equal(
         text,
-        'Yes. Servers 1 and 3 go on without server 2 (board2.local). ' +
-          'The failure of server 1 or 3 would be fatal then.\n',
+        'Yes. Servers 1 and 3 continue without server 2 (board2.local). ' +
+          'A failure of server 1 or 3 would then cost the quorum.\n',
       );
     }
   });
 
-  it('says how to take the leader away', async () => {
+  it('explains how to take the leader down', async () => {
     const { clientPort } = await leader([{}, {}]);
     const { code, text } = await picketSpare(1, clientPort);
     assert.equal(code, 0);
-    assert.match(text, / Server 1 leads now: stop its peer first, and another will\.\n$/);
+    assert.match(
+      text,
+      / Server 1 is the leader: stop it first, so that it transfers leadership\.\n$/,
+    );
   });
 
-  it('refuses with 35 where the others are no quorum, and says who is away', async () => {
+  it('exits with code 35 and lists offline servers if the others are not a quorum', async () => {
     const { clientPort } = await leader([{ isSpare: false }, { role: 'offline' }]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
     assert.equal(
       text,
       'No. Without server 2 (board2.local), only server 1 would be left, and 2 are needed. ' +
-        'Server 3 is away.\n',
+        'Server 3 is offline.\n',
     );
   });
 
-  it('believes the leader where a board is there and not in sync', async () => {
+  it('trusts the leader when a server is online but not in sync', async () => {
     const { clientPort } = await leader([{ isSpare: false }, {}]);
     const { code, text } = await picketSpare(2, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. Not all of the others are in sync yet, /);
+    assert.match(text, /^No\. Some of the other servers are not in sync yet, /);
   });
 
-  it('names what several boards share, where one more may fail', async () => {
+  it('names the shared failure domain when one more failure is tolerated', async () => {
     const { clientPort } = await leader([{}, {}, {}, {}]);
     assert.match(
       (await picketSpare(2, clientPort)).text,
-      /One more of them may fail then; the failure of servers 1 and 3 together would be fatal\.$/m,
+      /tolerate 1 more failure; a failure of servers 1 and 3 together would cost the quorum\.$/m,
     );
     const view = boardsView(
       ensemble({
@@ -96,11 +99,11 @@ describe('picket spare', () => {
     cleanups.push(() => known.stop());
     assert.match(
       (await picketSpare(2, known.clientPort)).text,
-      /the failure of power=ups1 \(servers 4 and 5\) would be fatal\.$/m,
+      /a failure of power=ups1 \(servers 4 and 5\) would cost the quorum\.$/m,
     );
   });
 
-  it('asks the leader itself, whose knowledge is fresh', async () => {
+  it('queries the leader, whose view is current', async () => {
     const fresh = [board(1), board(2, { role: 'leading' }), board(3, { isSpare: false })];
     const second = await server(ensemble({ askedSid: 2, boards: fresh }));
     const boards = [
@@ -114,15 +117,15 @@ describe('picket spare', () => {
     assert.equal((await spareJson(3, clientPort)).code, 0);
   });
 
-  it('says no while nobody leads', async () => {
+  it('refuses while there is no leader', async () => {
     const boards = [1, 2, 3].map((sid) => board(sid, { role: 'looking', isSpare: true }));
     const { clientPort } = await server(ensemble({ leaderSid: null, mayFail: null, boards }));
     const { code, text } = await picketSpare(3, clientPort);
     assert.equal(code, 35);
-    assert.match(text, /^No\. No server leads now/);
+    assert.match(text, /^No\. The ensemble has no leader/);
   });
 
-  it("counts Apache's servers by what `srvr` says, and who is silent as missing", async () => {
+  it('counts ZooKeeper servers by `srvr`, and unreachable ones as missing', async () => {
     const old = { version: APACHE_VERSION };
     const ledBy = await server(null, { ...old, mode: 'leader' });
     const follower = await server(null, { ...old, mode: 'follower' });
@@ -140,23 +143,23 @@ describe('picket spare', () => {
     assert.equal((await spareJson(3, clientPort)).code, 0);
   });
 
-  it('ends with 32 where nobody can say who is there, and with 2 for a board that is none', async () => {
+  it('exits with code 32 if no server lists the others, and 2 for an unknown board', async () => {
     const old = await server(null, { version: APACHE_VERSION, mode: 'leader' });
     const { code, text } = await picketSpare(1, old.clientPort);
     assert.equal(code, 32);
-    assert.match(text, /cannot say who else is there/);
+    assert.match(text, /cannot list the other servers/);
     const { clientPort } = await server(ensemble());
     const wrong = await picketSpare('board9', clientPort);
     assert.equal(wrong.code, 2);
-    assert.match(wrong.text, /there is no board board9: there are 1 \(127\.0\.0\.1\), 2 /);
+    assert.match(wrong.text, /unknown board board9: the boards are 1 \(127\.0\.0\.1\), 2 /);
     const shared = await picketSpare('127.0.0.1', clientPort);
     assert.equal(shared.code, 2);
-    assert.match(shared.text, /is the host of servers 1, 2 and 3; give the number/);
+    assert.match(shared.text, /is the host of servers 1, 2 and 3; specify the server id/);
   });
 });
 
-describe('three peers', () => {
-  it('can spare any one of them, and then no other', async () => {
+describe('three servers', () => {
+  it('allow any one to be taken down, but not a second', async () => {
     const peers = await PicketEnsemble.start(3, {
       clientAddresses: true,
       config: ['picket.trial=true'],
@@ -165,12 +168,12 @@ describe('three peers', () => {
     const [first = 0, second = 0, third = 0] = peers.clientPorts;
     for (const sid of [1, 2, 3]) assert.equal((await spareJson(sid, second)).code, 0);
     await peers.kill(3);
-    await until('the third to be missed', WAIT_MS, async () => {
+    await until('server 3 to be offline', WAIT_MS, async () => {
       return (await spareJson(1, second)).code === 35;
     });
     assert.equal((await spareJson(3, first)).code, 0);
     await peers.restart(3);
-    await until('the third to be in sync', WAIT_MS, async () => {
+    await until('server 3 to be in sync', WAIT_MS, async () => {
       return (await spareJson(1, third)).code === 0;
     });
   });

@@ -1,6 +1,6 @@
 /**
- * Three peers with a host each, and the supervisor's real firmware in a simulated chip: the power
- * of a board goes, and the others know it from the supervisor.
+ * Three servers, a host agent, and the supervisor's real firmware on a simulated chip: when a board
+ * loses power, the other servers are notified through the supervisor.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -47,22 +47,23 @@ after(async () => {
   home.remove();
 });
 
-test('the others hear from the supervisor that a board has no power', { skip }, async () => {
-  // The line leads to one board here; its peer survives.
+test("the supervisor's report of a power loss reaches the other servers", { skip }, async () => {
+  // Only one board is connected to the serial line here, and its server survives.
   fs.symlinkSync(supervisor.ports[0] ?? '', path.join(home.dir, 'port'));
   const host = startHost(path.join(ensemble.server(1).dir, 'zoo.cfg'), ['--watch']);
   hosts.push(host);
-  await host.waitFor(/the host is up/);
-  // The host is sure only of runs that it has known for a while. Until then the board falls again.
-  await until('the announcement', WAIT_MS, () => {
+  await host.waitFor(/the host agent is up/);
+  // The host agent only announces incarnations that it has known for a while, so repeat the power
+  // loss until it does.
+  await until('the dying gasp', WAIT_MS, () => {
     const isDown = Math.floor(performance.now() / CHANGE_MS) % 2 === 0;
     supervisor.volts(3, isDown ? 0 : 5100);
-    return /the others were told that peer 3 is dead: its board has lost its/.test(host.output);
+    return /sent a dying gasp for server 3: its board lost power/.test(host.output);
   });
   for (const sid of [1, 2]) {
-    await until(`peer ${sid} to hear of it`, WAIT_MS, () => {
-      return /3 is stopping: its board has lost its power/.test(ensemble.log(sid));
+    await until(`server ${sid} to receive the dying gasp`, WAIT_MS, () => {
+      return /3 is stopping: its board lost power/.test(ensemble.log(sid));
     });
   }
-  assert.equal(ensemble.exitCode(3), undefined, 'only its power was said to be gone');
+  assert.equal(ensemble.exitCode(3), undefined, 'the power loss was only simulated');
 });

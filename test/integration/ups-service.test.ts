@@ -1,6 +1,4 @@
-/**
- * What a host makes of a UPS service, on real sockets: its words, and everything it may do wrong.
- */
+/** The host agent's UPS client on real sockets: valid responses and protocol errors. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { SupplySense } from '../../firmware-host/host/senses/supply-sense.ts';
@@ -39,7 +37,7 @@ afterEach(async () => {
   await service.stop();
 });
 
-/** What the peer is told, in words. */
+/** Polls, and returns the readings sent to the server as text. */
 async function says(): Promise<string[]> {
   await sense.look();
   return told.map(({ signal, state, text }) => `${signal} ${state}: ${text}`);
@@ -51,34 +49,34 @@ async function status(text: string): Promise<string> {
 }
 
 describe('a UPS', () => {
-  it('has mains or not, and a battery', async () => {
-    assert.deepEqual(await says(), ['mains known: there', 'battery known: 84 %']);
+  it('reports its mains state and battery charge', async () => {
+    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(await status('OB DISCHRG'), 'mains known: lost');
-    assert.equal(await status('OL CHRG LB'), 'mains known: there');
-    assert.equal(await status('OFF'), 'mains unknown: the UPS does not say it');
+    assert.equal(await status('OL CHRG LB'), 'mains known: present');
+    assert.equal(await status('OFF'), 'mains unknown: the UPS does not report it');
     assert.equal(service.connections, 1, 'one connection is enough');
   });
 
-  it('may not say what it has left', async () => {
+  it('may omit its charge', async () => {
     service.variables = { 'ups.status': 'OL' };
-    assert.equal((await says())[1], 'battery unsupported: the UPS does not say what it has left');
+    assert.equal((await says())[1], 'battery unsupported: the UPS does not report its charge');
     for (const charge of ['', '-1', '400', 'full']) {
       service.variables = { ...WELL, 'battery.charge': charge };
-      assert.equal((await says())[1], 'battery unknown: the sensor does not answer', charge);
+      assert.equal((await says())[1], 'battery unknown: the sensor does not respond', charge);
     }
   });
 
-  it('ends the peer when it is nearly empty, told twice in a row, and only once', async () => {
+  it('halts the server once, after two consecutive reports that it is nearly empty', async () => {
     await status('OB LB');
     await status('OB');
     await status('OB LB');
     assert.deepEqual(reasons, []);
     await status('OB DISCHRG LB');
     await status('OB LB');
-    assert.deepEqual(reasons, ['the mains are lost, and the UPS is nearly empty']);
+    assert.deepEqual(reasons, ['mains power is lost, and the UPS is nearly empty']);
   });
 
-  it('is no reason while it is charged or measures its battery', async () => {
+  it('does not halt the server while it is charging or calibrating', async () => {
     for (const text of ['OL LB', 'OL CHRG LB', 'OB OL LB', 'OB CAL LB', 'LB']) {
       await status(text);
       await status(text);
@@ -86,17 +84,17 @@ describe('a UPS', () => {
     assert.deepEqual(reasons, []);
   });
 
-  it('has mains during a calibration', async () => {
-    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: there');
+  it('has mains power during a calibration', async () => {
+    assert.equal(await status('OB DISCHRG LB CAL'), 'mains known: present');
   });
 
-  it('is critical whenever upsmon finds it so', async () => {
+  it('is critical whenever upsmon considers it critical', async () => {
     const texts = ['OB CHRG LB', 'OL OB LB', 'ob lb', 'FSD OB LB CAL'];
     for (const text of texts) for (const next of [text, text, 'OL']) await status(next);
     assert.equal(reasons.length, texts.length);
   });
 
-  it('keeps its alarm until it reports something else, or for 30 s', async () => {
+  it('keeps its alarm until it reports another state, or for 30 s', async () => {
     const readings = new HostReadings(timers);
     const alarmAfter = async (text: string): Promise<number | undefined> => {
       await status(text);
@@ -112,38 +110,38 @@ describe('a UPS', () => {
     assert.equal(readings.alarm, undefined);
   });
 
-  it('may be shut down by its service, with or without mains', async () => {
+  it('can be shut down by its service, with or without mains power', async () => {
     await status('FSD OL');
     await status('FSD OL');
-    assert.deepEqual(reasons, ['the service of the UPS has announced a shutdown']);
+    assert.deepEqual(reasons, ['the UPS service has announced a shutdown']);
   });
 });
 
 describe('a UPS service', () => {
-  const none = 'mains unknown: no service of Network UPS Tools answers there';
+  const none = 'mains unknown: no Network UPS Tools service responds at that address';
 
-  it('that hangs is waited for a while, and asked anew', async () => {
+  it('that hangs times out, and is queried again on a new connection', async () => {
     service.says = '';
     const asked = says();
-    await eventually('it is asked', () => service.connections === 1);
+    await eventually('the request', () => service.connections === 1);
     timers.advance(1500);
     assert.equal((await asked)[0], none);
     service.says = null;
-    assert.deepEqual(await says(), ['mains known: there', 'battery known: 84 %']);
+    assert.deepEqual(await says(), ['mains known: present', 'battery known: 84 %']);
     assert.equal(service.connections, 2);
-    assert.equal(log.count(/^warn: nothing is known of the UPS board@127.0.0.1:\d+ \(picket/), 1);
-    assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ answers again$/), 1);
+    assert.equal(log.count(/^warn: cannot read the UPS board@127.0.0.1:\d+ \(picket/), 1);
+    assert.equal(log.count(/^info: the UPS board@127.0.0.1:\d+ responds again$/), 1);
   });
 
-  it('that dies is found again when it is back, and logged once', async () => {
+  it('that dies is logged once, and reconnected when it is back', async () => {
     const { port } = service.ups;
     await says();
     await service.stop();
     assert.equal((await says())[0], none);
     assert.equal((await says())[0], none);
-    assert.equal(log.count(/nothing is known/), 1);
+    assert.equal(log.count(/cannot read the UPS/), 1);
     service = await UpsServer.start(WELL, port);
-    assert.equal((await says())[0], 'mains known: there');
+    assert.equal((await says())[0], 'mains known: present');
   });
 
   for (const garbage of [
@@ -155,7 +153,7 @@ describe('a UPS service', () => {
     'VAR board ups.status OB LB\n',
     'x'.repeat(5000),
   ]) {
-    it(`that says ${JSON.stringify(garbage.slice(0, 45))} is none`, async () => {
+    it(`that responds ${JSON.stringify(garbage.slice(0, 45))} is rejected`, async () => {
       service.says = garbage;
       assert.equal((await says())[0], none);
       assert.equal((await says())[0], none);
@@ -163,9 +161,9 @@ describe('a UPS service', () => {
     });
   }
 
-  it('that has lost its UPS says so', async () => {
-    assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service says DATA-STALE');
+  it('that has lost its UPS reports an error', async () => {
+    assert.equal(await status('ERR DATA-STALE'), 'mains unknown: the service reports DATA-STALE');
     service.says = 'ERR UNKNOWN-UPS\n';
-    assert.equal((await says())[0], 'mains unknown: the service knows no UPS of that name');
+    assert.equal((await says())[0], 'mains unknown: the service has no UPS with that name');
   });
 });

@@ -1,6 +1,6 @@
 /**
- * `picket spare` in the middle of a migration or an upgrade. Apache's servers, and peers of
- * version 0.1.0, cannot say whether a board can be spared: each is asked for itself.
+ * `picket spare` during a migration or an upgrade. ZooKeeper and Picket 0.1.0 cannot report whether
+ * a board is safe to take down, so each server is queried individually.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -14,11 +14,13 @@ import { interopTest, onApache, withEnsemble } from './harness.ts';
 
 const WAIT_MS = 20_000;
 
-/** Server 3 is asked; one of the others is taken away, after which no further one may go. */
+/**
+ * Queries server 3 and kills one of the others, after which no further server is safe to take down.
+ */
 async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
   const { clientPort } = ensemble.server(3);
   const rest = 3 - lost;
-  await until('any one to be spare', WAIT_MS, async () => {
+  await until('each server to be safe to take down', WAIT_MS, async () => {
     const codes = await Promise.all([1, 2, 3].map((sid) => spareJson(sid, clientPort)));
     return codes.every(({ code }) => code === 0);
   });
@@ -32,26 +34,30 @@ async function losesOne(ensemble: Ensemble, lost: number): Promise<void> {
 }
 
 if (!onApache) {
-  interopTest('picket spare beside Apache servers, one of which leads', ['zookeeper'], async () => {
-    const mixed = MixedEnsemble.start({
-      apache: 2,
-      picket: 1,
-      first: 'apache',
-      clientAddresses: true,
-      picketConfig: ['picket.trial=true'],
-    });
-    await withEnsemble(mixed, async (ensemble) => {
-      const leader = (await ensemble.leader()) ?? 0;
-      await losesOne(ensemble, 3 - leader);
-      const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
-      assert.equal(code, 32);
-      assert.match(text, /cannot say who else is there/);
-    });
-  });
+  interopTest(
+    'picket spare with ZooKeeper servers, one of which is the leader',
+    ['zookeeper'],
+    async () => {
+      const mixed = MixedEnsemble.start({
+        apache: 2,
+        picket: 1,
+        first: 'apache',
+        clientAddresses: true,
+        picketConfig: ['picket.trial=true'],
+      });
+      await withEnsemble(mixed, async (ensemble) => {
+        const leader = (await ensemble.leader()) ?? 0;
+        await losesOne(ensemble, 3 - leader);
+        const { code, text } = await picketSpare(3, ensemble.server(leader).clientPort);
+        assert.equal(code, 32);
+        assert.match(text, /cannot list the other servers/);
+      });
+    },
+  );
 }
 
 for (const release of RELEASES) {
-  test(`picket spare beside servers of ${release.version}, one of which leads`, {
+  test(`picket spare with servers of ${release.version}, one of which is the leader`, {
     skip: releasedMissing(release) ?? false,
   }, async () => {
     const released = buildReleased(release);
@@ -61,7 +67,7 @@ for (const release of RELEASES) {
       config: ['picket.trial=true'],
     });
     try {
-      await until('an old one to lead', WAIT_MS, async () => {
+      await until('a released server to be the leader', WAIT_MS, async () => {
         const leader = await awaitLeader(ensemble);
         if (leader !== 3) return true;
         await ensemble.kill(leader, 'SIGUSR2');

@@ -1,7 +1,7 @@
 /**
- * `npm run demo`: three boards on one machine, each with a peer and a host, and the supervisor's
- * firmware in a simulated chip. The leader loses its power while clients write; then whoever
- * watches may pull plugs by hand.
+ * `npm run demo`: three simulated boards, each with a server and a host agent, and the supervisor's
+ * firmware on a simulated chip. The leader loses power while clients write; afterwards the user can
+ * unplug boards interactively.
  */
 import path from 'node:path';
 import readline from 'node:readline/promises';
@@ -17,7 +17,7 @@ const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 2, dataBytes: 100 };
-/** In the supervisor's messages: the 5 V of a board have just fallen. */
+/** The kind of the supervisor's message for a power loss. */
 const FELL = 17;
 
 function say(text: string): void {
@@ -38,16 +38,18 @@ async function writeAt(boards: readonly SupervisedBoard[]): Promise<readonly Fai
   return await startWriters(connectString, servers, LOAD);
 }
 
-/** Pulls the plug of the leader's board while others write, and says what came of it. */
+/** Unplugs the leader's board while clients write, and prints the result. */
 async function loseLeader(all: SupervisedBoards): Promise<void> {
   const leader = await all.together();
   const others = all.boards.filter(({ sid }) => sid !== leader);
   const writers = await writeAt(others);
-  say(`Clients write at the other boards. Now board ${leader}, which leads, loses its power.`);
+  say(`Clients write to the other boards. Now the leader, board ${leader}, loses power.`);
   const fromMs = performance.now();
   all.supervisor.on('said', ({ items: [, kind, , count, board] }) => {
     if (kind !== FELL || count !== 0 || board !== leader) return;
-    say(`The supervisor says that the 5 V of board ${board} have fallen. A host tells the others.`);
+    say(
+      `The supervisor reports that board ${board} lost power. A host agent sends its dying gasp.`,
+    );
   });
   all.unplug(leader);
   await until('another leader', WAIT_MS, async () => {
@@ -66,7 +68,7 @@ async function loseLeader(all: SupervisedBoards): Promise<void> {
 
 async function play(all: SupervisedBoards): Promise<void> {
   const sids = all.boards.map(({ sid }) => sid).join(', ');
-  say(`Your turn. ${sids}: pull the plug of that board, or put it back. s: status. q: end.`);
+  say(`Your turn. ${sids}: unplug that board, or plug it back in. s: status. q: quit.`);
   const input = readline.createInterface({ input: process.stdin, output: process.stdout });
   input.setPrompt('> ');
   input.prompt();
@@ -78,7 +80,7 @@ async function play(all: SupervisedBoards): Promise<void> {
       say(`board ${board.sid} has no power`);
     } else if (board !== undefined) {
       await all.plug(board.sid);
-      say(`board ${board.sid} has power, and its host starts the peer`);
+      say(`board ${board.sid} has power, and its host agent is starting the server`);
     } else if (line.trim() === 's') await status(all);
     else say(`${sids}, s or q`);
     input.prompt();
@@ -87,7 +89,7 @@ async function play(all: SupervisedBoards): Promise<void> {
 }
 
 async function show(): Promise<void> {
-  say('Three boards start, each with a host and a peer, under one supervisor ...');
+  say('Starting three boards, each with a host agent and a server, and one supervisor ...');
   const all = await SupervisedBoards.start();
   await status(all);
   await loseLeader(all);
@@ -97,7 +99,7 @@ async function show(): Promise<void> {
 
 const lack = missing();
 if (lack !== undefined) {
-  say(`This needs more than Node: ${lack}`);
+  say(`Missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, []);

@@ -1,7 +1,7 @@
 /**
- * `npm run test:supervised`: real boards, hosts and a supervisor under random faults, which may
- * come together. Whatever happens, no living peer is ever announced as dead, none is killed for
- * being busy, and the ensemble works when all is over.
+ * `npm run test:supervised`: real servers, host agents and supervisor firmware under random,
+ * possibly concurrent faults. No live server may be announced as dead, none may be killed for being
+ * busy, and the ensemble must work at the end.
  */
 import { parseArgs } from 'node:util';
 import { createRequest } from '../../node/client/create-request.ts';
@@ -14,7 +14,7 @@ import { Lives } from './lives.ts';
 import { enter, missing } from './space.ts';
 
 const CLIENT_PORT = 2181;
-/** A peer has no time for anything else meanwhile. */
+/** Enough to block a server's event loop for a while. */
 const BUSY_CREATES = 5000;
 const NOISE_BYTES = 200;
 
@@ -27,27 +27,27 @@ interface Scene {
 
 /** Each resolves when the fault is over. */
 const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
-  'host killed': async ({ board, random }) => {
+  'host agent killed': async ({ board, random }) => {
     board.host?.kill('SIGKILL');
     await pause(random.below(1500));
     board.startHost();
   },
-  'host stopped for a while': async ({ board, random }) => {
+  'host agent paused': async ({ board, random }) => {
     board.host?.kill('SIGSTOP');
     await pause(200 + random.below(2000));
     board.host?.kill('SIGCONT');
   },
-  'peer killed': async ({ board, lives }) => {
+  'server killed': async ({ board, lives }) => {
     lives.ends(board.sid);
     board.signalPeer('SIGKILL');
   },
-  'peer stopped': async ({ board, lives, random }) => {
+  'server paused': async ({ board, lives, random }) => {
     lives.mayEnd(board.sid);
     board.signalPeer('SIGSTOP');
     await pause(random.below(1500));
     board.signalPeer('SIGCONT');
   },
-  'peer busy': async ({ board }) => {
+  'server busy': async ({ board }) => {
     const connectString = `${board.address}:${CLIENT_PORT}`;
     const client = new ZooKeeperClient({ connectString, sessionTimeoutMs: 10_000 });
     try {
@@ -58,7 +58,7 @@ const FAULTS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       });
       await client.multi(creates);
     } catch {
-      // Another fault has come in between.
+      // A concurrent fault interrupted the request.
     } finally {
       await client.close().catch(() => undefined);
     }
@@ -86,7 +86,7 @@ function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** Faults take time by nature; nothing is concluded from how long. */
+/** Only sets the duration of a fault; no assertion depends on it. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -100,7 +100,7 @@ async function run(seed: number, faults: number): Promise<void> {
   for (let done = 0; done < faults; ) {
     await all.together();
     await lives.note();
-    // Two boards of three: a majority may be away for a moment, and comes back.
+    // With two of three boards affected, the quorum may be lost briefly.
     const boards = random.oneIn(3) ? 2 : 1;
     const first = random.below(all.boards.length);
     const under = Array.from({ length: boards }, async (_, index) => {
@@ -117,7 +117,7 @@ async function run(seed: number, faults: number): Promise<void> {
   const announced = lives.judge();
   await all.stop();
   print(`\n${[...counts].map(([kind, count]) => `${kind} ${count}`).join(', ')}`);
-  print(`${announced} announcements, each of a peer that was dead`);
+  print(`${announced} dying gasps, all for servers that were dead`);
 }
 
 const { values } = parseArgs({
@@ -128,7 +128,7 @@ const { values } = parseArgs({
 });
 const lack = missing();
 if (lack !== undefined) {
-  print(`not on this machine: ${lack}`);
+  print(`missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, process.argv.slice(2));

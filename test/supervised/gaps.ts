@@ -1,7 +1,7 @@
 /**
- * `npm run bench:unplug`: how long nobody can write when a board ends, with a host on each board
- * and a supervisor that sees their power. All ends take turns in one run, so that they can be
- * compared.
+ * `npm run bench:unplug`: measures the write outage when a board fails, with a host agent on each
+ * board and a supervisor that monitors their power. The failure kinds alternate within one run, so
+ * that they are comparable.
  */
 import { parseArgs } from 'node:util';
 import { gapOf } from '../bench/failover-gap.ts';
@@ -13,7 +13,7 @@ import { enter, missing } from './space.ts';
 
 const HELP = `usage: npm run bench:unplug -- [--rounds N]
 Times are milliseconds without an acknowledged write at the other boards; "before" is the longest
-just before, which the machine makes by itself.`;
+gap just before the failure: the machine's baseline.`;
 const CLIENT_PORT = 2181;
 const WAIT_MS = 60_000;
 const LOAD = { writersPerServer: 4, dataBytes: 100 };
@@ -25,12 +25,12 @@ interface End {
   readonly isOver: (all: SupervisedBoards, sid: number) => Promise<void>;
 }
 
-/** A peer that is gone is started again by itself. */
+/** A server that exits is restarted automatically. */
 async function nothing(): Promise<void> {}
 
 const ENDS: readonly End[] = [
   {
-    name: "the leader's peer is killed",
+    name: "the leader's server is killed",
     isOfLeader: true,
     happens: (all, sid) => all.board(sid).signalPeer('SIGKILL'),
     isOver: nothing,
@@ -42,7 +42,7 @@ const ENDS: readonly End[] = [
     isOver: (all, sid) => all.plug(sid),
   },
   {
-    name: "the leader's peer is stopped",
+    name: "the leader's server is stopped",
     isOfLeader: true,
     happens: (all, sid) => all.board(sid).signalPeer('SIGSTOP'),
     isOver: nothing,
@@ -112,7 +112,7 @@ const { values } = parseArgs({
 const lack = missing();
 if (values.help) print(HELP);
 else if (lack !== undefined) {
-  print(`not on this machine: ${lack}`);
+  print(`missing requirement: ${lack}`);
   process.exitCode = 1;
 } else {
   const code = await enter(import.meta.filename, process.argv.slice(2));

@@ -1,8 +1,10 @@
 /**
- * Where every order about power arrives, from a person at this board or from another host. It is
- * done here, or passed on to the host that reaches the relay.
+ * Dispatches power commands from local users and from other host agents. A command is executed here
+ * or forwarded to a host agent that can reach the relay.
  */
+
 import type { Log } from '../../../node/core/log-sink.ts';
+import { errorMessage } from '../../../node/core/system-error.ts';
 import type { HostContext } from '../part.ts';
 import { howToCancel, Job } from './job.ts';
 import {
@@ -17,19 +19,18 @@ import {
 } from './orders.ts';
 import { HostSilentError, LOOK_MS_MAX } from './other-hosts.ts';
 import { shutDown } from './shut-down.ts';
-import { restartText, switchOff } from './switch-off.ts';
-import { switchOn } from './switch-on.ts';
+import { contradiction, restartText, switchOff } from './switch-off.ts';
 import { type Asker, whyNot } from './who-may.ts';
 import { inWords, pause, type Workbench } from './workbench.ts';
 
-/** A cycle whose host dies in between ends by itself so much later. */
+/** If the host agent dies during a power cycle, power is restored with this extra delay. */
 const CYCLE_RESERVE_MS = 60_000;
 
 export class Desk {
   private readonly context: HostContext;
   private readonly bench: Workbench;
   private readonly log: Log;
-  /** One board is switched at a time. */
+  /** Only one board is switched at a time. */
   private running: { readonly job: Job; readonly result: Promise<Outcome> } | null = null;
 
   constructor(context: HostContext, bench: Workbench) {
@@ -54,13 +55,13 @@ export class Desk {
       this.log.info(`power ${deed} of board ${sid}: ${result.text}`, { asker, end: result.end });
       return result;
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      this.log.error(`power ${deed} of board ${sid} has failed: ${why}`);
-      return outcome('failed', `It has failed: ${why}.`);
+      const why = errorMessage(error);
+      this.log.error(`power ${deed} of board ${sid} failed: ${why}`);
+      return outcome('failed', `The command failed: ${why}.`);
     }
   }
 
-  /** Here, or at the first other host that reaches the relay. An order is passed on once. */
+  /** Executes the command here, or forwards it (one hop only) to an agent that has the relay. */
   private async pass(order: Order, asker: Asker, say: Say): Promise<Outcome> {
     // A board cannot cut its own power once it is down.
     const others = this.bench.others.sids.filter((sid) => sid !== order.sid);
@@ -82,7 +83,7 @@ export class Desk {
     return outcome('failed', [...new Set(problems)].join(' '));
   }
 
-  /** Several host agents may reach one relay, but only the one that runs a command can cancel it. */
+  /** Several host agents may reach one relay, but only the one running a command can cancel it. */
   private async hostToCancel(order: Order, sids: readonly number[]): Promise<number | undefined> {
     if (this.running !== null || !(order.deed === 'on' || order.isNow)) return undefined;
     const boards = await Promise.all(sids.map((sid) => this.bench.others.switchingAt(sid)));
@@ -94,7 +95,8 @@ export class Desk {
     if (earlier !== null && !earlier.job.yieldsTo(order)) {
       const { sid, deed } = earlier.job.order;
       const cancel = deed === 'on' ? '' : ` ${howToCancel(sid)}`;
-      return outcome('failed', `Board ${sid} is being switched. Try again after that.${cancel}`);
+      const text = `Board ${sid} is being switched. Try again after that.${cancel}`;
+      return outcome('failed', text, { isBusy: true });
     }
     const job = new Job(order, this.bench, say);
     const run = async (): Promise<Outcome> => {
@@ -112,18 +114,18 @@ export class Desk {
     }
   }
 
-  /** Cancels the earlier command and waits for its end. Null if `job` still has work to do. */
+  /** Cancels the earlier command and waits for it. Returns null if `job` still has work to do. */
   private async takeOver(
     earlier: Job,
     result: Promise<Outcome>,
     job: Job,
   ): Promise<Outcome | null> {
     const { sid, deed } = job.order;
-    job.say(`Cancelling \`picket power ${earlier.order.deed} ${sid}\`.`);
+    job.say(`Canceling \`picket power ${earlier.order.deed} ${sid}\`.`);
     earlier.cancel();
-    const ended = await job.during('waiting for it to end.', () => result.catch(() => null));
+    const ended = await job.during('waiting for it to finish.', () => result.catch(() => null));
     if (deed !== 'on') return null;
-    // The board has power, and its server will not return by itself: there is nothing to wait for.
+    // The board has power and its server will not restart, so there is nothing to wait for.
     if (earlier.isLeftRunning && ended !== null) return outcome('done', ended.text);
     // After a shorter cut, a halted board might not start.
     const offForMs = this.bench.times.of(sid)?.offForMs ?? OFF_MS_MIN;
@@ -131,17 +133,17 @@ export class Desk {
     return null;
   }
 
-  /** Why another host has to do it, in a sentence; null when this one can. */
+  /** Returns why another host agent must execute the command, or null if this one can. */
   private async obstacleHere({ sid, deed, isNow }: Order): Promise<string | null> {
     const { others, ownSid, relays } = this.bench;
     try {
       const { relay } = await relays.reach(sid);
       if (sid !== ownSid || deed === 'on' || (isNow && relay.hasTimer)) return null;
-      const what = isNow ? 'give itself power again' : 'cut its own power once it is down';
-      const how = others.sids.length > 0 ? '' : ', which takes picket.cluster.keyFile on both';
-      return `Board ${sid} cannot ${what}: another board has to do it${how}.`;
+      const what = isNow ? 'restore its own power' : 'cut its own power once it is down';
+      const how = others.sids.length > 0 ? '' : ', which requires picket.cluster.keyFile on both';
+      return `Board ${sid} cannot ${what}: another board must do it${how}.`;
     } catch (error) {
-      return `From board ${ownSid}: ${error instanceof Error ? error.message : error}.`;
+      return `From board ${ownSid}: ${errorMessage(error)}.`;
     }
   }
 
@@ -152,7 +154,7 @@ export class Desk {
     if (deed === 'off') return await switchOff(order, this.bench, job);
     const longerMs = Math.min(forMs + CYCLE_RESERVE_MS, OFF_MS_MAX);
     const { paces, times } = this.bench;
-    // The others see that it is gone while its time runs, and need not have seen it when that ends.
+    // A cycle does not last longer just because the other servers have not noticed the outage yet.
     const quick = { ...paces, seenMsMax: Math.min(paces.seenMsMax, forMs) };
     const off = await switchOff(
       { ...order, forMs: longerMs },
@@ -163,14 +165,14 @@ export class Desk {
     job.say(`Board ${sid} is off for ${inWords(forMs)}.`);
     const leftMs = Math.max(0, forMs - (times.of(sid)?.offForMs ?? 0));
     await job.during(`board ${sid} is off. ${howToCancel(sid)}`, () => job.pause(leftMs));
-    if (job.isCancelled) return outcome('failed', `Cancelled by another command for board ${sid}.`);
+    if (job.isCancelled) return outcome('failed', `Canceled by another command for board ${sid}.`);
     return await switchOn(sid, this.bench, job);
   }
 
   private async status(asker: Asker): Promise<Outcome> {
     const { others, relays } = this.bench;
     const asked = asker === 'host' ? [] : others.sids;
-    // All at once: a device that is silent keeps each host waiting.
+    // Query in parallel: an unresponsive device delays every host agent.
     const told = await Promise.all([
       ...relays.sids.map(async (sid) => [await this.stateOf(sid)]),
       ...asked.map((sid) => this.statesAt(sid)),
@@ -190,12 +192,12 @@ export class Desk {
     const since = { offForMs: time?.offForMs ?? null, returnsInMs: time?.returnsInMs ?? null };
     try {
       const { relay, isOn } = await relays.reach(sid);
-      // Who cannot say is believed to be as it was switched last.
+      // If the relay cannot report its state, assume the last state that was set.
       const state = isOn ?? (time === null ? null : false);
       const isOff = state === false ? since : { offForMs: null, returnsInMs: null };
       return { sid, relay: relay.name, isOn: state, ...isOff, problem: '' };
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = errorMessage(error);
       return { sid, relay: '', isOn: null, ...since, problem };
     }
   }
@@ -211,14 +213,47 @@ export class Desk {
   }
 }
 
-/** For an order whose host agent has fallen silent. */
+/** Advice for a command whose host agent stopped responding. */
 function doubtText({ sid, deed, isNow }: Order): string {
   const see = 'See `picket power status`.';
   if (deed === 'on' || isNow) return see;
-  return `${see} Board ${sid} may be halted with its power on: then ${restartText(sid)}.`;
+  return `${see} Board ${sid} may be halted with its power on; if so, ${restartText(sid)}.`;
 }
 
-/** Who reaches the relay knows more, and most of all who has switched it. */
+/** Prefers the report of the agent that switched the relay, then of any that reaches it. */
 function worthOf({ problem, returnsInMs }: PowerState): number {
   return (problem === '' ? 2 : 0) + (returnsInMs === null ? 0 : 1);
+}
+
+/** Switches a board on and waits until the other servers see it online. */
+async function switchOn(sid: number, bench: Workbench, job: Job): Promise<Outcome> {
+  const { ensemble, paces, relays, times } = bench;
+  const { relay, isOn } = await relays.reach(sid);
+  const wrong = contradiction(sid, isOn, await ensemble.lookAt(sid));
+  if (wrong !== null) return wrong;
+  await relay.on();
+  times.forget(sid);
+  const patience = inWords(paces.startMsMax);
+  job.say(
+    `Switched board ${sid} on with ${relay.name}. Its server may take up to ${patience} to start.`,
+  );
+  return await job.during(`waiting for server ${sid} to start.`, () => started(sid, bench, job));
+}
+
+async function started(sid: number, bench: Workbench, job: Job): Promise<Outcome> {
+  const { clock, ensemble, paces } = bench;
+  const untilMs = clock.nowMs() + paces.startMsMax;
+  for (;;) {
+    const { answers, isAtWork } = await ensemble.lookAt(sid);
+    if (isAtWork === true) return outcome('done', `Board ${sid} is on, and its server is online.`);
+    if (clock.nowMs() > untilMs) {
+      const what = answers ? 'its server has no leader yet' : 'its server does not respond';
+      const after = `after ${inWords(paces.startMsMax)} ${what}`;
+      return outcome('failed', `The relay reports that board ${sid} is on, but ${after}.`);
+    }
+    if (job.isCancelled) {
+      return outcome('failed', `Canceled by another command before server ${sid} started.`);
+    }
+    await job.pause(paces.lookMs);
+  }
 }

@@ -1,7 +1,4 @@
-/**
- * What a UPS has left, in percent. Whether it carries the board or is being loaded is another
- * signal, `mains`.
- */
+/** The remaining UPS charge in percent. Whether it is discharging is the `mains` signal. */
 import path from 'node:path';
 import { readNumber } from '../kernel-files.ts';
 import { findPowerSupplies, NO_UPS } from './power-supplies.ts';

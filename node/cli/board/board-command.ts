@@ -1,7 +1,8 @@
 /**
- * `picket board`: says how the board is on which it runs, also without a peer and on a machine
- * without sensors. Its exit code tells a script the same. It changes nothing, but for `--clear`.
+ * `picket board`: reports the local board's health, in its output and its exit code. It needs
+ * neither a running server nor sensors, and changes nothing except with `--clear`.
  */
+
 import process from 'node:process';
 import { readFacts } from '../../../firmware-host/host/senses/read-facts.ts';
 import { runProgram } from '../../../firmware-host/host/senses/run-program.ts';
@@ -10,6 +11,7 @@ import { ConfigError } from '../../config/config-error.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
 import type { Health } from '../../core/boards/board-report.ts';
 import { printable } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { clearFaultsOfBoard, type Fault } from '../../runtime/board/fault-memory.ts';
 import { overrideText } from '../../runtime/board/way-back.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -19,7 +21,7 @@ import { boardLines } from './board-text.ts';
 
 export interface BoardOptions {
   readonly json: boolean;
-  /** Forget why peers of this board have stopped. */
+  /** Clear the recorded faults of this board's servers. */
   readonly clear: boolean;
 }
 
@@ -29,7 +31,7 @@ const EXIT_CODES: Readonly<Record<Health, ExitCode>> = {
   failed: ExitCode.boardFailed,
 };
 
-/** Resolves to the exit code. `file` is a zoo.cfg, for its rules and the place of its journal. */
+/** Resolves to the exit code. `file` is a zoo.cfg with the fault rules and journal directory. */
 export async function runBoard(
   file: string | undefined,
   { json, clear }: BoardOptions,
@@ -59,15 +61,16 @@ function clearFaults(): number {
   try {
     faults = clearFaultsOfBoard();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    process.stderr.write(`the record of a fault cannot be removed: ${reason}; try it with sudo\n`);
+    process.stderr.write(
+      `cannot remove a fault record: ${errorMessage(error)}; try again with sudo\n`,
+    );
     return ExitCode.unexpected;
   }
-  const lines = faults.map(({ reason }) => printable(`forgotten: ${reason}`));
-  if (faults.length === 0) lines.push('no peer of this board has stopped for a fault');
-  else lines.push('no peer of this board waits for that any more');
+  const lines = faults.map(({ reason }) => printable(`cleared: ${reason}`));
+  if (faults.length === 0) lines.push('no server on this board has halted for a fault');
+  else lines.push('the servers on this board no longer wait because of these faults');
   for (const { cause } of faults.filter(({ isCritical }) => isCritical)) {
-    lines.push('if the reading is still critical, the server stays out; to override it,');
+    lines.push('if the reading is still critical, the server does not rejoin; to override that,');
     lines.push(overrideText(cause));
   }
   process.stdout.write(`${lines.join('\n')}\n`);

@@ -1,9 +1,17 @@
-/** `picket host FILE`: the host of a board, in the foreground. */
+/** `picket host FILE`: runs the host agent in the foreground. */
+
 import process from 'node:process';
+import type { Announcer } from '../../../firmware-host/host/announcer.ts';
 import { Host } from '../../../firmware-host/host/host.ts';
 import { PlaceTakenError } from '../../../firmware-host/host/host-place.ts';
+import type { HostContext, HostPart } from '../../../firmware-host/host/part.ts';
+import { PowerPart } from '../../../firmware-host/host/power/power-part.ts';
+import { Senses } from '../../../firmware-host/host/senses/senses.ts';
+import { SupervisorPart } from '../../../firmware-host/host/supervisor-part.ts';
+import { openRelay } from '../../../firmware-host/relays/open-relay.ts';
 import { readClusterKey } from '../../config/cluster-key.ts';
 import { loadConfigFile } from '../../config/load-config.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ServiceManager } from '../../net/local/service-manager.ts';
 import { systemClock } from '../../net/system-clock.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
@@ -12,17 +20,17 @@ import { exitSoon, reportFailedStart } from '../../server/ending.ts';
 import { onStopSignal } from '../../server/signals.ts';
 import { asTyped } from '../invocation.ts';
 import { MAIN_FILE } from '../package-files.ts';
+import { ensembleOf } from '../spare/ensemble-eyes.ts';
 import { setUpDaemon } from './daemon.ts';
-import { hostParts } from './host-parts.ts';
 
 export interface HostCommandOptions {
-  /** Somebody else starts the peer. */
+  /** Only watch the server, which is started externally. */
   readonly watch: boolean;
 }
 
 /**
- * After these, the peer waits for a person. A full card is not among them: it heals when there is
- * room again.
+ * Exit codes that need an operator, so the server is not restarted. A full disk is not one of them:
+ * the server recovers when space is freed.
  */
 const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.ok,
@@ -32,7 +40,7 @@ const FINAL_CODES: ReadonlySet<number> = new Set([
   ExitCode.cardFailed,
 ]);
 
-/** Resolves to the exit code when the host has ended. */
+/** Resolves to the exit code when the host agent has stopped. */
 export async function runHost(file: string, { watch }: HostCommandOptions): Promise<number> {
   const log = setUpDaemon();
   if (log === null) return ExitCode.invalidInvocation;
@@ -54,7 +62,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
       finalCodes: FINAL_CODES,
       parts: hostParts,
     });
-    // What init and UPS daemons send may reach the host alone.
+    // init and UPS daemons may send SIGPWR only to the host agent.
     process.on('SIGPWR', () => host.powerFails('SIGPWR'));
     await host.start();
     manager?.ready();
@@ -64,7 +72,7 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
     await host.stop();
     return ExitCode.ok;
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     for (const line of asTyped(message).split('\n')) log.error(line);
     const exitCode = error instanceof PlaceTakenError ? ExitCode.dataDirInUse : exitCodeOf(error);
     await reportFailedStart(manager, exitCode, error);
@@ -76,4 +84,17 @@ export async function runHost(file: string, { watch }: HostCommandOptions): Prom
 
 function serverCommand(file: string): readonly string[] {
   return [process.execPath, ...process.execArgv, MAIN_FILE, 'server', file];
+}
+
+/** The components that run in addition to managing the server, in start order. */
+function hostParts(context: HostContext, announcer: Announcer): readonly HostPart[] {
+  const { config, clock: timers } = context;
+  const supervisor = new SupervisorPart(context, announcer);
+  const relays = new Map(
+    Array.from(config.power, ([sid, line]) => {
+      return [sid, () => openRelay(line, { timers, supervisor: supervisor.link })] as const;
+    }),
+  );
+  const power = new PowerPart(context, { relays, ensemble: ensembleOf(config) });
+  return [supervisor, power, new Senses(context)];
 }

@@ -1,25 +1,28 @@
 /**
- * `picket power`: gives an order to the host of this board, which carries it out or passes it on
- * to the host that reaches the relay. It switches nothing itself.
+ * `picket power`: sends a command to the local host agent, which executes it or forwards it to a
+ * host agent that can reach the relay. This process switches nothing itself.
  */
+
 import process from 'node:process';
 import {
   type End,
   type Order,
   type Outcome,
+  type PowerState,
   plainOrder,
 } from '../../../firmware-host/host/power/orders.ts';
 import { NUMBER_MINUTES } from '../../../firmware-host/host/power/refusals.ts';
+import { inWords } from '../../../firmware-host/host/power/workbench.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { PeerConfig } from '../../config/peer-config.ts';
+import { quoted } from '../../config/shell-word.ts';
 import { boardNamed } from '../../core/boards/board-name.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { asTyped } from '../invocation.ts';
 import { askOwnHost } from './ask-own-host.ts';
 import { loadOwnConfig, NotAllowedError } from './own-config.ts';
-import { powerLines } from './power-text.ts';
-import { isUnderSudo, repeatCommand } from './repeat-line.ts';
 
 export type Action = 'status' | 'off' | 'on' | 'cycle';
 
@@ -32,7 +35,7 @@ export interface PowerOptions {
   readonly json: boolean;
 }
 
-/** Where its words go: standard output and standard error. */
+/** Standard output and standard error. */
 export interface Printer {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
@@ -78,11 +81,11 @@ export async function runPower(
   let outcome: Outcome;
   try {
     outcome = await askOwnHost(config, order, (text, isProgress) => {
-      // With --json, programs take the last line of standard error for the last step.
+      // With --json, programs treat the last line of standard error as the last step.
       if (!(isProgress && options.json)) printError(`${text}\n`);
     });
   } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error), ExitCode.notSwitched);
+    return fail(errorMessage(error), ExitCode.notSwitched);
   }
   const lines = linesOf(outcome, order, config, board === undefined);
   const text = options.json ? JSON.stringify(outcome, null, 2) : asTyped(lines.join('\n'));
@@ -90,7 +93,7 @@ export async function runPower(
   return EXIT_CODES[outcome.end];
 }
 
-/** Or what is wrong with the arguments. */
+/** Returns the command, or an error message for invalid arguments. */
 function orderOf(
   action: Action,
   name: string | undefined,
@@ -99,7 +102,7 @@ function orderOf(
 ): Order | string {
   if (name === undefined) {
     if (action === 'status') return plainOrder(action);
-    return `say which board: picket power ${action} BOARD`;
+    return `specify a board: picket power ${action} BOARD`;
   }
   const board = boardNamed(name, servers);
   if (typeof board === 'string') return board;
@@ -126,6 +129,68 @@ function linesOf(
   }
   if (number === null) return [text];
   const typed = { configFile: file === CONFIG_DEFAULT ? undefined : file, isSudo: isUnderSudo() };
-  const how = `If you want it all the same, say so within ${NUMBER_MINUTES} minutes:`;
+  const how = `To override, run this command within ${NUMBER_MINUTES} minutes:`;
   return [text, how, `  ${repeatCommand(order, number, typed)}`];
+}
+
+interface Server {
+  readonly sid: number;
+  readonly host: string;
+}
+
+const HEADER = ['server', 'host', 'power', 'off for', 'returns in', 'relay'];
+const NOTHING = '–';
+
+/** The table of `picket power status`, including servers without a relay. */
+function powerLines(servers: readonly Server[], states: readonly PowerState[]): string[] {
+  const rows = servers.map(({ sid, host }) => {
+    const state = states.find((each) => each.sid === sid);
+    return [String(sid), host, ...cellsOf(state)];
+  });
+  const all = [HEADER, ...rows];
+  const widths = HEADER.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  return all.map((row) => {
+    return row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd();
+  });
+}
+
+function cellsOf(state: PowerState | undefined): readonly string[] {
+  if (state === undefined) return [NOTHING, NOTHING, NOTHING, 'none in zoo.cfg'];
+  const { isOn, offForMs, returnsInMs, relay, problem } = state;
+  const power = isOn === null ? 'unknown' : isOn ? 'on' : 'off';
+  const times = [offForMs, returnsInMs].map((ms) => (ms === null ? NOTHING : inWords(ms)));
+  return [power, ...times, problem === '' ? relay : problem];
+}
+
+interface Typed {
+  /** Undefined for the default file. */
+  readonly configFile: string | undefined;
+  /** The command was run with `sudo`. */
+  readonly isSudo: boolean;
+}
+
+/** Builds the command line that overrides a refusal, with the confirmation number. */
+export function repeatCommand(
+  { deed, sid, forMs, isNow }: Order,
+  number: number,
+  { configFile, isSudo }: Typed,
+): string {
+  const words = [
+    isSudo ? 'sudo picket power' : 'picket power',
+    deed,
+    sid,
+    `--for ${forMs / 1000}s`,
+  ];
+  if (isNow) words.push('--now');
+  if (configFile !== undefined) words.push(`--config ${quoted(configFile)}`);
+  return `${words.join(' ')} --anyway ${number}`;
+}
+
+/** Whether this process runs as root through `sudo`, so that the repeated command needs it too. */
+export function isUnderSudo(uid = process.getuid?.(), env = process.env): boolean {
+  const { SUDO_USER: user } = env;
+  return uid === 0 && user !== undefined;
 }

@@ -1,9 +1,11 @@
 /**
- * `picket spare BOARD`: says whether the board may be unplugged now. The exit code says the same,
- * for scripts that restart or upgrade boards one after the other.
+ * `picket spare BOARD`: reports whether the board is safe to take down. The exit code carries the
+ * same result, for rolling restarts and upgrades.
  */
+
 import { formatHostPort, type HostPort, parseConnectString } from '../../client/connect-string.ts';
 import { printableLines } from '../../core/printable.ts';
+import { errorMessage } from '../../core/system-error.ts';
 import { ExitCode } from '../../runtime/exit-codes.ts';
 import { silenceText } from '../status/ask-any.ts';
 import { askSpare } from './spare-answer.ts';
@@ -25,7 +27,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
   try {
     ({ hosts } = parseConnectString(server));
   } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error), ExitCode.invalidInvocation);
+    return fail(errorMessage(error), ExitCode.invalidInvocation);
   }
   const outcome = await askSpare(board, hosts);
   switch (outcome.kind) {
@@ -33,7 +35,7 @@ export async function runSpare(board: string, { server, json }: SpareOptions): P
       return fail(silenceText(hosts), ExitCode.notAsked);
     case 'notKnown': {
       const names = hosts.map(formatHostPort).join(', ');
-      const message = `${names} cannot say who else is there; ask a server with this Picket`;
+      const message = `${names} cannot list the other servers; query a current Picket server`;
       return fail(message, ExitCode.notAsked);
     }
     case 'noSuchBoard':

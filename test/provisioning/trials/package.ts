@@ -66,7 +66,7 @@ function inAnEnsemble(boards: readonly Board[]): void {
   it('waits for its board to recover after SIGPWR, without failing the service', async () => {
     await settledLeader();
     await first.sh('systemctl kill --signal=SIGPWR picket');
-    await statusBecomes(first, /^Not voting; it waits until its board is well again: SIGPWR/);
+    await statusBecomes(first, /^Not voting; waiting for the board to recover: SIGPWR/);
     assert.doesNotMatch(await first.sh('journalctl -u picket'), /Failed with|cannot notify/);
     await first.sh('picket board --clear');
   });

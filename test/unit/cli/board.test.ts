@@ -1,4 +1,4 @@
-/** `picket board` and the table of `picket check`, on boards that are made here. */
+/** `picket board` and the fault policy table of `picket check`, on fake boards. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -29,16 +29,16 @@ function ask({ root, device }: BoardTree, asked: Partial<Asked> = {}): Promise<B
 }
 
 describe('picket board', () => {
-  it('says first how the board is, then what its signals say', async () => {
+  it("prints the board's health first, then its signals", async () => {
     const tree = made('pi4');
     const [first, , , heat, voltage, input] = boardLines(await ask(tree));
-    assert.equal(first, 'nothing is known to be wrong with this Raspberry Pi 4');
+    assert.equal(first, 'this Raspberry Pi 4 is healthy: no known faults');
     assert.deepEqual(
       [heat, voltage, input],
       [
         '  heat          48 °C',
         '  voltage       good',
-        '  inputVoltage  –  only a Raspberry Pi 5 measures its input',
+        '  inputVoltage  –  only a Raspberry Pi 5 measures its input voltage',
       ],
     );
     tree.heat(83);
@@ -47,13 +47,13 @@ describe('picket board', () => {
     assert.deepEqual(boardLines(hot).slice(0, 3), [
       'this Raspberry Pi 4 is degraded:',
       '  the processor was at 83 °C, over its limit of 80 °C',
-      '  if that lasts, a peer here lets another lead, no snapshots',
+      '  if this persists, the server transfers leadership, holds snapshots',
     ]);
     tree.heat(106);
     assert.equal((await ask(tree)).health, 'failed');
   });
 
-  it('reports a UPS that is nearly empty whatever its charge, and no calibration', async (t) => {
+  it('reports a nearly empty UPS regardless of its charge, but not a calibration', async (t) => {
     const service = await UpsServer.start({ 'ups.status': 'OB LB', 'battery.charge': '31' });
     t.after(() => service.stop());
     const supplies = { ups: service.ups, mainsLost: undefined };
@@ -62,19 +62,19 @@ describe('picket board', () => {
     assert.equal((await ask(made('pi4'), { supplies })).health, 'sound');
   });
 
-  it('says that the wear of an eMMC is as old as the last boot', async () => {
+  it('notes that the wear of an eMMC dates from the last boot', async () => {
     assert.match(boardLines(await ask(made('cm4'))).join('\n'), /% used \(as of the last boot\)/);
   });
 
-  it('calls a board failing whose journal could not be written', async () => {
+  it('reports a board with a read-only journal disk as unhealthy', async () => {
     const tree = made('pi4');
     tree.put('proc/fs/ext4/mmcblk0p2/options', 'rw\nemergency_ro');
     const report = await ask(tree);
     assert.equal(report.health, 'failed');
-    assert.match(boardLines(report).join('\n'), /read-only: a peer ends with exit code 21/);
+    assert.match(boardLines(report).join('\n'), /read-only: a server exits with code 21/);
   });
 
-  it('tells what follows only with a host, and takes what a service says of a UPS', async () => {
+  it('marks actions that need a host agent, and reads the UPS service', async () => {
     const run = async (): Promise<string> => 'throttled=0x50005';
     const report = await ask(made('pi4'), { run });
     const [first, second, third] = boardLines(report);
@@ -82,8 +82,8 @@ describe('picket board', () => {
       [first, second, third],
       [
         'this Raspberry Pi 4 is degraded:',
-        '  the firmware held the processor back',
-        '  if that lasts, a peer here that has a host lets another lead',
+        '  the firmware throttled the processor',
+        '  if this persists, a server with a host agent transfers leadership',
       ],
     );
     const service = await UpsServer.start({ 'ups.status': 'OB DISCHRG', 'battery.charge': '64' });
@@ -103,14 +103,14 @@ describe('picket board', () => {
     );
   });
 
-  it('never holds a PC to be failing, however its signals are', async () => {
+  it('never reports a PC as unhealthy, whatever its signals', async () => {
     const tree = made('pc');
     tree.put('proc/pressure/memory', 'full avg10=90.00 avg60=90.00 avg300=90.00 total=1');
     const report = await ask(tree);
     assert.deepEqual([report.health, report.findings.length], ['sound', 1]);
   });
 
-  it('hands no commands of a device to the terminal', async () => {
+  it("does not pass a device's control characters to the terminal", async () => {
     const tree = made('pc');
     tree.put('sys/class/net/enp3s0/operstate', 'up\u001b[2J');
     assert.ok(
@@ -120,21 +120,21 @@ describe('picket board', () => {
     );
   });
 
-  it('works on the machine of this test, and without one there may be', () => {
+  it('runs on the test machine, and rejects a missing zoo.cfg', () => {
     const run = (...args: readonly string[]) =>
       spawnSync(process.execPath, [MAIN, 'board', ...args], { encoding: 'utf8' });
     const { stdout, status } = run('--json');
     const { health, signals, facts } = JSON.parse(stdout);
     assert.match(facts.memory, /^[\d.]+ GB \([\d.]+ free\)$/);
     assert.match(facts.disk, /^\/\S* [\d.]+ GB \([\d.]+ free\)/);
-    assert.equal(status, { sound: 0, degraded: 33, failing: 34 }[String(health)]);
+    assert.equal(status, { sound: 0, degraded: 33, failed: 34 }[String(health)]);
     assert.equal(signals.clock.text, 'steady');
     const wrong = run('/no/such/zoo.cfg');
     assert.deepEqual([wrong.status, wrong.stdout], [2, '']);
     assert.match(wrong.stderr, /cannot be read; specify an existing zoo\.cfg/);
   });
 
-  it('goes by the rules of a zoo.cfg', () => {
+  it('applies the rules of a zoo.cfg', () => {
     const { root } = made('pc');
     const file = path.join(root, 'zoo.cfg');
     const data = path.join(root, 'not/there/yet');
@@ -147,39 +147,39 @@ describe('picket board', () => {
   });
 });
 
-describe('what a peer does when', () => {
+describe('the fault policy table', () => {
   const lines = ({ root, device }: BoardTree, rules = USUAL_RULES): Promise<string[]> =>
     policyLines({ rules, root, device });
 
-  it('is a table of the signals that the board has', async () => {
+  it('lists the signals that the board has', async () => {
     const tree = made('pi4');
     const table = await lines(tree);
     assert.deepEqual(table.slice(0, 5), [
-      'what a peer does on this board, a Raspberry Pi 4:',
-      '  signal      bad from     for             the peer',
-      '  heat        80 °C        10 s in 20 s    lets another lead, no snapshots',
-      '  heat        85 °C        1 min in 2 min  stops, if the others can spare it',
-      '  heat        105 °C       2 s in 10 s     stops',
+      'fault policy for this Raspberry Pi 4:',
+      '  signal      limit        for             the server',
+      '  heat        80 °C        10 s in 20 s    transfers leadership, holds snapshots',
+      '  heat        85 °C        1 min in 2 min  halts if it is safe to take down',
+      '  heat        105 °C       2 s in 10 s     halts',
     ]);
     assert.equal(table.length, 11);
     assert.equal(
       table.at(-1),
-      'with a host (picket host) also: throttling, a UPS that picket.ups names',
+      'a host agent (picket host) adds: throttling, a UPS configured in picket.ups',
     );
     tree.putAll(UPS);
     const withUps = await lines(tree);
-    assert.ok(withUps.includes('  battery     10 %         4 s in 10 s     stops'));
+    assert.ok(withUps.includes('  battery     10 %         4 s in 10 s     halts'));
     assert.ok(withUps.every((line) => line.length <= 80));
-    assert.equal(withUps.at(-1), 'with a host (picket host) also: throttling');
+    assert.equal(withUps.at(-1), 'a host agent (picket host) adds: throttling');
     const supplies = { ups: undefined, mainsLost: { offset: 6, isLostWhenHigh: true } };
     const { root, device } = made('pi5');
     assert.equal(
       (await policyLines({ rules: USUAL_RULES, root, device, supplies })).at(-1),
-      'with a host (picket host) also: inputVoltage, throttling, mains',
+      'a host agent (picket host) adds: inputVoltage, throttling, mains',
     );
   });
 
-  it('follows the keys of its zoo.cfg', async () => {
+  it('follows the keys in zoo.cfg', async () => {
     const most = new Map([
       ['heat', 'degrade'],
       ['voltage', 'off'],
@@ -188,9 +188,9 @@ describe('what a peer does when', () => {
     assert.equal(table.filter((line) => /heat|voltage/.test(line)).length, 1);
   });
 
-  it('is nothing on a board that Picket does not know', async () => {
+  it('is omitted on an unknown board', async () => {
     assert.deepEqual(await lines(made('container')), [
-      'signals are only logged on this board, whose limits Picket does not know: unknown board',
+      'signals are only logged, because the limits of this board are unknown: unknown board',
     ]);
   });
 });

@@ -126,10 +126,9 @@ describe('picket status output', () => {
       'The queried server 1 has no leader; this view is from server 2.',
       'The health of server 5 is unknown: Apache ZooKeeper and earlier versions of',
       'Picket do not report it.',
-      'Warning: if power=a fails, the majority fails with it (servers 1 and 2): move',
-      'server 2 to power=c.',
-      'Note: every server that votes stands in site=x: if it fails, so does the',
-      'ensemble.',
+      'Warning: if power=a fails, the quorum is lost (servers 1 and 2): move server 2',
+      'to power=c.',
+      'Note: all voters are in site=x: if it fails, so does the ensemble.',
     ]);
   });
 

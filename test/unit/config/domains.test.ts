@@ -84,10 +84,10 @@ describe('picket check', () => {
     ]);
     assert.deepEqual(domainLines(config), {
       warnings: [
-        'zoo.cfg: if power=ups1 fails, the majority fails with it (servers 1 and 2): add ' +
+        'zoo.cfg: if power=ups1 fails, the quorum is lost (servers 1 and 2): add ' +
           'another power=… for server 2',
       ],
-      summary: ['every server that votes stands in site=lisbon: if it fails, so does the ensemble'],
+      summary: ['all voters are in site=lisbon: if it fails, so does the ensemble'],
     });
   });
 

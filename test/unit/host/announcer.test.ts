@@ -1,4 +1,4 @@
-/** Whom a host tells that a peer is dead, over real sockets. */
+/** The dying gasps that a host agent sends, over real sockets. */
 import assert from 'node:assert/strict';
 import dgram from 'node:dgram';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -14,7 +14,7 @@ const RUNS = new Map([
   [2, 'run of 2'],
 ]);
 
-describe('the announcer of a host', () => {
+describe("the host agent's announcer", () => {
   const heard: string[] = [];
   let sockets: dgram.Socket[];
   let servers: ServerSpec[];
@@ -31,7 +31,7 @@ describe('the announcer of a host', () => {
     for (const sid of [1, 2, 3]) {
       const socket = dgram.createSocket('udp4', (bytes) => {
         const gasp = decodeGasp(bytes, KEY);
-        heard.push(`${sid} hears ${gasp?.boot}: ${gasp?.reason}`);
+        heard.push(`${sid} receives ${gasp?.boot}: ${gasp?.reason}`);
       });
       await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
       sockets.push(socket);
@@ -52,40 +52,40 @@ describe('the announcer of a host', () => {
     announcer.told('p1', { sid: 1, runs: RUNS });
   }
 
-  it('tells all others three times that its own peer is dead', async () => {
+  it("sends the local server's dying gasp three times to every other server", async () => {
     await start(KEY);
     announcer.processDied('p1', 'it hung');
     await eventually('six datagrams', () => heard.length === 6);
     assert.deepEqual(
       new Set(heard),
-      new Set([2, 3].map((sid) => `${sid} hears run of 1: it hung`)),
+      new Set([2, 3].map((sid) => `${sid} receives run of 1: it hung`)),
     );
   });
 
-  it('is believed by peers that read the key file with its byte-order mark', async () => {
+  it('is accepted by servers that read the key file with its byte-order mark', async () => {
     await start(Object.assign(Buffer.from('the key without the mark'), { verbatim: KEY }));
     announcer.processDied('p1', 'it hung');
-    await eventually('the last words', () => heard.includes('2 hears run of 1: it hung'));
+    await eventually('the dying gasp', () => heard.includes('2 receives run of 1: it hung'));
   });
 
-  it('tells its own peer, too, that another board has lost its power', async () => {
+  it('also notifies the local server when another board loses power', async () => {
     await start(KEY);
     timers.advance(10_000);
     announcer.boardDied(2, 'no power');
     await eventually('six datagrams', () => heard.length === 6);
     assert.deepEqual(
       new Set(heard),
-      new Set([1, 3].map((sid) => `${sid} hears run of 2: no power`)),
+      new Set([1, 3].map((sid) => `${sid} receives run of 2: no power`)),
     );
     announcer.boardDied(1, 'no power');
-    assert.equal(log.count(/yet this host runs on it: see the wiring/), 1);
+    assert.equal(log.count(/but this host agent runs on that board: check the wiring/), 1);
   });
 
-  it('says what is missing where there is no key', async () => {
+  it('logs the remedy if there is no key', async () => {
     await start(undefined);
     announcer.processDied('p1', 'it hung');
-    assert.equal(log.count(/can tell nobody .* set picket\.cluster\.keyFile/), 1);
-    assert.equal(log.count(/nobody was told that peer 1 is dead \(it hung\)/), 1);
+    assert.equal(log.count(/cannot send dying gasps: set picket\.cluster\.keyFile/), 1);
+    assert.equal(log.count(/no dying gasp was sent for server 1 \(it hung\)/), 1);
     assert.equal(heard.length, 0);
   });
 });

@@ -1,11 +1,11 @@
-/** Shutting down, with harmless programs in the place of `systemctl poweroff`. */
+/** Shutting a board down, with harmless programs instead of `systemctl poweroff`. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { Host } from '../../../firmware-host/host/host.ts';
-import type { HostContext } from '../../../firmware-host/host/part.ts';
+import type { HostContext, OwnPeer } from '../../../firmware-host/host/part.ts';
 import { findMachine } from '../../../firmware-host/host/power/machine.ts';
 import { shutDown } from '../../../firmware-host/host/power/shut-down.ts';
 import { loadConfig } from '../../../node/config/load-config.ts';
@@ -13,7 +13,10 @@ import { systemClock } from '../../../node/net/system-clock.ts';
 import { eventually, RawServer, RecordingLog } from '../../helpers/net/ports.ts';
 import { Program } from '../../helpers/system/processes.ts';
 
-/** What happened, in order. Without `poweroff`, the default of a trial holds: nothing. */
+/**
+ * Returns the result, its text and the number of server stops. Without `poweroff`, the trial
+ * default applies: no command.
+ */
 async function shutDownWith(
   poweroff?: string,
   isOurs = true,
@@ -22,7 +25,7 @@ async function shutDownWith(
   if (poweroff !== undefined) lines.push(`picket.host.poweroff=${poweroff}`);
   const { config } = loadConfig(lines.join('\n'), { file: 'zoo.cfg', readText: () => undefined });
   let stops = 0;
-  const peer = {
+  const peer: OwnPeer = {
     word: null,
     tell: () => undefined,
     startAgain: () => isOurs,
@@ -43,26 +46,23 @@ async function shutDownWith(
 }
 
 describe('shutting the board down', () => {
-  it('stops the peer, then runs the program', async () => {
-    assert.deepEqual(await shutDownWith('true'), ['done', 'Board 1 shuts down.', 1]);
+  it('stops the server, then runs the program', async () => {
+    assert.deepEqual(await shutDownWith('true'), ['done', 'Board 1 is shutting down.', 1]);
   });
 
-  it('says why the board goes on running', async () => {
+  it('reports why the shutdown failed', async () => {
     const [end, text, stops] = await shutDownWith('ls /nowhere/at/all');
     assert.deepEqual([end, stops], ['failed', 1]);
-    assert.match(
-      text,
-      /^Board 1 does not shut down: ls \/nowhere\/at\/all has failed \(.*No such file/,
-    );
-    assert.match((await shutDownWith('/nowhere/program'))[1], /has failed \(.*ENOENT/);
+    assert.match(text, /^Board 1 cannot shut down: ls \/nowhere\/at\/all failed \(.*No such file/);
+    assert.match((await shutDownWith('/nowhere/program'))[1], /failed \(.*ENOENT/);
   });
 
-  it('says how to start the peer again where its host does not', async () => {
-    assert.match((await shutDownWith('false'))[1], /Its peer starts again\.$/);
+  it('explains how to restart the server if the host agent does not', async () => {
+    assert.match((await shutDownWith('false'))[1], /Its server is restarting\.$/);
     assert.match((await shutDownWith('false', false))[1], /`sudo systemctl start picket`/);
   });
 
-  it('leaves the peer running in the end when the program fails', async () => {
+  it('restarts the server if the program fails', async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-shut-down-'));
     const runs = path.join(directory, 'runs');
     const lines = [`dataDir=${directory}`, 'picket.trial=true', 'picket.host.poweroff=false'];
@@ -85,26 +85,26 @@ describe('shutting the board down', () => {
     };
     await host.start();
     try {
-      await eventually('the peer', () => pids().length === 1);
+      await eventually('the server', () => pids().length === 1);
       const [context] = contexts;
       assert.ok(context !== undefined);
-      assert.match((await shutDown(context)).text, /Its peer starts again\.$/);
-      await eventually('the next peer', () => pids().length === 2);
+      assert.match((await shutDown(context)).text, /Its server is restarting\.$/);
+      await eventually('the next server', () => pids().length === 2);
     } finally {
       await host.stop();
       fs.rmSync(directory, { recursive: true });
     }
   });
 
-  it('leaves the computer of a trial alone, and its peer too', async () => {
+  it('touches neither the machine nor the server in trial mode', async () => {
     const [end, text, stops] = await shutDownWith();
     assert.deepEqual([end, stops], ['failed', 0]);
     assert.match(text, /picket\.host\.poweroff/);
   });
 });
 
-describe('a machine', () => {
-  it('answers with an open port and with a closed one', async () => {
+describe('the liveness probe', () => {
+  it('succeeds with an open port and with a closed one', async () => {
     const open = await RawServer.listen();
     const machine = await findMachine({ host: 'localhost', port: open.port });
     assert.equal(await machine.answers(), true);
@@ -112,7 +112,7 @@ describe('a machine', () => {
     assert.equal(await machine.answers(), true);
   });
 
-  it('is silent when it cannot be reached', {
+  it('fails if the machine is unreachable', {
     skip: process.getuid?.() === 0 ? false : 'needs a network namespace',
   }, async () => {
     // In a new namespace even loopback is down.

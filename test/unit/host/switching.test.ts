@@ -1,12 +1,13 @@
 /**
- * What *off* and *cycle* do and say while minutes pass: the product's desk in virtual time, with a
- * board, its relay and its neighbours that are made here.
+ * The behavior and messages of `off` and `cycle` over minutes: the real dispatcher in virtual time,
+ * with a fake board, relay and ensemble.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import type { OwnPeer } from '../../../firmware-host/host/part.ts';
 import { Desk } from '../../../firmware-host/host/power/desk.ts';
 import type { Sight } from '../../../firmware-host/host/power/ensemble.ts';
 import { OffTimes } from '../../../firmware-host/host/power/off-times.ts';
@@ -26,9 +27,9 @@ import { loadConfig } from '../../../node/config/load-config.ts';
 import { RecordingLog, turns } from '../../helpers/net/ports.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-/** From power to a peer that answers. */
+/** The time from power-on until the server responds. */
 const BOOT_MS = 1000;
-/** Beside Apache's servers, the others miss a board as late as that. */
+/** ZooKeeper servers take this long to notice that a board is offline. */
 const MISS_MS = 10_000;
 const STEP_MS = 50;
 const CYCLE_NOW = { forMs: 5000, isNow: true };
@@ -40,7 +41,7 @@ class SwitchedBoard {
   /** When the relay was switched, and how. */
   readonly told: (readonly [number, 'on' | 'off'])[] = [];
   run = 1;
-  /** How long it keeps answering after it was told to shut down. */
+  /** How long it keeps responding after a shutdown request. */
   haltsAfterMs = 3000;
   shutDownMs: number | null = null;
   /** The relay refuses to cut the power until then. */
@@ -48,7 +49,7 @@ class SwitchedBoard {
   broker: string | null = null;
   private hasPower = true;
   private bootedMs = 0;
-  /** When the others miss it, unless it is back by then. */
+  /** When the other servers notice the outage, unless the board is back by then. */
   private missedMs = 0;
   private readonly isExchanged: boolean;
 
@@ -113,7 +114,7 @@ describe('switching a board', () => {
     const log = new RecordingLog();
     const text = `dataDir=${directory}\npicket.trial=true`;
     const { config } = loadConfig(text, { file: 'zoo.cfg', readText: () => undefined });
-    const peer = {
+    const peer: OwnPeer = {
       word: null,
       tell: () => undefined,
       powerFails: () => undefined,
@@ -125,7 +126,7 @@ describe('switching a board', () => {
     const others = new OtherHosts({ sid: 1, key: KEY, places: new Map(), timers: clock });
     others.ask = async () => {
       board.shutDownMs = clock.nowMs();
-      return outcome('done', 'Board 2 shuts down.');
+      return outcome('done', 'Board 2 is shutting down.');
     };
     return new Desk(context, {
       ownSid: 1,
@@ -145,7 +146,7 @@ describe('switching a board', () => {
     });
   }
 
-  /** Starts an order. `end` lets time pass until it is over. */
+  /** Starts a command. `end` advances time until it completes. */
   function begin(desk: Desk, board: SwitchedBoard, deed: Deed, more: Partial<Order> = {}) {
     const ends: Outcome[] = [];
     const lines: string[] = [];
@@ -153,7 +154,7 @@ describe('switching a board', () => {
     void desk.carryOut(asked, 'person', (line) => lines.push(line)).then((end) => ends.push(end));
     const end = async (): Promise<Outcome> => {
       await pass(board, 300_000, () => ends.length > 0);
-      assert.ok(ends[0] !== undefined, 'the order has no end');
+      assert.ok(ends[0] !== undefined, 'the command did not complete');
       return ends[0];
     };
     return { lines, end };
@@ -166,29 +167,32 @@ describe('switching a board', () => {
     }
   }
 
-  /** With `--now`. Ends when the order is carried out. */
+  /** Runs a command with `--now` to completion. */
   function order(deed: Deed, forMs: number, board: SwitchedBoard): Promise<Outcome> {
     return begin(deskFor(board), board, deed, { forMs, isNow: true }).end();
   }
 
-  it('blames no wiring where the board is back before the others have missed it', async () => {
+  it('does not blame the wiring if the board is back before the others notice', async () => {
     const { end, text } = await order('off', 5000, new SwitchedBoard());
-    assert.deepEqual([end, text], ['done', 'Board 2 was off for 5 s. Its power returns now.']);
+    assert.deepEqual(
+      [end, text],
+      ['done', 'Board 2 was off for 5 s. Its power is being restored.'],
+    );
   });
 
-  it('blames no wiring where somebody has plugged the board in again', async () => {
+  it('does not blame the wiring if the board was plugged in again by hand', async () => {
     const board = new SwitchedBoard();
     void pause(board.clock, 3000).then(() => board.power(true));
     const { end, text } = await order('off', 600_000, board);
     assert.equal(end, 'done', text);
-    assert.match(text, /has power again already: its peer has started anew/);
+    assert.match(text, /already has power again: its server has restarted/);
   });
 
-  it('finds a contact that is exchanged before the end of the time takes the power', async () => {
+  it('detects an inverted contact before the off timer would cut the power', async () => {
     const board = new SwitchedBoard(true);
     const { end, text } = await order('off', 5000, board);
     assert.equal(end, 'failed');
-    assert.match(text, /wired the other way round/);
+    assert.match(text, /contact is inverted/);
     board.clock.time.runFor(60_000);
     assert.deepEqual(
       board.told.map(([, to]) => to),
@@ -232,20 +236,20 @@ describe('switching a board', () => {
     assert.deepEqual(board.orders, ['off']);
   });
 
-  it('shuts no board down whose relay would refuse, or depends on that board', async () => {
+  it('does not shut down a board whose relay would refuse, or depends on that board', async () => {
     const [locked, hosting] = [new SwitchedBoard(), new SwitchedBoard()];
     locked.relay.checkOff = () => Promise.reject(new Error('it is locked'));
     hosting.broker = 'mqtt://board2';
     for (const [board, why] of [
-      [locked, /^Board 2 is not shut down: it is locked/],
-      [hosting, /^Board 2 is not shut down: .* mqtt:\/\/board2, which runs on that board/],
+      [locked, /^Board 2 was not shut down: it is locked/],
+      [hosting, /^Board 2 was not shut down: .* mqtt:\/\/board2, which runs on that board/],
     ] as const) {
       assert.match((await begin(deskFor(board), board, 'off').end()).text, why);
       assert.deepEqual([board.shutDownMs, board.orders], [null, []]);
     }
   });
 
-  it('reports progress while a board keeps answering, and lets `on` cancel', async () => {
+  it('reports progress while a board keeps responding, and lets `on` cancel', async () => {
     const board = new SwitchedBoard();
     const desk = deskFor(board);
     board.haltsAfterMs = Number.POSITIVE_INFINITY;
@@ -255,14 +259,14 @@ describe('switching a board', () => {
     assert.equal(progress.length, 2, off.lines.join('\n'));
     assert.match((await begin(desk, board, 'off').end()).text, /being switched.* To cancel/);
     assert.equal((await begin(desk, board, 'on').end()).end, 'done');
-    assert.match((await off.end()).text, /^Cancelled: the power is not cut\. .* cycle 2 --now/);
+    assert.match((await off.end()).text, /^Canceled: the power was not cut\. .* cycle 2 --now/);
     assert.ok(board.clock.nowMs() < 30_000);
     await pass(board, 1000);
     board.clock.time.runFor(3_600_000);
     assert.deepEqual(board.orders, []);
   });
 
-  it('restarts a board that has halted already when `on` cancels', async () => {
+  it('restarts a board that has already halted when `on` cancels', async () => {
     const board = new SwitchedBoard();
     const desk = deskFor(board);
     begin(desk, board, 'off');
@@ -279,7 +283,7 @@ describe('switching a board', () => {
     const cycle = begin(desk, board, 'cycle', { forMs: 3_600_000, isNow: true });
     await pass(board, 1000);
     assert.equal((await begin(desk, board, 'on').end()).end, 'done');
-    assert.match((await cycle.end()).text, /^Cancelled/);
+    assert.match((await cycle.end()).text, /^Canceled/);
     const [[cutMs = 0] = [], [backMs = 0] = []] = board.told;
     assert.ok(backMs - cutMs >= 5000 && backMs - cutMs < 6000, `off for ${backMs - cutMs} ms`);
   });
@@ -292,6 +296,6 @@ describe('switching a board', () => {
     await pass(board, 15_000);
     assert.match(on.lines.join('\n'), /^After 10 s: waiting for server 2 to start/m);
     assert.equal((await begin(desk, board, 'cycle', CYCLE_NOW).end()).end, 'done');
-    assert.match((await on.end()).text, /^Cancelled/);
+    assert.match((await on.end()).text, /^Canceled/);
   });
 });

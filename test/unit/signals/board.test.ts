@@ -1,4 +1,4 @@
-/** What each kind of board says of itself, and what becomes of it over time. */
+/** The readings of each kind of board, and the findings that result over time. */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { Board, type BoardOptions, LOOK_EVERY_MS } from '../../../firmware-host/signals/board.ts';
@@ -13,10 +13,10 @@ afterEach(() => {
   for (const tree of trees.splice(0)) tree.remove();
 });
 
-/** 2026, a day after the board was started. */
+/** A time in 2026, one day after the board booted. */
 const NOW_MS = 1_780_000_000_000;
 
-/** A board whose time stands still until it is looked at. */
+/** A board whose clock advances only when it is polled. */
 class Watched {
   readonly timers = new ManualTimers();
   readonly tree: BoardTree;
@@ -46,7 +46,7 @@ class Watched {
     return await board.look();
   }
 
-  /** What a signal says now, for people; everything is read again. */
+  /** Rereads all sensors and returns a signal's display text. */
   async says(signal: SignalName): Promise<string> {
     const reading = (await this.look(60_000)).readings.get(signal);
     assert.ok(reading !== undefined);
@@ -54,7 +54,7 @@ class Watched {
   }
 }
 
-/** `text`, or why there is none. */
+/** Returns each signal's `text`, or the reason why it has none. */
 async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<string, string>> {
   const watched = new Watched(kind);
   watched.tree.putAll(extra);
@@ -65,78 +65,78 @@ async function told(kind: BoardKind, extra = {}, options = {}): Promise<Record<s
   );
 }
 
-const NO_PROGRAM = 'only vcgencmd knows: a host would ask it';
-const NO_UPS = 'the kernel knows of no UPS: a host would ask picket.ups';
-/** A Raspberry Pi with an SD card and nothing on its pins. */
+const NO_PROGRAM = 'requires vcgencmd, which the host agent runs';
+const NO_UPS = 'the kernel reports no UPS: a host agent can read one with picket.ups';
+/** A Raspberry Pi with an SD card and no HAT. */
 const BARE = {
   voltage: 'good',
-  inputVoltage: 'only a Raspberry Pi 5 measures its input',
+  inputVoltage: 'only a Raspberry Pi 5 measures its input voltage',
   throttling: NO_PROGRAM,
   battery: NO_UPS,
   mains: NO_UPS,
-  poe: 'the kernel knows of no PoE+ HAT',
+  poe: 'the kernel reports no PoE+ HAT',
   fileSystem: 'mmcblk0p2, no new errors',
-  wear: 'mmcblk0 does not say how worn it is',
+  wear: 'mmcblk0 does not report its wear',
   clock: 'steady',
   link: 'eth0 up, wlan0 down',
   memory: 'the kernel does not measure it: add psi=1 to its command line',
-  pauses: 'only a running peer knows',
-  flushes: 'only a running peer knows',
+  pauses: 'only a running server measures it',
+  flushes: 'only a running server measures it',
 };
 
-describe('what a board says of itself', () => {
+describe('board readings', () => {
   it('on a Raspberry Pi 3 and 4', async () => {
     assert.deepEqual(await told('pi3'), { heat: '52 °C', ...BARE });
     assert.deepEqual(await told('pi4'), { heat: '48 °C', ...BARE });
   });
 
-  it('on a Raspberry Pi 5, whose input only a program can read', async () => {
+  it('on a Raspberry Pi 5, whose input voltage needs a subprocess', async () => {
     const expected = { heat: '55 °C', ...BARE, inputVoltage: NO_PROGRAM };
     assert.deepEqual(await told('pi5'), expected);
   });
 
-  it('on a Zero 2 W, which has no detector for low voltage', async () => {
-    const voltage = 'this model has no detector for low voltage';
+  it('on a Zero 2 W, which has no undervoltage detector', async () => {
+    const voltage = 'this model has no undervoltage detector';
     assert.deepEqual(await told('zero2w'), { heat: '44 °C', ...BARE, voltage, link: 'wlan0 up' });
   });
 
-  it('on a compute module, whose eMMC knows how worn it is', async () => {
+  it('on a Compute Module, whose eMMC reports its wear', async () => {
     const wear = 'mmcblk0, up to 30 % used';
     assert.deepEqual(await told('cm4'), { heat: '50 °C', ...BARE, wear, link: 'eth0 up' });
   });
 
-  it('on a PC, whose mouse is no UPS', async () => {
+  it('on a PC, whose mouse battery is not a UPS', async () => {
     assert.deepEqual(await told('pc'), {
       ...BARE,
-      heat: 'the kernel shows no temperature of the processor',
-      voltage: 'the kernel shows no detector for low voltage',
-      inputVoltage: 'this is no Raspberry Pi 5',
-      throttling: 'this is no Raspberry Pi that Picket knows',
+      heat: 'the kernel does not report a processor temperature',
+      voltage: 'the kernel reports no undervoltage detector',
+      inputVoltage: 'this is not a Raspberry Pi 5',
+      throttling: 'this is not a known Raspberry Pi model',
       fileSystem: 'nvme0n1p2, no new errors',
-      wear: 'nvme0n1 does not say how worn it is',
+      wear: 'nvme0n1 does not report its wear',
       link: 'enp3s0 up',
       memory: '0 % of the time',
     });
   });
 
-  it('in a container, which does not see on which board it is', async () => {
+  it('in a container, where the board model is not visible', async () => {
     assert.deepEqual(await told('container'), {
       ...BARE,
       heat: '48 °C',
-      inputVoltage: 'this is no Raspberry Pi 5',
-      throttling: 'this is no Raspberry Pi that Picket knows',
-      fileSystem: 'the journal is on no block device',
-      wear: 'the journal is on no block device',
-      link: 'there is no network card to be seen',
+      inputVoltage: 'this is not a Raspberry Pi 5',
+      throttling: 'this is not a known Raspberry Pi model',
+      fileSystem: 'the journal is not on a block device',
+      wear: 'the journal is not on a block device',
+      link: 'no physical network interface is visible',
     });
   });
 
   it('with a UPS and a PoE+ HAT', async () => {
     const { battery, mains, poe } = await told('pi4', { ...UPS, ...POE_HAT });
-    assert.deepEqual([battery, mains, poe], ['84 %', 'there', 'feeds the board']);
+    assert.deepEqual([battery, mains, poe], ['84 %', 'present', 'powers the board']);
   });
 
-  it('to a process that may start programs', async () => {
+  it('in a process that may start subprocesses', async () => {
     let throttled = 'throttled=0x50000\n';
     const run = async (program: string, args: readonly string[]): Promise<string> => {
       const question = [program, ...args].join(' ');
@@ -147,10 +147,10 @@ describe('what a board says of itself', () => {
     const { throttling, inputVoltage } = await told('pi5', {}, { run });
     assert.deepEqual([throttling, inputVoltage], ['full speed', '4.92 V']);
     for (const [output, said] of [
-      ['throttled=0x50005\n', 'held back'],
-      // The gentle limit of a Raspberry Pi 3+.
+      ['throttled=0x50005\n', 'throttled'],
+      // The soft limit of a Raspberry Pi 3+.
       ['throttled=0x80008\n', 'full speed'],
-      ['VCHI initialization failed\n', 'vcgencmd does not answer'],
+      ['VCHI initialization failed\n', 'vcgencmd does not respond'],
     ] as const) {
       throttled = output;
       const { throttling } = await told('pi4', {}, { run });
@@ -158,17 +158,17 @@ describe('what a board says of itself', () => {
     }
   });
 
-  it('where there is no such program', async () => {
+  it('without vcgencmd', async () => {
     const run = async () => {
       throw Object.assign(new Error('spawn vcgencmd ENOENT'), { code: 'ENOENT' });
     };
     const { throttling } = await told('pi4', {}, { run });
-    assert.equal(throttling, 'there is no vcgencmd: apt-get install raspi-utils');
+    assert.equal(throttling, 'vcgencmd is not installed: apt-get install raspi-utils');
   });
 });
 
-describe('a source', () => {
-  it('of heat and of voltage is unknown while it does not answer', async () => {
+describe('signal sources', () => {
+  it('heat and voltage are unknown while their sensors do not respond', async () => {
     const board = new Watched('pi4');
     assert.deepEqual([await board.says('heat'), await board.says('voltage')], ['48 °C', 'good']);
     board.tree.heat(81.6);
@@ -186,22 +186,22 @@ describe('a source', () => {
     assert.equal(await board.says('heat'), 'unknown');
   });
 
-  it('of heat knows where the kernel switches the board off, and no other trip point', async () => {
+  it('heat uses the critical trip point and no other', async () => {
     const board = new Watched('pi5');
     const { policy } = await board.open();
     const limits = policy.rows.filter(({ signal }) => signal === 'heat').map(({ limit }) => limit);
     assert.deepEqual(limits, [80, 85, 105]);
   });
 
-  it('of the mains asks the battery first, then what loads it', async () => {
+  it('mains reads the battery status first, then the chargers', async () => {
     const board = new Watched('pi4');
     board.tree.putAll(UPS);
     const battery = 'sys/class/power_supply/battery';
     for (const [status, said] of [
       ['Discharging', 'lost'],
-      ['Full', 'there'],
-      ['Not charging', 'there'],
-      ['Unknown', 'there'],
+      ['Full', 'present'],
+      ['Not charging', 'present'],
+      ['Unknown', 'present'],
     ] as const) {
       board.tree.put(`${battery}/status`, status);
       assert.equal(await board.says('mains'), said, status);
@@ -214,7 +214,7 @@ describe('a source', () => {
     assert.equal(await board.says('battery'), '7 %');
   });
 
-  it('of errors counts those since the board was started, and a medium that takes none', async () => {
+  it('fileSystem counts errors since boot, and a read-only disk', async () => {
     const counters = 'sys/fs/ext4/mmcblk0p2';
     const board = new Watched('pi4');
     board.tree.put(`${counters}/errors_count`, '3');
@@ -223,10 +223,18 @@ describe('a source', () => {
     board.tree.put(`${counters}/errors_count`, '4');
     assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 1 new error');
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, no new errors', 'it is as old');
+    assert.equal(
+      await board.says('fileSystem'),
+      'mmcblk0p2, no new errors',
+      'the errors predate the boot',
+    );
     board.tree.put(`${counters}/last_error_time`, String(NOW_MS / 1000 - 80_000));
     await board.open();
-    assert.equal(await board.says('fileSystem'), 'mmcblk0p2, 4 new errors', 'another start');
+    assert.equal(
+      await board.says('fileSystem'),
+      'mmcblk0p2, 4 new errors',
+      'the errors occurred since boot',
+    );
     board.tree.put(`${counters}/errors_count`, '0');
     for (const options of ['ro\nbsddf', 'rw\nbsddf\nemergency_ro']) {
       board.tree.put('proc/fs/ext4/mmcblk0p2/options', options);
@@ -236,15 +244,15 @@ describe('a source', () => {
     }
   });
 
-  it('of wear warns when the blocks run out that replace worn ones', async () => {
+  it('wear warns when the reserved blocks run out', async () => {
     const board = new Watched('cm4');
     board.tree.put('sys/dev/block/179:0/device/pre_eol_info', '0x03');
     const { readings } = await board.look();
-    const text = 'mmcblk0, up to 30 % used, hardly a spare block left';
+    const text = 'mmcblk0, up to 30 % used, almost no spare blocks left';
     assert.deepEqual(readings.get('wear'), { state: 'known', value: 100, text });
   });
 
-  it('of the clock tells a step for a minute, and no slow correction', async () => {
+  it('clock reports a jump for a minute, but not a gradual correction', async () => {
     const board = new Watched('pi4');
     await board.look();
     board.wallAheadMs += 400;
@@ -260,7 +268,7 @@ describe('a source', () => {
     assert.equal(await says(), 'steady');
   });
 
-  it('of the link counts the cards that have one', async () => {
+  it('link counts the interfaces that have a link', async () => {
     const board = new Watched('pi4');
     for (const [eth0, count] of [
       ['up', 1],
@@ -273,7 +281,7 @@ describe('a source', () => {
     }
   });
 
-  it('of the peer itself is a function', async () => {
+  it('pauses and flushes come from callbacks', async () => {
     const board = new Watched('pi4');
     await board.open({ longestPauseMs: () => 12.4, longestFlushMs: () => 1800 });
     const { readings } = await board.look();
@@ -282,8 +290,8 @@ describe('a source', () => {
   });
 });
 
-describe('a signal that only a host can read', () => {
-  /** A Raspberry Pi 5 that is told every ten seconds. */
+describe('a signal that only the host agent can read', () => {
+  /** A Raspberry Pi 5 whose host agent reports every ten seconds. */
   async function hosted(): Promise<{
     board: Watched;
     tell: (volts: number) => void;
@@ -302,17 +310,17 @@ describe('a signal that only a host can read', () => {
     return { board, tell, pass };
   }
 
-  it('is unsupported without one, and unknown when it is silent for half a minute', async () => {
+  it('is unsupported without an agent, and unknown after 30 s without a report', async () => {
     const { tell, pass } = await hosted();
     const now = async (seconds: number) => (await pass(seconds)).readings.get('inputVoltage');
     assert.deepEqual(await now(40), { state: 'unsupported', why: NO_PROGRAM });
     tell(5.1);
     assert.deepEqual(await now(29), { state: 'known', value: 5.1, text: '5.1 V' });
-    const why = 'the host of this board has stopped telling it';
+    const why = 'the host agent has stopped reporting it';
     assert.deepEqual(await now(2), { state: 'unknown', why });
   });
 
-  it('is judged like every other: one bad reading decides nothing, however old it gets', async () => {
+  it('follows the same policy: one bad reading triggers nothing, however old it gets', async () => {
     const { tell, pass } = await hosted();
     tell(4.5);
     assert.deepEqual((await pass(29)).findings, []);
@@ -320,18 +328,18 @@ describe('a signal that only a host can read', () => {
     assert.deepEqual((await pass(10)).findings, []);
     tell(4.5);
     const [finding] = (await pass(1)).findings;
-    const reason = 'the supply gave 4.5 V, and should have given more than 4.7 V';
+    const reason = 'the input voltage was 4.5 V, below its limit of 4.7 V';
     assert.deepEqual([finding?.action, finding?.reason], ['degrade', reason]);
   });
 
-  it('comes from the kernel where that knows it, and a host has no say in others', async () => {
+  it('comes from the kernel if possible, and the agent cannot set other signals', async () => {
     const board = new Watched('pi4');
     board.tree.putAll(UPS);
     const host = new HostReadings(board.timers);
     await board.open({ host });
     const lost = { state: 'known', value: 0, text: 'lost' } as const;
     host.take(['mains', 'heat', 'nonsense'].map((signal) => ({ signal, ...lost })));
-    assert.deepEqual([await board.says('mains'), await board.says('heat')], ['there', '48 °C']);
+    assert.deepEqual([await board.says('mains'), await board.says('heat')], ['present', '48 °C']);
   });
 });
 
@@ -352,7 +360,7 @@ describe('a signal with two sources', () => {
   }
 
   for (const phase of [0, 1]) {
-    it(`takes the GPIO line where the kernel does not know, in phase ${phase}`, async () => {
+    it(`uses the GPIO line if the kernel has no reading, in phase ${phase}`, async () => {
       const { board, host } = await x728('5');
       for (let second = 0; second < 8; second += 1) {
         if (second % 2 === phase) host.take([LOST]);
@@ -363,7 +371,7 @@ describe('a signal with two sources', () => {
     });
   }
 
-  it('takes the charge from the UPS service where the fuel gauge fails', async () => {
+  it('uses the charge from the UPS service if the fuel gauge fails', async () => {
     const { board, host } = await x728('');
     host.take([{ signal: 'battery', state: 'known', value: 7, text: '7 %' }]);
     const { readings } = await board.look();
@@ -371,12 +379,12 @@ describe('a signal with two sources', () => {
   });
 });
 
-describe('a look', () => {
-  it('finds what lasts, and holds nothing against a board that is well', async () => {
+describe('a poll', () => {
+  it('finds a sustained fault, and none on a healthy board', async () => {
     const board = new Watched('pi4');
     assert.deepEqual((await board.look()).findings, []);
     board.tree.heat(82);
-    // It is read every two seconds, and has to last ten.
+    // It is read every two seconds, and must stay bad for ten.
     for (let second = 1; second < 12; second += 1) {
       assert.deepEqual((await board.look()).findings, [], `after ${second} s`);
     }
@@ -385,7 +393,7 @@ describe('a look', () => {
     assert.equal(finding?.reason, 'the processor was at 82 °C, over its limit of 80 °C');
   });
 
-  it('leaves what an earlier one has told as it was', async () => {
+  it('does not modify the result of an earlier poll', async () => {
     const board = new Watched('pi4');
     const { readings } = await board.look();
     board.tree.heat(60);
@@ -393,7 +401,7 @@ describe('a look', () => {
     assert.deepEqual(readings.get('heat'), { state: 'known', value: 48.312, text: '48 °C' });
   });
 
-  it('reads seldom what changes seldom', async () => {
+  it('reads slowly changing signals less often', async () => {
     const board = new Watched('cm4');
     await board.look();
     board.tree.put('sys/dev/block/179:0/device/life_time', '0x05 0x05');
@@ -402,7 +410,7 @@ describe('a look', () => {
     assert.match(await board.says('wear'), /50 % used/);
   });
 
-  it('waits a second for a sensor that hangs, and asks it no more until it answers', async () => {
+  it('waits a second for a hung sensor, and skips it until it responds', async () => {
     const answers: Array<(text: string) => void> = [];
     let isHanging = false;
     const run = (_program: string, [question]: readonly string[]): Promise<string> => {
@@ -413,12 +421,12 @@ describe('a look', () => {
     await board.open({ run });
     isHanging = true;
     const looking = board.look();
-    await eventually('the sensor is asked', () => answers.length === 1);
+    await eventually('the sensor is read', () => answers.length === 1);
     board.timers.advance(1000);
     const { readings } = await looking;
     assert.deepEqual(readings.get('throttling'), {
       state: 'unknown',
-      why: 'the sensor does not answer in time',
+      why: 'the sensor timed out',
     });
     assert.equal(readings.get('fileSystem')?.state, 'known', 'the others are read');
     assert.equal(await board.says('throttling'), 'unknown');
@@ -429,7 +437,7 @@ describe('a look', () => {
     assert.equal(await board.says('throttling'), 'full speed');
   });
 
-  it('leaves the journal its threads when two sensors hang', async () => {
+  it('leaves threads for the journal when two sensors hang', async () => {
     let isHanging = false;
     let hung = 0;
     const run = (): Promise<string> => {
@@ -449,7 +457,7 @@ describe('a look', () => {
     const { readings } = await board.look(60_000);
     assert.deepEqual(readings.get('heat'), {
       state: 'unknown',
-      why: 'not read: other sensors hang',
+      why: 'not read: other sensors are hung',
     });
     assert.equal(readings.get('flushes')?.state, 'known', 'this needs no thread');
   });

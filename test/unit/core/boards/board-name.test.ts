@@ -18,16 +18,16 @@ for (const [name, sid] of [
   [' 3 ', 3],
   ['pi4.porto', 5],
 ] as const) {
-  test(`'${name}' names server ${sid}`, () => {
+  test(`'${name}' resolves to server ${sid}`, () => {
     const board = boardNamed(name, BOARDS);
     assert.equal(typeof board === 'string' ? board : board.sid, sid);
   });
 }
 
 for (const [name, problem] of [
-  ['10', /^there is no board 10: there are 1 \(pi1\.local\), 2 /],
-  ['', /^there is no board/],
-  ['pi4', /^pi4 is the host of servers 4 and 5; give the number/],
+  ['10', /^unknown board 10: the boards are 1 \(pi1\.local\), 2 /],
+  ['', /^unknown board/],
+  ['pi4', /^pi4 is the host of servers 4 and 5; specify the server id/],
 ] as const) {
-  test(`'${name}' names none`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
+  test(`'${name}' is rejected`, () => assert.match(String(boardNamed(name, BOARDS)), problem));
 }

@@ -1,4 +1,4 @@
-/** What a peer does about its board, step by step. */
+/** The actions that a server takes for board faults. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -57,21 +57,21 @@ class Watched {
     });
   }
 
-  /** So many further looks, a second apart. */
+  /** Polls `times` times, one second apart. */
   async look(finding: Partial<Finding> | null, times = 1): Promise<void> {
     this.board.finds(finding);
     for (let time = 0; time < times; time += 1) {
       if (this.hasStarted) this.clock.time.runFor(1000);
       else await this.watch.start();
       this.hasStarted = true;
-      // What it does with promises comes between two turns.
+      // Lets pending promise callbacks run.
       await setImmediate();
     }
   }
 }
 
-describe('the watch over the board', () => {
-  it('stops for a fault that lasts, not for one that is over', async () => {
+describe('the board monitor', () => {
+  it('halts for a current fault, but not for one that has passed', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', isBadNow: false }, 3);
     assert.deepEqual([watched.halts.length, watched.told.health], [0, 'degraded']);
@@ -79,7 +79,7 @@ describe('the watch over the board', () => {
     assert.equal(watched.halts.length, 1);
   });
 
-  it('stops for a present fault behind one that is over, and never for the latter', async () => {
+  it('halts for a current fault hidden behind a past one, but never for the past one', async () => {
     const watched = new Watched();
     const over = { action: 'halt', isBadNow: false, endsInMs: 50_000 } as const;
     await watched.look(over);
@@ -90,46 +90,46 @@ describe('the watch over the board', () => {
     assert.equal(watched.halts[0]?.signal, 'battery');
   });
 
-  it('neither stops nor says so while it waits, and goes on telling how the board is', async () => {
+  it("does not halt while waiting to rejoin, and keeps reporting the board's health", async () => {
     const watched = new Watched();
     watched.isWaiting = true;
     await watched.look({ action: 'halt', reason: 'the processor was at 107 °C' });
     assert.deepEqual([watched.halts.length, watched.told.health], [0, 'degraded']);
-    const said = 'the processor was at 107 °C: this peer goes on waiting';
+    const said = 'the processor was at 107 °C: this server keeps waiting';
     assert.ok(
       watched.log.lines.some((line) => line.includes(said)),
       watched.log.lines.join(),
     );
   });
 
-  it('says once what is wrong, and once that it is over', async () => {
+  it('logs a fault once, and its recovery once', async () => {
     const watched = new Watched();
     await watched.look({ reason: 'the processor was at 81 °C' }, 3);
     await watched.look(null, 2);
     assert.deepEqual(watched.log.lines, [
-      'warn: the processor was at 81 °C: this peer lets another lead',
-      'info: the signal "heat" of this board is good again',
+      'warn: the processor was at 81 °C: this server transfers leadership',
+      'info: the board signal "heat" has recovered',
     ]);
     assert.deepEqual(watched.failing, [true, false]);
   });
 
-  it('holds snapshots back for heat and low voltage, while there is space', async () => {
+  it('pauses snapshots for heat and undervoltage while there is free space', async () => {
     const watched = new Watched();
     await watched.look({ holdsSnapshots: true });
     assert.equal(watched.held.size, 1);
     watched.isSpaceShort = true;
     await watched.look({ holdsSnapshots: true });
-    assert.equal(watched.held.size, 0, 'a card that fills would end the peer');
+    assert.equal(watched.held.size, 0, 'a full disk would halt the server');
     await watched.look({ holdsSnapshots: false });
     assert.equal(watched.held.size, 0);
   });
 
-  it('lets another lead that is better, once in ten minutes for one cause', async () => {
+  it('transfers leadership to a healthier board, once in ten minutes per cause', async () => {
     const watched = new Watched();
     watched.isLeading = true;
     watched.isAnyBetter = false;
     await watched.look({}, 2);
-    assert.deepEqual(watched.handOvers, [], 'where all are failing the leader stays');
+    assert.deepEqual(watched.handOvers, [], 'the leader stays if all boards are degraded');
     watched.isAnyBetter = true;
     await watched.look({}, 3);
     assert.equal(watched.handOvers.length, 1);
@@ -137,13 +137,13 @@ describe('the watch over the board', () => {
     await watched.look({}, 590);
     assert.equal(watched.handOvers.length, 1);
     await watched.look({ signal: 'voltage' });
-    assert.equal(watched.handOvers.length, 2, 'another cause has a time of its own');
+    assert.equal(watched.handOvers.length, 2, 'each cause has its own interval');
     watched.isLeading = true;
     await watched.look({}, 12);
     assert.equal(watched.handOvers.length, 3);
   });
 
-  it('only looks on where a signal is to be observed', async () => {
+  it('takes no action for a signal that is only observed', async () => {
     const watched = new Watched();
     watched.isLeading = true;
     await watched.look({ action: 'observe' });
@@ -151,26 +151,26 @@ describe('the watch over the board', () => {
     assert.equal(watched.told.health, 'sound');
   });
 
-  it('stops at once where nobody has to be asked', async () => {
+  it('halts immediately if no permission is needed', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt' });
     assert.equal(watched.halts.length, 1);
   });
 
-  it('degrades until the leader lets it go', async () => {
+  it('stays degraded until the leader permits a halt', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', asksFirst: true }, 2);
     assert.deepEqual(watched.halts, []);
     assert.deepEqual([watched.told.health, watched.told.asksToGo], ['degraded', true]);
     watched.watch.answered(false);
     await watched.look({ action: 'halt', asksFirst: true });
-    assert.equal(watched.told.reason, 'the processor is hot; the others cannot spare it');
+    assert.equal(watched.told.reason, 'the processor is hot; it is not safe to take down');
     watched.watch.answered(true);
     watched.clock.time.runFor(1);
     assert.equal(watched.halts.length, 1);
   });
 
-  it('does not stop when the permission comes after the fault has gone', async () => {
+  it('does not halt if the permission arrives after the fault has cleared', async () => {
     const watched = new Watched();
     await watched.look({ action: 'halt', asksFirst: true });
     await watched.look(null);
@@ -178,13 +178,13 @@ describe('the watch over the board', () => {
     assert.deepEqual(watched.halts, []);
   });
 
-  it('lets an observer go without a question', async () => {
+  it('halts an observer without asking for permission', async () => {
     const watched = new Watched(true);
     await watched.look({ action: 'halt', asksFirst: true });
     assert.equal(watched.halts.length, 1);
   });
 
-  it('has the numbers for the metrics', async () => {
+  it('provides metrics', async () => {
     const watched = new Watched();
     const gauges = (): unknown => Object.fromEntries(watched.watch.gauges());
     await watched.look(null);
@@ -194,16 +194,20 @@ describe('the watch over the board', () => {
     assert.deepEqual(gauges(), { board_temperature_celsius: 80.5, snapshots_held: 1 });
     watched.board.readings.set('heat', { state: 'unknown', why: 'it does not answer' });
     await watched.look({ holdsSnapshots: true });
-    assert.deepEqual(gauges(), { snapshots_held: 1 }, 'an old temperature is none');
+    assert.deepEqual(gauges(), { snapshots_held: 1 }, 'a stale temperature is omitted');
   });
 
-  it('ends when it is stopped, also while it looks', async () => {
+  it('stops cleanly, even during a poll', async () => {
     const watched = new Watched();
     watched.board.finds({ action: 'halt' });
     const started = watched.watch.start();
     watched.watch.stop();
     await started;
-    assert.equal(watched.clock.time.runNext(Number.POSITIVE_INFINITY), false, 'nothing is planned');
+    assert.equal(
+      watched.clock.time.runNext(Number.POSITIVE_INFINITY),
+      false,
+      'no timer is pending',
+    );
     assert.deepEqual(watched.halts, []);
   });
 });
