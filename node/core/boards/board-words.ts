@@ -8,8 +8,3 @@ export function durationText(ms: number): string {
   const hours = Math.floor(seconds / 3600);
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
 }
-
-export function sparesText(mayFail: number): string {
-  if (mayFail === 0) return 'no further board may fail';
-  return mayFail === 1 ? 'any one more board may fail' : `any ${mayFail} more boards may fail`;
-}
