@@ -1,7 +1,6 @@
 /**
- * A client that has nothing to do with what others ask for, and finds out how long it has to wait
- * because of them: in a thread of its own it reads and writes one small znode, one request at a
- * time on each of two connections.
+ * Measures how much other clients' load delays an unrelated client. A worker thread reads and
+ * writes one small znode, one request at a time on each of two connections.
  */
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
@@ -17,7 +16,7 @@ export interface Waits {
 export class Bystander {
   private readonly worker: Worker;
 
-  /** The znode is there already. */
+  /** The znode must exist. */
   static async start(port: number, path: string): Promise<Bystander> {
     const worker = new Worker(new URL(import.meta.url), { workerData: { port, path } });
     await once(worker, 'message');
@@ -26,11 +25,11 @@ export class Bystander {
 
   private constructor(worker: Worker) {
     this.worker = worker;
-    // Whoever has ended the server knows more about it.
+    // The code that stopped the server reports the failure.
     worker.on('error', () => undefined);
   }
 
-  /** The longest that it had to wait since it was last asked. */
+  /** The longest waits since the previous call. */
   async waits(): Promise<Waits> {
     this.worker.postMessage('waits');
     const [waits] = (await once(this.worker, 'message')) as [Waits];
@@ -42,7 +41,7 @@ export class Bystander {
   }
 }
 
-/** Between two requests: it is to notice a pause, and not to be a load itself. */
+/** Delay between requests: short enough to detect a pause, long enough to add no load. */
 const REST_MS = 1;
 
 class Asker {
@@ -66,7 +65,7 @@ class Asker {
     }
   }
 
-  /** With the request that is not answered yet. */
+  /** Includes the request in flight. */
   take(): number {
     const ms = Math.max(this.longestMs, performance.now() - this.sinceMs);
     this.longestMs = 0;

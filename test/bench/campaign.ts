@@ -1,7 +1,7 @@
 /**
- * The rounds of a benchmark. In each, every kind of server is started afresh, warmed up and put
- * through the tests, one kind after the other and another one first each time, so that whatever
- * else the machine does meets them all. What fails is noted, and the rest goes on.
+ * Runs the rounds of a benchmark. Each round starts, warms up and tests every kind of server in
+ * turn. The order rotates, so that background load affects all kinds equally. A failure is recorded
+ * and the run continues.
  */
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
@@ -17,23 +17,23 @@ import {
 import { withUnit } from './table.ts';
 import { measureDevice, TESTS, type Visit, warmUp } from './tests.ts';
 
-/** Chosen like the others, but each starts servers of its own. */
+/** Selected like other tests, but these start their own servers. */
 export const START = 'start';
 export const DEVICE = 'device';
 export const TEST_NAMES: readonly string[] = [START, ...Object.keys(TESTS), DEVICE];
 
-/** Latencies are compared at this share of the most writes that the baseline takes. */
+/** Latencies are compared at this fraction of the baseline's maximum write throughput. */
 const LATENCY_SHARE = 0.3;
 export const RATED = 'write-64x16' satisfies FigureId;
 
 export interface CampaignOptions {
   readonly kinds: readonly ServerKind[];
-  /** Of TEST_NAMES. */
+  /** A subset of TEST_NAMES. */
   readonly tests: ReadonlySet<string>;
   readonly rounds: number;
   readonly seconds: number;
   readonly say: (line: string) => void;
-  /** Told after each round. */
+  /** Called after each round. */
   readonly onRound: (results: Results) => void;
 }
 
@@ -64,8 +64,8 @@ export class Campaign {
   async run(): Promise<Results> {
     const { kinds, tests, rounds, say, onRound } = this.options;
     const noDisks = tests.has(DEVICE) ? disksMissing() : undefined;
-    if (noDisks !== undefined) this.problem(`without what reaches the disks: ${noDisks}`);
-    // The baseline comes first in the first round: the rate for latencies is found there.
+    if (noDisks !== undefined) this.problem(`skipping the disk measurements: ${noDisks}`);
+    // The baseline runs first in round 1, because it sets the rate for the latency test.
     const order = [...kinds].sort(
       (a, b) => Number(b.name === BASELINE) - Number(a.name === BASELINE),
     );
@@ -82,7 +82,7 @@ export class Campaign {
     return this.results;
   }
 
-  /** One start of the servers, and all tests on them. */
+  /** Starts the servers and runs all tests on them. */
   private async visit(kind: ServerKind): Promise<void> {
     const chosen = Object.entries(TESTS).filter(([name]) => this.options.tests.has(name));
     if (chosen.length === 0 && !this.options.tests.has(START)) return;
@@ -91,7 +91,7 @@ export class Campaign {
       if (chosen.length > 0) await warmUp(this.visitOf(kind, servers));
       for (const [name, test] of chosen) {
         if (await this.attempt(kind, name, () => test(this.visitOf(kind, servers)))) continue;
-        // Whatever state they are in, the next test is not to suffer from it.
+        // Restart the servers so that the failure does not affect the next test.
         await servers.stop();
         servers = await this.start(kind);
       }
@@ -100,7 +100,7 @@ export class Campaign {
     }
   }
 
-  /** Servers whose data stand on disks of their own. */
+  /** Runs the device test, with a separate disk for each server. */
   private async visitDisks(kind: ServerKind): Promise<void> {
     const disks = new DataDisks(SERVERS);
     try {
@@ -142,7 +142,7 @@ export class Campaign {
       durationMs,
       warmupMs: Math.min(1000, durationMs / 4),
       rate: () => {
-        if (this.rate === undefined) throw new Error('nobody has taken any writes yet');
+        if (this.rate === undefined) throw new Error('the write throughput has not been measured yet');
         return this.rate;
       },
       record: (figure, value) => this.record(kind, figure, value),
@@ -157,7 +157,7 @@ export class Campaign {
     this.options.say(`  ${FIGURES[figure].title}: ${withUnit(value, figure)}`);
   }
 
-  /** False when it failed, which is noted. */
+  /** Records a failure and returns false. */
   private async attempt(
     { name }: ServerKind,
     what: string,

@@ -1,6 +1,6 @@
 /**
- * Results as bars, an SVG that reads on a light and on a dark page. Every figure has a scale of its
- * own: bars compare the servers within a group, never one group with another.
+ * Renders results as an SVG bar chart for light and dark themes. Each figure has its own scale, so
+ * bars are only comparable within a group.
  */
 import { FIGURES, type FigureId } from './figures.ts';
 import { measuredFigures, OURS, type Results, valueFor } from './results.ts';
@@ -8,7 +8,7 @@ import { withUnit } from './table.ts';
 
 const WIDTH = 760;
 const BAR_X = 96;
-/** Behind the longest bar there is room for its value. */
+/** Leaves space for the value after the longest bar. */
 const BAR_WIDTH_MAX = 540;
 const BAR_HEIGHT = 14;
 const BAR_STEP = 18;
@@ -44,7 +44,7 @@ export function asSvg(results: Results): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${y}" role="img"`,
     ` viewBox="0 0 ${WIDTH} ${y}">`,
-    `<title>${escaped(`${names}: what the table says, as bars`)}</title>`,
+    `<title>${escaped(`${names}: benchmark results as a bar chart`)}</title>`,
     `<style>${STYLE}\n</style>`,
     ...parts,
     '</svg>',

@@ -1,6 +1,6 @@
 /**
- * What keeps a server busy for others: large answers, many sessions that end together, watches by
- * the hundred thousand. Each is made ready first, so that only what it is about is measured.
+ * Expensive workloads: large responses, mass session expiry, 100,000 watches. Each has a
+ * preparation step that is not measured.
  */
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
@@ -9,7 +9,7 @@ import { OPEN_ACL_UNSAFE } from '../../node/core/tree/acl/acl.ts';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
 import { LightClient } from './light-client.ts';
 
-/** Ready to begin; resolves when the server is done with it. */
+/** Runs a prepared workload; resolves when the server has finished it. */
 export type Crowd = () => Promise<void>;
 
 const CLIENTS = 20;
@@ -18,13 +18,13 @@ const EPHEMERALS = 50_000;
 const SESSIONS = 20_000;
 const WATCHERS = 5000;
 const NEWCOMERS = 5000;
-/** The shortest that a server grants by default. */
+/** The default minimum session timeout. */
 const SESSION_MS = 4000;
 const OPS_A_REQUEST = 1000;
 const AT_ONCE = 100;
 const WORD_TIMEOUT_MS = 60_000;
 
-/** A server says nothing when it has forgotten a client: others are measured for so long. */
+/** The server does not report when it has cleaned up after a client, so measure for this long. */
 const AFTERMATH_MS = 1000;
 
 export const CROWDS = {
@@ -40,7 +40,7 @@ export const CROWDS = {
     },
   },
   pipeline: {
-    title: 'one client asks for 200 such lists at once',
+    title: 'one client pipelines 200 such listings',
     prepare: async (port) => {
       await makeChildren(port, '/pipeline', CHILDREN);
       const client = await LightClient.open(port);
@@ -63,7 +63,7 @@ export const CROWDS = {
     },
   },
   'own-ephemerals': {
-    title: 'a client asks 20 times for its 50,000 ephemerals',
+    title: 'a client lists its 50,000 ephemerals 20 times',
     prepare: async (port) => {
       await makeChildren(port, '/own', 0);
       const owner = await LightClient.open(port);
@@ -101,14 +101,14 @@ export const CROWDS = {
     },
   },
   'set-watches': {
-    title: 'a client sets 100,000 watches again',
+    title: 'a client restores 100,000 watches',
     prepare: async (port) => {
       const client = await LightClient.open(port);
       return () => setWatches(client, '/unmade', CHILDREN);
     },
   },
   'watcher-leaves': {
-    title: 'a client with 100,000 watches leaves',
+    title: 'a client with 100,000 watches disconnects',
     prepare: async (port) => {
       const client = await LightClient.open(port);
       await setWatches(client, '/unmade', CHILDREN);
@@ -154,7 +154,7 @@ export const CROWDS = {
     },
   },
   reconnect: {
-    title: '5,000 clients connect at once',
+    title: '5,000 clients connect simultaneously',
     prepare: (port) =>
       Promise.resolve(async () => {
         await Promise.all(Array.from({ length: NEWCOMERS }, () => LightClient.open(port)));
@@ -206,7 +206,7 @@ async function inGroups(count: number, size: number, act: () => Promise<void>): 
   for (let at = 0; at < count; at += size) await Promise.all(Array.from({ length: size }, act));
 }
 
-/** As a client library does after a reconnect: in several requests. */
+/** Uses several requests, as a client library does after a reconnect. */
 async function setWatches(client: LightClient, parent: string, count: number): Promise<void> {
   const size = 20_000;
   const requests = Array.from({ length: count / size }, (_, part): Request => {

@@ -1,13 +1,13 @@
 /**
- * A file system of its own for the data of each server, on an image file behind a loop device: the
- * kernel counts what reaches that device, file system and journal of the file system included.
+ * Gives each server a separate file system on a loop device. The kernel counts all writes to the
+ * device, including file system metadata and journaling.
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { attempt, command, removeDisks } from '../helpers/system/system-commands.ts';
 
-/** ZooKeeper alone puts 64 MiB aside for each log file. */
+/** ZooKeeper preallocates 64 MiB for each log file. */
 const IMAGE_BYTES = 768 * 1024 * 1024;
 const SECTOR_BYTES = 512;
 
@@ -16,7 +16,7 @@ export interface DiskTraffic {
   readonly flushes: number;
 }
 
-/** Why there can be no such disks here; undefined when there can. */
+/** Why loop devices are unavailable, or undefined. */
 export function disksMissing(): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
     return 'mounting an image needs root';
@@ -38,7 +38,7 @@ export class DataDisks {
   private readonly atExit = (): void => removeDisks(this.dir);
 
   constructor(count: number) {
-    // Before anybody removes the directory that the disks are mounted in.
+    // Must run before the handler that removes the parent of the mount points.
     process.prependListener('exit', this.atExit);
     for (let i = 0; i < count; i += 1) this.add();
   }
@@ -58,7 +58,7 @@ export class DataDisks {
     fs.mkdirSync(mountPoint);
     fs.writeFileSync(image, '');
     fs.truncateSync(image, IMAGE_BYTES);
-    // Else the kernel goes on making the file system for minutes, and that would count.
+    // Lazy initialization would write for minutes and distort the counts.
     const atOnce = 'lazy_itable_init=0,lazy_journal_init=0';
     command('mkfs.ext4', '-q', '-E', atOnce, image);
     command('mount', '-o', 'loop,noatime', image, mountPoint);
@@ -68,7 +68,7 @@ export class DataDisks {
     fs.mkdirSync(path.join(mountPoint, 'data'));
   }
 
-  /** What has reached all devices so far, after everything that was written has. */
+  /** Syncs, then returns the totals of all devices. */
   traffic(): DiskTraffic {
     for (const mountPoint of this.mountPoints) attempt('sync', '-f', mountPoint);
     const all = this.devices.map((device) =>

@@ -1,7 +1,6 @@
 /**
- * `npm run bench:endurance`: three Picket peers with a million znodes under steady reads and
- * writes, for as long as asked. Says whether their memory stays what it is, and how long clients
- * had to wait at worst, snapshots included.
+ * `npm run suite -- bench-endurance`: three servers with a million znodes under steady reads and
+ * writes. Reports memory growth and worst-case latency, including during snapshots.
  */
 
 import fs from 'node:fs';
@@ -22,17 +21,17 @@ import { useScratchDirectory } from './scratch.ts';
 import { SERVERS } from './server-kind.ts';
 import { DEFAULTS } from './zookeeper-kinds.ts';
 
-const HELP = `usage: npm run bench:endurance -- [options]
-  --minutes N   of steady load (default 60); below five, memory still finds its level
-  --znodes N    of 100 bytes, made before (default 1000000)
-  --reads N     a second (default 4000)
-  --writes N    a second (default 1000)
-  --json FILE   keep the figures and all samples of memory there
-Ends with 1 when the memory of a peer rose by more than ${100 * RISE_MAX} % in the last half, or a
+const HELP = `usage: npm run suite -- bench-endurance [options]
+  --minutes N   duration (default 60); memory needs five minutes to level off
+  --znodes N    znodes of 100 bytes to create first (default 1000000)
+  --reads N     per second (default 4000)
+  --writes N    per second (default 1000)
+  --json FILE   save the figures and memory samples
+Exits with code 1 if a server's memory grew by more than ${100 * RISE_MAX} % in the last half, or a
 request failed.`;
 
 const SAMPLES = 240;
-/** So many of them are printed. */
+/** Number of samples to print. */
 const SHOWN = 12;
 const DATA_BYTES = 100;
 const PAUSE_GOAL_MS = 20;
@@ -46,14 +45,14 @@ interface Figures {
     readonly p999Ms: number;
     readonly maxMs: number;
   }[];
-  /** Of requests, by the names of the errors. */
+  /** Failed requests, by error name. */
   readonly failures: readonly string[];
-  /** Of the program that makes the load: what clients waited includes it. */
+  /** Longest pause of the load generator; the latencies include it. */
   readonly ownPauseMs: number;
-  /** During the load, in the order of sids. */
+  /** Measured under load, in sid order. */
   readonly peers: readonly {
     readonly snapshots: number;
-    /** The longest that the medium took for a flush. */
+    /** The slowest flush. */
     readonly flushMs: number;
     readonly pauseMs: number;
     readonly memory: readonly MemorySample[];
@@ -77,7 +76,7 @@ function print(text: string): void {
 
 function count(name: 'minutes' | 'znodes' | 'reads' | 'writes'): number {
   const value = Number(values[name]);
-  if (!(value > 0)) throw new Error(`--${name} wants a number above 0, not '${values[name]}'`);
+  if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${values[name]}'`);
   return value;
 }
 
@@ -86,7 +85,7 @@ function shapeOf(workload: Workload, rate: number | null, minutes: number): Omit
   return { ...shape, workload, rate, durationMs: minutes * MINUTE_MS };
 }
 
-/** Creates `znodes` of them, as fast as the peers take them. */
+/** Creates `znodes` znodes as fast as possible. */
 async function fill(ensemble: PicketEnsemble, tree: BenchTree, znodes: number): Promise<void> {
   const { hosts: servers } = parseConnectString(ensemble.connectString);
   const work = { ...shapeOf('create', null, FILL_MINUTES_MAX), servers };
@@ -96,11 +95,11 @@ async function fill(ensemble: PicketEnsemble, tree: BenchTree, znodes: number): 
   }, 10);
   const { answered, errors } = await driver.run();
   clearInterval(watching);
-  if (errors.size > 0) throw new Error(`znodes could not be made: ${failuresOf(errors)}`);
+  if (errors.size > 0) throw new Error(`cannot create the znodes: ${failuresOf(errors)}`);
   print(`${answered.toLocaleString('en')} znodes of ${DATA_BYTES} bytes`);
 }
 
-/** Reads and writes side by side, so that each has its own latencies. */
+/** Runs reads and writes in separate drivers, to get separate latencies. */
 async function load(ensemble: PicketEnsemble, tree: BenchTree): Promise<LoadResult[]> {
   const { hosts: servers } = parseConnectString(ensemble.connectString);
   const shapes = [
@@ -113,7 +112,7 @@ async function load(ensemble: PicketEnsemble, tree: BenchTree): Promise<LoadResu
   return await Promise.all(drivers.map((driver) => driver.run()));
 }
 
-/** What a peer says of its disk since its statistics were reset. */
+/** A server's disk metrics since the last `srst`. */
 async function diskOf(clientPort: number): Promise<{ snapshots: number; flushMs: number }> {
   const report = parseMntr(await fourLetter(clientPort, 'mntr'));
   const value = (key: string): number => Number(report.get(`zk_${key}`));
@@ -124,7 +123,7 @@ function failuresOf(errors: ReadonlyMap<string, number>): string {
   return [...errors].map(([name, times]) => `${times} ${name}`).join(', ');
 }
 
-/** Adds what each process holds now, and shows it now and then. */
+/** Records the memory use of each process, and prints it periodically. */
 function sample(pids: readonly number[], memory: readonly MemorySample[][]): void {
   const atMs = performance.now();
   const held = pids.map((pid) => residentMb([pid]));
@@ -167,25 +166,25 @@ async function measure(ensemble: PicketEnsemble, dir: string): Promise<Figures> 
   };
 }
 
-/** Prints the figures; false when the memory of a peer grows or requests failed. */
+/** Prints the figures. Returns false if memory grew or requests failed. */
 function report({ latencies, failures, ownPauseMs, peers }: Figures): boolean {
   const ms = (value: number): string => `${value.toFixed(1)} ms`;
   for (const { of, p50Ms, p999Ms, maxMs } of latencies) {
     print(`${of}: median ${ms(p50Ms)}, p99.9 ${ms(p999Ms)}, longest ${ms(maxMs)}`);
   }
-  print(`longest pause of this program, which is in these: ${ms(ownPauseMs)}`);
+  print(`longest pause of the load generator (included above): ${ms(ownPauseMs)}`);
   const trends = peers.map(({ memory }) => trendOf(memory));
   for (const [index, { snapshots, flushMs, pauseMs }] of peers.entries()) {
     const { meanMb = 0, risenMb = 0, isFlat } = trends[index] ?? {};
     print(
-      `peer ${index + 1}: ${snapshots} snapshots, longest pause ${ms(pauseMs)}, ` +
+      `server ${index + 1}: ${snapshots} snapshots, longest pause ${ms(pauseMs)}, ` +
         `longest flush ${ms(flushMs)}, ${meanMb.toFixed(0)} MB, ${isFlat ? 'flat' : 'GROWING'} ` +
         `(${risenMb.toFixed(1)} MB in the last half)`,
     );
   }
   const waits = [...latencies.map(({ maxMs }) => maxMs), ...peers.map(({ pauseMs }) => pauseMs)];
   const verdict = Math.max(...waits) <= PAUSE_GOAL_MS ? 'met' : 'missed';
-  print(`goal, nobody waits and nothing pauses for more than ${PAUSE_GOAL_MS} ms: ${verdict}`);
+  print(`goal of no wait or pause above ${PAUSE_GOAL_MS} ms: ${verdict}`);
   for (const failure of failures) print(`failed: ${failure}`);
   return failures.length === 0 && trends.every(({ isFlat }) => isFlat);
 }

@@ -1,6 +1,6 @@
 /**
- * etcd, where Debian's `etcd-server` is installed, at its defaults. Its keys are a flat list: what
- * is a znode elsewhere is a key here, a create the first Put of a key.
+ * etcd (Debian's `etcd-server`) with default settings. Its key space is flat: a znode maps to a
+ * key, and a create to the first Put of a key.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -24,7 +24,7 @@ import {
 
 const KEYS = 1000;
 const READ_SHARE = 0.9;
-/** 3.4 starts on a Raspberry Pi only when it is told to. */
+/** etcd 3.4 refuses to start on ARM without this. */
 const ON_ARM = { ETCD_UNSUPPORTED_ARCH: process.arch };
 
 export const etcd: ServerKind = {
@@ -125,7 +125,7 @@ function prepare(hosts: readonly HostPort[], work: BenchWork): Promise<PreparedW
   }
 }
 
-/** Each request once, over one connection. */
+/** Sends each request once, over one connection. */
 function putAll(hosts: readonly HostPort[], puts: readonly EtcdRequest[]): Promise<void> {
   return new Promise((resolve, reject) => {
     let sent = 0;

@@ -1,8 +1,8 @@
 /**
- * One connection of load on etcd, so that it is driven by the same generator as the others. It
- * speaks as much HTTP/2 and gRPC as a Put and a Range take: every request is a pair of frames that
- * were encoded before, in which only the number of the stream is set. etcd's JSON gateway would
- * need less code here, and cost its servers more than what is to be measured.
+ * A load connection to etcd, so that one generator drives all kinds of server. It implements just
+ * enough HTTP/2 and gRPC for Put and Range: each request is a pre-encoded pair of frames in which
+ * only the stream id changes. etcd's JSON gateway would need less code, but its overhead would
+ * dominate the measurement.
  */
 
 import type { LoadClient, LoadEvents } from '../../node/cli/bench/load-client.ts';
@@ -10,7 +10,7 @@ import { LoadSocket } from '../../node/cli/bench/load-socket.ts';
 import type { HostPort } from '../../node/client/connect-string.ts';
 
 const FRAME_HEAD_BYTES = 9;
-/** Where the number of the stream stands in a frame's head. */
+/** Offset of the stream id in a frame header. */
 const STREAM_AT = 5;
 const FrameType = {
   data: 0,
@@ -22,20 +22,20 @@ const FrameType = {
 } as const;
 const Flag = { endStream: 1, ack: 1, endHeaders: 4 } as const;
 
-/** A message in gRPC has a byte for compression and its length in front. */
+/** A gRPC message is prefixed with a compression flag and its length. */
 const MESSAGE_HEAD_BYTES = 5;
 /**
- * The window that etcd opens for what a connection sends, and renews when a quarter is used. Fewer
- * bytes than half of it under way at a time never meet its end, so that nothing has to count them.
+ * etcd's flow-control window per connection, replenished when a quarter is used. With less than
+ * half of it in flight it is never exhausted, so no accounting is needed.
  */
 const SEND_WINDOW_BYTES = 65_535;
-/** What we take without a word: no run comes near it. */
+/** Our receive window; no run comes close to exhausting it. */
 const RECEIVE_WINDOW_BYTES = 2 ** 31 - 1;
 
 /** The frames of one call, ready to be sent on any stream. */
 export interface EtcdRequest {
   readonly frames: Buffer;
-  /** Where the second frame begins. */
+  /** Offset of the second frame. */
   readonly dataAt: number;
 }
 
@@ -43,7 +43,7 @@ export function putRequest(key: string, value: Uint8Array): EtcdRequest {
   return call('/etcdserverpb.KV/Put', Buffer.concat([field(1, Buffer.from(key)), field(2, value)]));
 }
 
-/** What the server itself knows, as a read of ZooKeeper; `isLinearizable` asks the leader. */
+/** A local read, like a ZooKeeper read. With `isLinearizable` it goes through the leader. */
 export function rangeRequest(key: string, isLinearizable = false): EtcdRequest {
   const serializable = Buffer.from([7 << 3, 1]);
   const parts = [field(1, Buffer.from(key)), ...(isLinearizable ? [] : [serializable])];
@@ -52,12 +52,12 @@ export function rangeRequest(key: string, isLinearizable = false): EtcdRequest {
 
 const PREFACE = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
-  // No pushed streams; streams of any length.
+  // Disable server push; use the maximum stream window.
   frame(FrameType.settings, 0, Buffer.from([0, 2, 0, 0, 0, 0, 0, 4, 0x7f, 0xff, 0xff, 0xff])),
   frame(FrameType.windowUpdate, 0, int32(RECEIVE_WINDOW_BYTES - 65_535)),
 ]);
 const SETTINGS_ACK = frame(FrameType.settings, Flag.ack, new Uint8Array());
-/** Answered by a server that has a leader. */
+/** Succeeds only if the server has a leader. */
 const PROBE = rangeRequest('picket-bench', true);
 const PROBE_DUE_MS = -1;
 
@@ -65,7 +65,7 @@ export class EtcdLoad implements LoadClient {
   private readonly socket: LoadSocket;
   private readonly next: () => EtcdRequest;
   private readonly events: LoadEvents;
-  /** By the number of the stream: when the request was due, and whether a message has come. */
+  /** By stream id: when the request was due, and whether a message has arrived. */
   private readonly calls = new Map<number, { readonly dueMs: number; hasMessage: boolean }>();
   private rest: Buffer = Buffer.alloc(0);
   private stream = 1;
@@ -118,7 +118,7 @@ export class EtcdLoad implements LoadClient {
       this.onFrame(bytes.readUInt8(at + 3), bytes.readUInt8(at + 4), stream, body);
       at = end;
     }
-    // A copy: the chunk is not ours to keep.
+    // Copy, because the socket reuses the chunk.
     this.rest = Buffer.from(bytes.subarray(at));
     this.events.turnOver();
   }
@@ -134,7 +134,7 @@ export class EtcdLoad implements LoadClient {
     } else if (type === FrameType.ping && (flags & Flag.ack) === 0) {
       this.socket.write(frame(FrameType.ping, Flag.ack, body));
     } else if (type === FrameType.goAway) {
-      throw new Error('etcd ended the connection');
+      throw new Error('etcd closed the connection');
     }
   }
 
@@ -151,7 +151,7 @@ export class EtcdLoad implements LoadClient {
 
 function call(path: string, message: Uint8Array): EtcdRequest {
   const headers = Buffer.concat([
-    // :method POST and :scheme http by their places in the static table of HPACK.
+    // :method POST and :scheme http, as indexes into the HPACK static table.
     Buffer.from([0x83, 0x86]),
     Buffer.concat([Buffer.from([0x04]), text(path)]),
     Buffer.concat([Buffer.from([0x01]), text('localhost')]),
@@ -164,7 +164,7 @@ function call(path: string, message: Uint8Array): EtcdRequest {
   return { frames, dataAt: head.length };
 }
 
-/** On stream 0 until another number is put there. */
+/** The stream id is 0; the sender overwrites it. */
 function frame(type: number, flags: number, body: Uint8Array): Buffer {
   const head = Buffer.alloc(FRAME_HEAD_BYTES);
   head.writeUIntBE(body.length, 0, 3);
@@ -173,12 +173,12 @@ function frame(type: number, flags: number, body: Uint8Array): Buffer {
   return Buffer.concat([head, body]);
 }
 
-/** A string of HPACK, shorter than 127 bytes, as it is. */
+/** An HPACK string literal of less than 127 bytes, without Huffman coding. */
 function text(value: string): Buffer {
   return Buffer.concat([Buffer.from([value.length]), Buffer.from(value)]);
 }
 
-/** A field of Protocol Buffers that holds bytes. */
+/** A length-delimited Protocol Buffers field. */
 function field(number: number, value: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from([(number << 3) | 2, ...varint(value.length)]), value]);
 }

@@ -1,4 +1,4 @@
-/** How long nobody could write, from what each writer has noted. */
+/** Computes the write outage from the writers' records. */
 
 export interface WriterNotes {
   /** When each write was acknowledged, in order. */
@@ -7,21 +7,21 @@ export interface WriterNotes {
 }
 
 export interface Gap {
-  /** The longest time in which no write was acknowledged, whoever had sent it. */
+  /** The longest interval in which no writer received an acknowledgment. */
   readonly anyMs: number;
-  /** When that began, after the leader was told to end. */
+  /** Start of that interval, relative to the signal sent to the leader. */
   readonly sinceMs: number;
-  /** The longest before, in BEFORE_MS: what this machine does by itself. */
+  /** The longest gap in the preceding BEFORE_MS: the machine's background noise. */
   readonly beforeMs: number;
-  /** The longest that one writer had to wait for its next write. */
+  /** The longest wait of any single writer. */
   readonly worstMs: number;
-  /** Connections lost and requests refused at the writers. */
+  /** Lost connections and rejected requests. */
   readonly errors: number;
 }
 
 const BEFORE_MS = 200;
 
-/** Of what was acknowledged after `fromMs`. */
+/** Considers writes acknowledged after `fromMs`. */
 export function gapOf(writers: readonly WriterNotes[], fromMs: number): Gap {
   const all = writers.flatMap(({ ackedAtMs }) => ackedAtMs).sort((a, b) => a - b);
   const { gapMs, sinceMs } = longestGap(all, fromMs);
@@ -36,7 +36,7 @@ export function gapOf(writers: readonly WriterNotes[], fromMs: number): Gap {
   };
 }
 
-/** Of the gaps that ended after `fromMs`. */
+/** Considers gaps that ended after `fromMs`. */
 function longestGap(
   timesMs: readonly number[],
   fromMs: number,

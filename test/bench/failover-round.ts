@@ -1,7 +1,6 @@
 /**
- * One end of one leader under load. Writers on the other servers work through it; the result is the
- * longest time in which no write of any of them was acknowledged, and the longest that one of them
- * had to wait.
+ * One leader failure under load, with writers on the other servers. The result is the longest
+ * interval without any acknowledged write, and the longest wait of a single writer.
  */
 import type { HostPort } from '../../node/client/connect-string.ts';
 import { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -10,7 +9,7 @@ import { until } from '../helpers/system/processes.ts';
 import { type Gap, gapOf } from './failover-gap.ts';
 import { FailoverWriter } from './failover-writer.ts';
 
-/** How a leader ends. */
+/** The ways to make a leader fail. */
 export const ENDS = {
   kill: 'SIGKILL',
   stop: 'SIGTERM',
@@ -26,15 +25,13 @@ export interface RoundOptions {
 }
 
 const WAIT_MS = 60_000;
-/** Writes of each writer before the leader ends: enough to warm everybody up. */
+/** Warm-up writes per writer before the leader fails. */
 const WRITES_BEFORE = 200;
-/**
- * And after: what a machine does by itself in a longer time would be taken for the leader's end.
- */
+/** Writes afterwards. Few, so that unrelated pauses are not attributed to the failover. */
 export const WRITES_AFTER = 20;
 const ROOT = '/failover';
 
-/** All servers serve before the round and after it. */
+/** All servers are serving before and after the round. */
 export async function runRound(ensemble: Ensemble, options: RoundOptions): Promise<Gap> {
   const { end } = options;
   const leader = await theLeader(ensemble);
@@ -53,14 +50,14 @@ export async function runRound(ensemble: Ensemble, options: RoundOptions): Promi
     return gapOf(writers, fromMs);
   } finally {
     for (const writer of writers) writer.stop();
-    // A host has killed the one that hung.
+    // If the process is gone, a host agent killed it while it was stopped.
     if (ensemble.pid(leader) !== undefined) await ensemble.kill(leader, 'SIGCONT');
     else await ensemble.restart(leader);
     await ensemble.serving();
   }
 }
 
-/** One that was hung may go on saying that it leads, beside the one that does. */
+/** Waits for a single leader: a resumed one may still report itself as leader. */
 async function theLeader(ensemble: Ensemble): Promise<number> {
   return await until('one leader and its followers', WAIT_MS, async () => {
     const { servers } = ensemble;
@@ -70,7 +67,7 @@ async function theLeader(ensemble: Ensemble): Promise<number> {
   });
 }
 
-/** Some for each server; resolves when all are at work. */
+/** Starts writers on each server; resolves when all have warmed up. */
 export async function startWriters(
   connectString: string,
   servers: readonly HostPort[],
@@ -99,7 +96,7 @@ async function makeZnodes(connectString: string, paths: readonly string[]): Prom
   await client.close();
 }
 
-/** Resolves when each writer has written so many more. */
+/** Resolves when each writer has completed `count` more writes. */
 export async function haveWritten(
   writers: readonly FailoverWriter[],
   count: number,

@@ -1,9 +1,9 @@
-/** What the rounds of a failover bench come to: medians, extremes and ratios, for people. */
+/** Formats failover results as a table of medians, extremes and ratios. */
 import type { Gap } from './failover-gap.ts';
 import type { End } from './failover-round.ts';
 import { medianOf } from './results.ts';
 
-/** All rounds of one end on the servers of one maker. */
+/** All rounds of one failure type on one kind of server. */
 export interface Series {
   readonly server: string;
   readonly end: End;
@@ -11,7 +11,7 @@ export interface Series {
 }
 
 const HEADINGS = [
-  'leader ends by',
+  'failure',
   'server',
   'median',
   'min',
@@ -21,7 +21,7 @@ const HEADINGS = [
   'errors',
 ];
 
-/** Times in milliseconds. The ratio is that of the medians, to `baseline` in the same run. */
+/** Times are in milliseconds. The ratio compares the median with that of `baseline`. */
 export function asTable(all: readonly Series[], baseline: string): string {
   const rows = all.map((series) => {
     const anyMs = sorted(series.gaps.map((gap) => gap.anyMs));

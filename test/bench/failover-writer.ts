@@ -1,7 +1,7 @@
 /**
- * One client of a server that survives: it sets one znode again and again, one request at a time,
- * and notes when each was acknowledged. A lost connection is an error that is counted; the writer
- * then takes its session to the next of its servers, as every client does.
+ * A client of a surviving server. It repeatedly sets one znode, one request at a time, and records
+ * the time of each acknowledgment. A lost connection counts as an error, and the writer resumes its
+ * session on the next server.
  */
 import net from 'node:net';
 import type { HostPort } from '../../node/client/connect-string.ts';
@@ -25,7 +25,7 @@ const SESSION_TIMEOUT_MS = 30_000;
 const RETRY_MS = 5;
 
 export class FailoverWriter {
-  /** Connections lost and requests refused. */
+  /** Lost connections and rejected requests. */
   errors = 0;
   /** When each write was acknowledged, by `performance.now()`. */
   readonly ackedAtMs: number[] = [];
@@ -41,7 +41,7 @@ export class FailoverWriter {
   private xid = 0;
   private isOver = false;
 
-  /** The server to begin with comes first. The znode is there already. */
+  /** Connects to the first server first. The znode must exist. */
   constructor(servers: readonly HostPort[], path: string, data: Uint8Array) {
     this.servers = servers;
     this.request = { type: OpCode.setData, path, data, version: -1 };
@@ -86,7 +86,7 @@ export class FailoverWriter {
 
   private welcomed(frame: Buffer): void {
     const { session, password, timeoutMs } = decodeConnectResponse(frame);
-    // An expired session is answered with no time at all: the next one is new.
+    // A timeout of 0 means that the session expired; the next connection starts a new one.
     const isValid = timeoutMs > 0 && password !== null;
     this.credentials = isValid
       ? { session, password: Uint8Array.from(password) }

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:failover`: how long nobody can write when the leader ends. Three Picket peers and,
- * where it is installed, three servers of Apache ZooKeeper, in turns, at default settings.
+ * `npm run suite -- bench-failover`: the write outage when the leader fails. Alternates between
+ * three Picket servers and, if installed, three ZooKeeper servers, with default settings.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -15,21 +15,20 @@ import type { Gap } from './failover-gap.ts';
 import { ENDS, type End, runRound } from './failover-round.ts';
 import { asTable, type Series } from './failover-table.ts';
 
-const HELP = `usage: npm run bench:failover -- [options]
-  --rounds N     of each end (default 10)
-  --ends LIST    of kill, stop, hang, gasp (default: all of them)
-  --writers N    on each surviving server (default 4), each with one write at a time
-  --bytes N      data of a write (default 100)
-  --picket       Picket alone
-  --hosts        each peer of Picket has a host, which kills it when it hangs
-  --json FILE    write every round there, too
-Times are milliseconds without an acknowledged write; "one writer" is the median of what the writer
-that waited longest had to wait, "before" of the longest gap just before, which the machine makes by
-itself.`;
+const HELP = `usage: npm run suite -- bench-failover [options]
+  --rounds N     rounds per failure type (default 10)
+  --ends LIST    failure types: kill, stop, hang, gasp (default: all)
+  --writers N    writers per surviving server (default 4), one write at a time each
+  --bytes N      data size of a write (default 100)
+  --picket       skip ZooKeeper
+  --hosts        run a host agent for each Picket server, which kills it if it hangs
+  --json FILE    also save every round
+Times are milliseconds without an acknowledged write. "one writer" is the median of the longest wait
+of a single writer; "before" is the median of the longest gap before the failure (background noise).`;
 
 const PICKET = 'Picket';
 const APACHE = 'ZooKeeper';
-/** ZooKeeper's defaults; the helpers' own are for tests in a hurry. */
+/** ZooKeeper's defaults; the test helpers use shorter timeouts. */
 const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
 
 const { values } = parseArgs({
@@ -51,14 +50,14 @@ function print(text: string): void {
 
 function count(name: 'rounds' | 'writers' | 'bytes'): number {
   const value = Number(values[name]);
-  if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} wants a number from 1 on`);
+  if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} must be at least 1`);
   return value;
 }
 
 function chosenEnds(): End[] {
   const known = Object.keys(ENDS);
   return values.ends.split(',').map((name) => {
-    if (!isEnd(name)) throw new Error(`--ends wants some of ${known.join(', ')}, not "${name}"`);
+    if (!isEnd(name)) throw new Error(`--ends takes a list of ${known.join(', ')}, not "${name}"`);
     return name;
   });
 }
@@ -81,7 +80,7 @@ async function startPicket(dir: string): Promise<Ensemble> {
 
 async function startAll(dir: string): Promise<Map<string, Ensemble>> {
   const ensembles = new Map<string, Ensemble>([[PICKET, await startPicket(dir)]]);
-  const missing = values.picket ? 'not asked for' : apacheMissing();
+  const missing = values.picket ? 'disabled by --picket' : apacheMissing();
   if (missing === undefined) ensembles.set(APACHE, await ApacheEnsemble.start(3, DEFAULTS));
   else print(`without ${APACHE}: ${missing}`);
   return ensembles;
@@ -93,7 +92,7 @@ async function measure(ensembles: ReadonlyMap<string, Ensemble>): Promise<Series
   const rounds = count('rounds');
   const all: (Series & { readonly gaps: Gap[] })[] = ends.flatMap((end) =>
     [...ensembles.keys()]
-      // Nobody else announces the end of its power.
+      // Only Picket sends a dying gasp.
       .filter((server) => end !== 'gasp' || server === PICKET)
       .map((server) => ({ server, end, gaps: [] })),
   );

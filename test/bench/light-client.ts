@@ -1,6 +1,6 @@
 /**
- * A client that asks for much and looks at little: of each reply it reads the header and counts the
- * rest, so that the load it makes is the server's and not its own.
+ * A low-overhead client: it parses only response headers and skips the bodies, so that the server
+ * is the bottleneck.
  */
 import net from 'node:net';
 import type { Request } from '../../node/core/request/requests.ts';
@@ -20,7 +20,7 @@ export interface LightReply {
 }
 
 export class LightClient {
-  /** Watch events that have come. */
+  /** Number of watch events received. */
   events = 0;
   private readonly socket: net.Socket;
   private readonly waiting: ((reply: LightReply | null) => void)[] = [];
@@ -30,7 +30,7 @@ export class LightClient {
   private isWelcome = false;
   private lastXid = 0;
 
-  /** Resolves with a session of its own. */
+  /** Connects and creates a session. */
   static async open(port: number, timeoutMs = 30_000): Promise<LightClient> {
     const socket = net.connect({ port, host: '127.0.0.1', noDelay: true });
     const client = new LightClient(socket);
@@ -58,7 +58,7 @@ export class LightClient {
     });
   }
 
-  /** Rejects when the connection is lost or the server refuses. */
+  /** Rejects if the connection is lost or the server returns an error. */
   async call(request: Request): Promise<LightReply> {
     this.lastXid += 1;
     const xid = 'relativeZxid' in request ? Xid.setWatches : this.lastXid;
@@ -69,7 +69,7 @@ export class LightClient {
     return reply;
   }
 
-  /** Hangs up without a word: the session lives on until it expires. */
+  /** Closes the connection but not the session, which later expires. */
   drop(): void {
     this.socket.destroy();
   }
@@ -102,7 +102,7 @@ export class LightClient {
     this.settle();
     const bytes = head.readInt32BE(0);
     this.toSkip = bytes + 4 - HEAD_BYTES;
-    // The answer to a connect request has another form.
+    // The connect response has a different layout.
     const isEvent = this.isWelcome && head.readInt32BE(4) === Xid.notification;
     const err = this.isWelcome ? head.readInt32BE(ERROR_AT) : 0;
     this.isWelcome = true;
@@ -110,7 +110,7 @@ export class LightClient {
     else this.pending = { err, bytes };
   }
 
-  /** The reply that was begun is here, all of it. */
+  /** Completes the pending response, which has now fully arrived. */
   private settle(): void {
     const { pending } = this;
     this.pending = null;

@@ -1,7 +1,7 @@
 /**
- * `npm run bench`: Picket beside Apache ZooKeeper and etcd, where these are installed, on this
- * machine and in one run. Prints a table; keeps the values, draws a chart and fills in
- * docs/benchmarks.md when asked to.
+ * `npm run bench`: compares Picket with Apache ZooKeeper and etcd, if installed, in one run on this
+ * machine. Prints a table, and optionally saves the values, draws a chart and updates
+ * docs/benchmarks.md.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -23,16 +23,16 @@ const CHART = 'figures.svg';
 
 const HELP = `usage: npm run bench -- [test...] [options]
 tests: ${TEST_NAMES.join(' ')}
-  (a name also stands for all that begin with it; without any: all)
-  --quick         one short round, some three minutes in all
+  (a name selects all tests with that prefix; default: all)
+  --quick         one short round, about three minutes
   --rounds N      (default 3)
-  --seconds N     measured time of each load (default 5)
-  --servers LIST  of ${NAMES.join(',')} (default: all that are installed)
-  --json FILE     keep all values there, after each round
+  --seconds N     measurement time per workload (default 5)
+  --servers LIST  any of ${NAMES.join(',')} (default: all installed)
+  --json FILE     save all values after each round
   --markdown      print the table as markdown
   --svg FILE      draw a chart
-  --docs          put the table into ${PAGE}, and the chart beside it
-  --from FILE     measure nothing: take the values that --json has kept`;
+  --docs          update the table in ${PAGE} and its chart
+  --from FILE     load values saved with --json instead of measuring`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -61,7 +61,7 @@ function say(line: string): void {
 function count(name: 'rounds' | 'seconds', otherwise: number): number {
   const text = values[name];
   const value = text === undefined ? otherwise : Number(text);
-  if (!(value > 0)) throw new Error(`--${name} wants a number above 0, not '${text}'`);
+  if (!(value > 0)) throw new Error(`--${name} must be a number above 0, not '${text}'`);
   return value;
 }
 
@@ -70,16 +70,16 @@ function chosenTests(): ReadonlySet<string> {
   const chosen = positionals.flatMap((name) => {
     const found = TEST_NAMES.filter((test) => test.startsWith(name));
     if (found.length > 0) return found;
-    throw new Error(`there is no test '${name}'; choose among ${TEST_NAMES.join(', ')}`);
+    throw new Error(`unknown test '${name}'; choose from ${TEST_NAMES.join(', ')}`);
   });
-  // Latencies are compared at a share of what this one finds.
+  // The latency test runs at a fraction of the throughput that RATED measures.
   return new Set(chosen.includes('latency') ? [...chosen, RATED] : chosen);
 }
 
 function chosenKinds(): ServerKind[] {
   const asked = values.servers?.toLowerCase().split(',');
   const unknown = asked?.find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) throw new Error(`--servers wants some of ${NAMES}, not '${unknown}'`);
+  if (unknown !== undefined) throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
   return KINDS.filter((kind) => {
     if (asked !== undefined && !asked.includes(kind.name.toLowerCase())) return false;
     const missing = kind.missing();

@@ -1,4 +1,4 @@
-/** Whether the memory of a process grows without end, from samples of what it held. */
+/** Detects unbounded memory growth from samples. */
 
 export interface MemorySample {
   readonly atMs: number;
@@ -8,15 +8,15 @@ export interface MemorySample {
 export interface MemoryTrend {
   /** Mean of the last half. */
   readonly meanMb: number;
-  /** What the straight line through the last half rises from its beginning to its end. */
+  /** The rise of the regression line over the last half. */
   readonly risenMb: number;
   readonly isFlat: boolean;
 }
 
-/** The most that the line may rise, as a part of the mean. */
+/** The maximum rise, as a fraction of the mean. */
 export const RISE_MAX = 0.03;
 
-/** Only the last half counts: in the first one, caches fill and the compiler works. */
+/** Ignores the first half, in which caches and the JIT compiler warm up. */
 export function trendOf(samples: readonly MemorySample[]): MemoryTrend {
   const half = samples.slice(Math.floor(samples.length / 2));
   const mean = (values: readonly number[]): number =>

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:page`: how soon the page is usable on a slow board, what a hundred open pages cost
- * writers, and what a million znodes cost the reader and everybody else. One peer, alone.
+ * `npm run suite -- bench-page`: the web UI's load time on a slow board, the effect of 100 open
+ * pages on writers, and the cost of browsing a million znodes. Uses one standalone server.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -23,7 +23,7 @@ interface Peer {
 }
 
 const PARTS = new Map(Object.entries({ start, writers, million }));
-const HELP = `usage: npm run bench:page -- [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
+const HELP = `usage: npm run suite -- bench-page [${[...PARTS.keys()].join('|')}...] [--rounds N]`;
 const DATA = bytes('a reading of some sensor '.repeat(4));
 
 const { values, positionals } = parseArgs({
@@ -32,7 +32,7 @@ const { values, positionals } = parseArgs({
 });
 const rounds = Number(values.rounds);
 
-/** From the request until the boards are on the screen, with nothing in the browser's cache. */
+/** Time from the request until the boards are displayed, with an empty browser cache. */
 async function start({ pid, adminPort }: Peer): Promise<void> {
   const browser = await openBrowser();
   const endSlowness = slowToAQuarter(pid);
@@ -49,14 +49,14 @@ async function start({ pid, adminPort }: Peer): Promise<void> {
       await page.close();
     }
     print(`usable with a quarter of a core: ${median(times.slice(1))} ms`);
-    print(`  at the first request since the peer started: ${median(times.slice(0, 1))} ms`);
+    print(`  at the first request after server startup: ${median(times.slice(0, 1))} ms`);
   } finally {
     await endSlowness();
     await browser.close();
   }
 }
 
-/** Stops the process for three times as long as it has run, again and again. */
+/** Throttles the process to 25 % with SIGSTOP and SIGCONT. */
 function slowToAQuarter(pid: number): () => Promise<void> {
   let isOver = false;
   const slowing = (async () => {
@@ -74,7 +74,7 @@ function slowToAQuarter(pid: number): () => Promise<void> {
   };
 }
 
-/** An open page is its stream: it asks for nothing else by itself. Every write concerns each. */
+/** An idle page only holds its event stream open. Every write affects every stream. */
 async function writers({ pid, adminPort, client }: Peer): Promise<void> {
   await client.multi(Array.from({ length: 1000 }, (_, i) => create(`/n${i}`)));
   const measure = async (pages: number): Promise<{ rate: number; cpuUs: number }> => {
@@ -98,7 +98,7 @@ async function writers({ pid, adminPort, client }: Peer): Promise<void> {
   for (const pages of ['none', 'hundred'] as const) {
     const rate = median(pairs.map((pair) => pair[pages].rate));
     const cpuUs = median(pairs.map((pair) => pair[pages].cpuUs));
-    print(`open pages, ${pages}: ${rate} writes a second, ${cpuUs} µs of the processor each`);
+    print(`open pages, ${pages}: ${rate} writes/s, ${cpuUs} µs of CPU time each`);
   }
   print(
     `  writers lose ${median(pairs.map((it) => 100 - (100 * it.hundred.rate) / it.none.rate))} %`,
@@ -119,7 +119,7 @@ async function million({ pid, clientPort, adminPort, client }: Peer): Promise<vo
   await caller.get('me');
   const bystander = await Bystander.start(clientPort, '/bystander');
   const works = {
-    'nothing asked': () => delay(1000, {}),
+    idle: () => delay(1000, {}),
     'a page of a million children': () => caller.get('children?path=/big&after=sensor-5'),
     'a search through them, 100 bytes each': () => caller.get('search?path=/&text=sensor-999999'),
   };
@@ -135,7 +135,7 @@ async function million({ pid, clientPort, adminPort, client }: Peer): Promise<vo
       waits.push(Math.max(...Object.values(await bystander.waits())));
     }
     const cpuMs = Math.round((1000 * (cpuSeconds([pid]) - cpu)) / rounds);
-    print(`${title}: ${median(times)} ms, ${cpuMs} ms of the processor`);
+    print(`${title}: ${median(times)} ms, ${cpuMs} ms of CPU time`);
     print(`  longest wait of another client: ${median(waits)} ms`);
   }
   await bystander.stop();

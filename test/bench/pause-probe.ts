@@ -1,25 +1,25 @@
 /**
- * Loaded into a peer by `--import`: notes in a file how long its event loop stood still. The peer's
- * own monitor looks twice a second, and sees only what goes on just then.
+ * Loaded into a server with `--import`; records event-loop pauses in a file. The server's own
+ * monitor samples only twice a second and misses pauses in between.
  */
 import fs from 'node:fs';
 import path from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
-/** Where each process has a file with its pid as the name, and in it lines of `PauseNote`. */
+/** Names a directory with one file of `PauseNote` lines per pid. */
 export const PAUSES_DIR = 'PICKET_BENCH_PAUSES';
-/** A shorter pause is not seen, and each look wakes the processor. */
+/** Sampling interval: shorter pauses are missed, but each sample wakes the CPU. */
 const LOOK_MS = 5;
 const NOTE_MS = 500;
 const NS_A_MS = 1_000_000;
 
-/** The longest pause since the note before, and the time of day at which this one was made. */
+/** The longest pause since the previous record, and the wall-clock time of this one. */
 export interface PauseNote {
   readonly atMs: number;
   readonly pauseMs: number;
 }
 
-/** The longest pause of a process since `sinceMs`; 0 when it had none. */
+/** The longest pause of a process since `sinceMs`, or 0. */
 export function longestPauseMs(dir: string, pid: number, sinceMs: number): number {
   const lines = fs
     .readFileSync(path.join(dir, String(pid)), 'utf8')
@@ -29,7 +29,7 @@ export function longestPauseMs(dir: string, pid: number, sinceMs: number): numbe
   return Math.max(0, ...notes.filter(({ atMs }) => atMs > sinceMs).map(({ pauseMs }) => pauseMs));
 }
 
-/** Begins the notes of this process in `dir`. */
+/** Starts recording this process's pauses in `dir`. */
 export function notePauses(dir: string): void {
   const file = path.join(dir, String(process.pid));
   const delays = monitorEventLoopDelay({ resolution: LOOK_MS });

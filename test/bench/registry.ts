@@ -1,7 +1,7 @@
 /**
- * `npm run bench:registry`: services that renew their leases every five seconds, spread over three
- * peers, each time on a new connection. It says what that writes, what it costs each peer, and how
- * long another client has to wait, also while the whole registry is looked up.
+ * `npm run suite -- bench-registry`: services renew their leases every five seconds on three
+ * servers, each time over a new connection. Reports the writes, each server's CPU use and another
+ * client's latency, also during a lookup of the whole service registry.
  */
 import fs from 'node:fs';
 import net from 'node:net';
@@ -28,7 +28,7 @@ useScratchDirectory();
 const { ensemble, at } = await startRegistries(3, { tickTimeMs: 2000, nodeFlags: [] });
 const bystander = new ZooKeeperClient({ connectString: `127.0.0.1:${ensemble.clientPorts[0]}` });
 
-/** The status. A bare socket, because this process shares the processors with the peers. */
+/** Returns the HTTP status. Uses a raw socket to leave the CPU to the servers. */
 function send(service: number, request: string): Promise<string> {
   return new Promise((resolve) => {
     const from = { localAddress: `127.0.1.${1 + (service % 250)}` };
@@ -65,7 +65,7 @@ async function renewAll(rounds: number): Promise<string[]> {
   return await Promise.all(puts);
 }
 
-/** The kernel counts whole folios of its cache, which may be far more than reaches the medium. */
+/** The kernel counts whole page-cache folios, which may be far more than reaches the disk. */
 function usageOf(sid: number): { processorMs: number; writtenBytes: number } {
   const read = (name: string) => fs.readFileSync(`/proc/${ensemble.pid(sid)}/${name}`, 'utf8');
   const [, written] = /^write_bytes: (\d+)/m.exec(read('io')) ?? [];
@@ -93,7 +93,7 @@ async function measure(name: string, work: () => Promise<string[]>): Promise<voi
   const lines = before.map(({ processorMs, writtenBytes }, i) => {
     const now = usageOf(i + 1);
     const cores = ((now.processorMs - processorMs) / tookMs).toFixed(2);
-    return `  peer ${i + 1}: ${cores} cores, ${now.writtenBytes - writtenBytes} bytes dirtied\n`;
+    return `  server ${i + 1}: ${cores} cores, ${now.writtenBytes - writtenBytes} bytes dirtied\n`;
   });
   process.stdout.write(
     `${name}: ${(tookMs / 1000).toFixed(1)} s, statuses ${JSON.stringify(counts)}, ` +
@@ -105,10 +105,10 @@ async function measure(name: string, work: () => Promise<string[]>): Promise<voi
 try {
   await bystander.connect();
   await measure('registering', registerAll);
-  // Snapshots that the registrations have caused end meanwhile.
+  // Lets the snapshots triggered by the registrations finish.
   await renewAll(1);
   await measure('renewing', () => renewAll(Number(values.rounds)));
-  await measure('looking all up', async () => [await send(0, 'GET /ISoS')]);
+  await measure('full lookup', async () => [await send(0, 'GET /ISoS')]);
 } finally {
   await bystander.close();
   await ensemble.stop();

@@ -1,22 +1,22 @@
-/** All values of a run of the benchmark, and what is made of them: medians and ratios. */
+/** The values of a benchmark run, and their medians and ratios. */
 import os from 'node:os';
 import { FIGURES, type FigureId } from './figures.ts';
 
 export interface Results {
-  /** Processors, system and Node: a figure means little without them. */
+  /** CPU, operating system and Node.js version. */
   readonly machine: string;
   readonly rounds: number;
-  /** Measured time of one load. */
+  /** Measurement time per workload. */
   readonly seconds: number;
   /** Name and version of each kind of server, in the order of the columns. */
   readonly kinds: readonly { readonly name: string; readonly version: string }[];
-  /** By figure and name of the kind: all values of all rounds. */
+  /** The values of all rounds, by figure and server kind. */
   readonly values: Partial<Record<FigureId, Record<string, readonly number[]>>>;
   /** What could not be measured, and why. */
   readonly problems: readonly string[];
 }
 
-/** The kind that others are compared with, where it was measured. */
+/** The kind that Picket is compared with. */
 export const BASELINE = 'ZooKeeper';
 export const OURS = 'Picket';
 
@@ -38,19 +38,19 @@ export function advantageOf(results: Results, figure: FigureId): number | undefi
   return FIGURES[figure].isMoreBetter ? ours / theirs : theirs / ours;
 }
 
-/** The figures that there are values for, in their order. */
+/** The figures that have values, in display order. */
 export function measuredFigures({ values }: Results): FigureId[] {
   return Object.keys(FIGURES)
     .filter(isFigureId)
     .filter((id) => values[id] !== undefined);
 }
 
-/** Reads what `JSON.stringify` made of results. Throws an Error that says what is wrong. */
+/** Parses results saved with `--json`. Throws if they are invalid. */
 export function parseResults(text: string): Results {
   const value: unknown = JSON.parse(text);
-  if (!isResults(value)) throw new Error('these are no results of npm run bench -- --json FILE');
+  if (!isResults(value)) throw new Error('not a result file from npm run bench -- --json FILE');
   const unknown = Object.keys(value.values).find((id) => !isFigureId(id));
-  if (unknown !== undefined) throw new Error(`there is no figure '${unknown}' in this version`);
+  if (unknown !== undefined) throw new Error(`unknown figure '${unknown}'`);
   return value;
 }
 
@@ -58,7 +58,7 @@ export function thisMachine(): string {
   const [{ model = 'unknown processor' } = {}] = os.cpus();
   const memoryGb = Math.round(os.totalmem() / 2 ** 30);
   const cpus = `${os.cpus().length} × ${model.trim()}`;
-  // What a distribution adds to the kernel's version says nothing about speed.
+  // Drop the distribution's suffix from the kernel version.
   const [kernel] = os.release().split('-');
   return `${cpus}, ${memoryGb} GB, ${os.type()} ${kernel}, Node ${process.versions.node}`;
 }

@@ -1,9 +1,9 @@
-/** One directory for all that the servers write, so that nothing stays behind after Ctrl-C. */
+/** One directory for all server files, so that nothing is left behind after Ctrl-C. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
-/** Makes it the place of temporary files, for this process and those that it starts. */
+/** Creates the directory and sets it as TMPDIR for this process and its children. */
 export function useScratchDirectory(): string {
   const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bench-'));
   Object.assign(process.env, { TMPDIR: scratch });

@@ -1,4 +1,4 @@
-/** What the benchmark asks of a kind of server, whoever has made it. */
+/** The interface between the benchmark and a kind of server. */
 
 import type { OpenLoadClient } from '../../node/cli/bench/load-client.ts';
 import type { LoadDriver } from '../../node/cli/bench/load-driver.ts';
@@ -10,7 +10,7 @@ export const SERVERS = 3;
 export type BenchWork = Omit<Work, 'servers'>;
 
 export interface LaunchOptions {
-  /** Where each server keeps its data; a temporary directory unless given. */
+  /** Data directory of each server; temporary by default. */
   readonly dataDirs?: readonly string[];
 }
 
@@ -24,28 +24,28 @@ export interface ServerKind {
 
 export interface RunningServers {
   readonly pids: readonly number[];
-  /** Opens a connection to server `index` that is ready when that server serves. */
+  /** Opens a connection to server `index`, which becomes ready once that server is serving. */
   readonly probe: OpenLoadClient;
-  /** Where servers can be ended and started one by one. */
+  /** Set if servers can be stopped and started individually. */
   readonly ensemble?: Ensemble;
-  /** Of the software; asked once the servers serve. */
+  /** The software version; call it once the servers are serving. */
   version(): Promise<string>;
-  /** Makes what the work needs; undefined where this kind has no such operation. */
+  /** Creates the workload's data. Undefined if this kind does not support the workload. */
   prepare(work: BenchWork): Promise<PreparedWork> | undefined;
   stop(): Promise<void>;
 }
 
 export interface PreparedWork {
   readonly driver: LoadDriver;
-  /** Removes what was made for it. */
+  /** Removes the workload's data. */
   remove(): Promise<void>;
 }
 
-/** Often enough to time a start, seldom enough not to slow it down. */
+/** Short enough to time the startup, long enough not to slow it down. */
 const RETRY_MS = 10;
 const SERVING_TIMEOUT_MS = 60_000;
 
-/** Resolves when each server has taken a connection and answered what needs a leader. */
+/** Resolves when each server has answered a request that needs a leader. */
 export async function serving({ probe }: RunningServers): Promise<void> {
   const deadlineMs = performance.now() + SERVING_TIMEOUT_MS;
   for (let index = 0; index < SERVERS; index += 1) {

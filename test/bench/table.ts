@@ -1,4 +1,4 @@
-/** Results as a table, for a terminal and for a page. */
+/** Formats results as a text or Markdown table. */
 import { FIGURES, type FigureId } from './figures.ts';
 import { advantageOf, BASELINE, measuredFigures, OURS, type Results, valueFor } from './results.ts';
 
@@ -26,7 +26,7 @@ export function asMarkdown(results: Results): string {
   return [line(heading), `|${rule.join('|')}|`, ...rows.map(line), '', aboutOf(results)].join('\n');
 }
 
-/** Three digits that count; more only in front of the point. */
+/** Rounds to three significant digits, but never rounds the integer part. */
 export function shown(value: number): string {
   const digits = Math.max(0, 2 - Math.floor(Math.log10(Math.max(Math.abs(value), 0.01))));
   return value.toLocaleString('en', { maximumFractionDigits: digits });
@@ -40,7 +40,7 @@ export function withUnit(value: number, figure: FigureId): string {
 export function aboutOf({ machine, rounds, seconds }: Results): string {
   const medians = rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`;
   return (
-    `${medians}, ${seconds} s for each load; three servers of each kind and the load on one ` +
+    `${medians}, ${seconds} s per workload; three servers of each kind and the load on one ` +
     `machine: ${machine}.`
   );
 }
@@ -49,7 +49,7 @@ function rowsOf(results: Results): string[][] {
   const { kinds } = results;
   const isCompared = kinds.some(({ name }) => name === BASELINE);
   const versions = kinds.map(({ name, version }) => `${name} ${version}`);
-  const heading = ['', ...versions, ...(isCompared ? [`${OURS} against ${BASELINE}`] : [])];
+  const heading = ['', ...versions, ...(isCompared ? [`${OURS} vs. ${BASELINE}`] : [])];
   const rows = measuredFigures(results).map((id) => {
     const values = kinds.map(({ name }) => {
       const value = valueFor(results, id, name);

@@ -1,4 +1,4 @@
-/** What can be chosen by name, and how each of them is measured on running servers. */
+/** The benchmark's tests, by name. */
 import type { LoadDriver, LoadResult } from '../../node/cli/bench/load-driver.ts';
 import type { Workload } from '../../node/cli/bench/workloads.ts';
 import type { DataDisks, DiskTraffic } from './data-disks.ts';
@@ -11,19 +11,19 @@ export interface Visit {
   readonly servers: RunningServers;
   readonly durationMs: number;
   readonly warmupMs: number;
-  /** Requests a second at which latencies are compared; the baseline's own round sets it. */
+  /** Requests per second for the latency test, derived from the baseline's throughput. */
   readonly rate: () => number;
   readonly record: (figure: FigureId, value: number) => void;
 }
 
 const DATA_BYTES = 100;
 const REQUESTS = 100_000;
-/** To each disk before it is measured: more than any of the servers keeps of its log. */
+/** Bytes written to each disk before measuring: more log than any of the servers retains. */
 const LOG_BYTES_BEFORE = 96_000_000;
-/** Of each kind, in each round: no two elections take the same time. */
+/** Repetitions per failure type and round, because election times vary. */
 const FAILOVERS = 3;
 
-/** Tests on servers that are started once for all of them, in this order. */
+/** Tests that share one set of servers, in this order. */
 export const TESTS = {
   'write-1x1': load('write-1x1', 'write', 1, 1),
   'write-8x16': load('write-8x16', 'write', 8, 16),
@@ -44,7 +44,7 @@ export const TESTS = {
     visit.record('memory', residentMb(visit.servers.pids));
     return Promise.resolve();
   },
-  // Last: it ends processes, and the others begin anew.
+  // Runs last, because restarted servers lose their warm-up.
   failover: async ({ servers, record }: Visit): Promise<void> => {
     if (servers.ensemble === undefined) return;
     for (let time = 0; time < FAILOVERS; time += 1) {
@@ -56,7 +56,7 @@ export const TESTS = {
   },
 } as const satisfies Record<string, (visit: Visit) => Promise<void>>;
 
-/** Brings compilers and caches to where they are under load. */
+/** Warms up JIT compilers and caches. */
 export async function warmUp(visit: Visit): Promise<void> {
   for (const workload of ['write', 'read'] as const) {
     const work = { workload, connections: 64, outstanding: 16, rate: null };
@@ -65,9 +65,8 @@ export async function warmUp(visit: Visit): Promise<void> {
 }
 
 /**
- * What a write costs the medium in the long run, for servers whose data stand on `disks`. Files of
- * a log that are made once and then used again and again would count for as much as what is in them
- * if the measurement fell into the time in which they are made.
+ * Measures the steady-state disk traffic per write, for servers with their data on `disks`. It
+ * first writes until log files are being recycled, so that their preallocation is not counted.
  */
 export async function measureDevice(visit: Visit, disks: DataDisks): Promise<void> {
   const enough = disks.traffic().bytes + disks.count * LOG_BYTES_BEFORE;
@@ -98,7 +97,7 @@ async function trafficPerWrite(
       flushes: (after.flushes - before.flushes) / writes,
     };
   });
-  if (traffic === undefined) throw new Error('it has no writes');
+  if (traffic === undefined) throw new Error('this kind of server does not support writes');
   return traffic;
 }
 
@@ -122,7 +121,7 @@ function load(
   };
 }
 
-/** Undefined where these servers have no such operation. */
+/** Returns undefined if the servers do not support the workload. */
 async function withDriver<T>(
   { servers, durationMs, warmupMs }: Visit,
   work: Omit<BenchWork, 'dataBytes' | 'durationMs' | 'warmupMs'> & { readonly dataBytes?: number },
@@ -137,7 +136,7 @@ async function withDriver<T>(
   }
 }
 
-/** A load in which operations failed has no figure that could be compared. */
+/** Throws if any operation failed, because the result would not be comparable. */
 async function result(driver: LoadDriver): Promise<LoadResult> {
   const found = await driver.run();
   const failed = [...found.errors].map(([name, count]) => `${count} ${name}`);

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:waits`: how long a client has to wait because of what others ask for. A Picket
- * peer and, where it is installed, a server of Apache ZooKeeper, each alone, at default settings.
+ * `npm run suite -- bench-waits`: the latency that other clients' requests cause. Uses a standalone
+ * Picket server and, if installed, a standalone ZooKeeper server, with default settings.
  */
 import { parseArgs } from 'node:util';
 import { OpCode } from '../../node/core/request/op-code.ts';
@@ -16,13 +16,12 @@ import { useScratchDirectory } from './scratch.ts';
 
 const NAMES = Object.keys(CROWDS).filter(isCrowd);
 
-const HELP = `usage: npm run bench:waits -- [crowd...] [options]
-crowds: ${NAMES.join(' ')}
+const HELP = `usage: npm run suite -- bench-waits [workload...] [options]
+workloads: ${NAMES.join(' ')}
   --rounds N     (default 3)
-  --picket       Picket alone
-Times are the longest that one small read and one small write had to wait, in milliseconds, medians
-of all rounds; "before" is the same while nobody else asks for anything, which the machine makes by
-itself.`;
+  --picket       skip ZooKeeper
+Times are the longest latency of a small read and a small write in milliseconds, as medians of all
+rounds. "before" is the same without the workload (background noise).`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -34,14 +33,14 @@ const { values, positionals } = parseArgs({
 });
 
 const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5 };
-/** More than it needs: a collector in want of memory is not what is measured. */
+/** Generous, so that garbage collection does not dominate the result. */
 const HEAP = '-Xmx1g';
 const QUIET_MS = 1000;
 const BYSTANDERS_PATH = '/bystander';
 
 type Start = () => Promise<Ensemble>;
 
-/** The longest waits of a round, and those before it. */
+/** The longest waits during and before the workload. */
 interface Round extends Waits {
   readonly before: Waits;
 }
@@ -57,7 +56,7 @@ function print(text: string): void {
 function chosen(): CrowdName[] {
   if (positionals.length === 0) return NAMES;
   return positionals.map((name) => {
-    if (!isCrowd(name)) throw new Error(`there is no crowd '${name}', only ${NAMES.join(', ')}`);
+    if (!isCrowd(name)) throw new Error(`unknown workload '${name}'; choose from ${NAMES.join(', ')}`);
     return name;
   });
 }
@@ -90,7 +89,7 @@ function kinds(): Map<string, Start> {
   const starts = new Map<string, Start>([
     ['Picket', () => PicketEnsemble.start(1, { ...DEFAULTS, nodeFlags })],
   ]);
-  const missing = values.picket ? 'not asked for' : apacheMissing();
+  const missing = values.picket ? 'disabled by --picket' : apacheMissing();
   const apache = { ...DEFAULTS, jvmSize: [HEAP] };
   if (missing === undefined) starts.set('ZooKeeper', () => ApacheEnsemble.start(1, apache));
   else print(`without ZooKeeper: ${missing}`);
@@ -105,7 +104,7 @@ async function main(): Promise<void> {
   useScratchDirectory();
   const starts = kinds();
   const count = Number(values.rounds);
-  if (!(count >= 1)) throw new Error('--rounds wants a number from 1 on');
+  if (!(count >= 1)) throw new Error('--rounds must be at least 1');
   for (const name of chosen()) {
     print(`${name}: ${CROWDS[name].title}`);
     const longest: number[] = [];
@@ -121,7 +120,7 @@ async function main(): Promise<void> {
     }
     const [ours, theirs] = longest;
     if (ours === undefined || theirs === undefined) continue;
-    print(`  ZooKeeper's / Picket's: ${(theirs / ours).toFixed(2)}`);
+    print(`  ZooKeeper / Picket: ${(theirs / ours).toFixed(2)}`);
   }
 }
 

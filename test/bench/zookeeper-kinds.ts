@@ -1,4 +1,4 @@
-/** Picket and Apache ZooKeeper: one client protocol, so one load. Both at ZooKeeper's defaults. */
+/** Picket and Apache ZooKeeper, with the same load generator and ZooKeeper's default settings. */
 
 import { BenchTree } from '../../node/cli/bench/bench-tree.ts';
 import { dealt } from '../../node/cli/bench/load-client.ts';
@@ -14,9 +14,9 @@ import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { PicketEnsemble, picketMissing } from '../helpers/servers/picket.ts';
 import { type RunningServers, SERVERS, type ServerKind } from './server-kind.ts';
 
-/** The helpers' own are for tests in a hurry. */
+/** The test helpers use shorter timeouts. */
 export const DEFAULTS = { tickTimeMs: 2000, initLimit: 10, syncLimit: 5, wait: false };
-/** What a server on a board of 1 GB can be given. */
+/** A realistic heap for a board with 1 GB. */
 const HEAP = '-Xmx256m';
 const NO_REQUESTS: Requests = { send: () => undefined };
 
@@ -24,7 +24,7 @@ export const picket: ServerKind = {
   name: 'Picket',
   missing: picketMissing,
   launch: async (options) => {
-    // The page is on by default, and remembers every change.
+    // The web UI is enabled by default, and records every change.
     const configOf = () => ['admin.enableServer=true', 'admin.serverPort=0'];
     const more = { ...DEFAULTS, ...options, nodeFlags: [], configOf };
     return running(await PicketEnsemble.start(SERVERS, more), () => packageVersion());
@@ -41,7 +41,7 @@ export const zookeeper: ServerKind = {
   },
 };
 
-/** `versionOf` makes a version of what a server says of itself. */
+/** `versionOf` extracts the version from the string that `srvr` reports. */
 function running(ensemble: Ensemble, versionOf: (said: string) => string): RunningServers {
   const { connectString } = ensemble;
   const { hosts } = parseConnectString(connectString);

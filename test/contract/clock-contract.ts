@@ -1,4 +1,4 @@
-/** What every Clock does, the real one and the simulated ones alike. */
+/** Contract tests for every Clock, real or simulated. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,9 +9,9 @@ export interface ClockUnderTest {
   readonly until: (what: string, condition: () => boolean) => Promise<void>;
 }
 
-/** The kernel's timers and its monotonic clock count in steps of their own. */
+/** The kernel's timers and its monotonic clock have different granularities. */
 const STEP_MS = 1;
-/** Beyond what a timer of Node can count: 24.8 days. */
+/** Exceeds the 24.8-day limit of Node.js timers. */
 const FAR_MS = 2 ** 31 + 1;
 
 export function clockContract(name: string, make: () => ClockUnderTest): void {
@@ -19,7 +19,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     test(`${name}: ${what}`, async () => await body(make()));
   };
 
-  check('time never goes back, and has passed when a timer is due', async ({ clock, until }) => {
+  check('time is monotonic, and a timer never fires early', async ({ clock, until }) => {
     const times: number[] = [clock.monotonicMs()];
     const startMs = clock.nowMs();
     for (const delayMs of [0, 1, 5, 20]) {
@@ -44,7 +44,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     assert.ok(clock.wallMs() > Date.UTC(2020, 0, 1));
   });
 
-  check('timers are due in the order of their deadlines, or of their making', async (on) => {
+  check('timers fire in deadline order, and in creation order on ties', async (on) => {
     const order: string[] = [];
     const note = (what: string) => () => void order.push(what);
     on.clock.after(60, note('60'));
@@ -55,7 +55,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     assert.deepEqual(order, ['5', '5 again', '30', '60']);
   });
 
-  check('nothing runs inside the call, however soon it is due', async ({ clock, until }) => {
+  check('a callback never runs synchronously', async ({ clock, until }) => {
     const ran: string[] = [];
     let isCalling = true;
     const run = (what: string) => () => {
@@ -71,7 +71,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     assert.ok(ran.indexOf('first turn') < ran.indexOf('second turn'));
   });
 
-  check('what is cancelled does not run, and may be cancelled again', async ({ clock, until }) => {
+  check('a canceled timer does not fire; canceling is idempotent', async ({ clock, until }) => {
     const ran: string[] = [];
     const cancel = clock.after(5, () => ran.push('cancelled at once'));
     cancel();
@@ -88,7 +88,7 @@ export function clockContract(name: string, make: () => ClockUnderTest): void {
     assert.deepEqual(ran, ['cancels itself', 'last']);
   });
 
-  check('a deadline that is weeks away is not due at once', async ({ clock, until }) => {
+  check('a deadline that is weeks away does not fire immediately', async ({ clock, until }) => {
     let isDue = false;
     let hasPassed = false;
     const cancel = clock.after(FAR_MS, () => {

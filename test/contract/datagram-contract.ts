@@ -1,4 +1,4 @@
-/** What every Network does with its datagrams, the real one and the simulated one alike. */
+/** Contract tests for the datagrams of every Network, real or simulated. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,13 +6,13 @@ import { errorCode } from '../../node/core/system-error.ts';
 import type { DatagramPort } from '../../node/net/network.ts';
 import type { NetworkUnderTest } from './network-contract.ts';
 
-/** Two ports that are free, of the machine that `server` is and the one that `client` is. */
+/** `ports` are free ports on the `server` and the `client` machine. */
 export interface DatagramsUnderTest extends NetworkUnderTest {
   readonly ports: readonly [number, number];
 }
 
 export function datagramContract(name: string, make: () => Promise<DatagramsUnderTest>): void {
-  test(`${name}: a datagram arrives whole, or not at all, and says where from`, async () => {
+  test(`${name}: a datagram arrives whole or not at all, with its source address`, async () => {
     const on = await make();
     const { here, there } = placesOf(on);
     const heard: { readonly text: string; readonly from: string }[] = [];
@@ -24,7 +24,7 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     const texts = ['one', 'a longer one', ''];
     let serial = 0;
     const hasAll = (): boolean => texts.every((text) => heard.some((one) => one.text === text));
-    // Nobody promises that a datagram arrives: another is sent until each has.
+    // Delivery is not guaranteed, so resend until each has arrived.
     await on.until('the datagrams', () => {
       send(sender, texts[serial % texts.length] ?? '', there);
       serial += 1;
@@ -38,7 +38,7 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     receiver.close();
   });
 
-  test(`${name}: the bytes of a datagram are those of the moment in which it was sent`, async () => {
+  test(`${name}: a datagram contains the bytes as they were when it was sent`, async () => {
     const on = await make();
     const { here, there } = placesOf(on);
     const heard: number[] = [];
@@ -54,7 +54,7 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     receiver.close();
   });
 
-  test(`${name}: a port has one owner, and none when it is closed`, async () => {
+  test(`${name}: a port can be bound only once, until it is closed`, async () => {
     const on = await make();
     const { here, there } = placesOf(on);
     const heard = { first: 0, second: 0 };
@@ -65,7 +65,7 @@ export function datagramContract(name: string, make: () => Promise<DatagramsUnde
     await assert.rejects(again, (error) => errorCode(error) === 'EADDRINUSE');
     const sender = await on.client.bindDatagrams(here, [there], () => undefined);
     first.close();
-    // It may be that the port is closed in a later turn.
+    // The port may close in a later event-loop iteration.
     await on.calm();
     send(sender, 'to nobody', there);
     await on.calm();

@@ -1,4 +1,4 @@
-/** What every Disk does, the real one and the simulated one alike. */
+/** Contract tests for every Disk, real or simulated. */
 
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -11,7 +11,7 @@ export interface DiskUnderTest {
   readonly disk: Disk;
   /** An existing empty directory. */
   readonly root: string;
-  /** Carries out what has been submitted; the real disk does so by itself. */
+  /** Runs the submitted operations; a no-op for the real disk. */
   readonly run: () => void;
   readonly dispose: () => void;
 }
@@ -28,7 +28,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     });
   };
 
-  check('what is written is read back, over gaps and overlaps', async (on) => {
+  check('reads back written data, with gaps and overlaps', async (on) => {
     const file = await on.open('a', 'create');
     await on.done((done) => file.write([bytes('abc'), bytes(''), bytes('def')], 0, done));
     await on.done((done) => file.write([bytes('XY')], 4, done));
@@ -42,7 +42,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     await on.done((done) => file.close(done));
   });
 
-  check('what is deflated inflates again', async (on) => {
+  check('deflated data inflates to the original', async (on) => {
     for (const length of [0, 1, 100_000]) {
       const given = Buffer.alloc(length, 'a znode and another one, ');
       const deflated = await on.deflate(given);
@@ -51,11 +51,11 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     }
   });
 
-  check('there is room, and it is known', async (on) => {
+  check('reports free space', async (on) => {
     assert.ok(on.disk.freeBytesSync(on.root) > 0);
   });
 
-  check('the blocking half does the same', async (on) => {
+  check('the synchronous calls behave the same', async (on) => {
     const file = on.disk.openSync(on.path('a'), 'create');
     file.writeSync([bytes('abc'), bytes('def')], 2);
     file.syncSync();
@@ -75,7 +75,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     assert.throws(() => on.disk.readFileSync(on.path('b')), withCode('ENOENT'));
   });
 
-  check('update keeps what is there', async (on) => {
+  check('update keeps the existing content', async (on) => {
     const created = on.disk.openSync(on.path('a'), 'create');
     created.writeSync([bytes('abc')], 0);
     created.closeSync();
@@ -85,7 +85,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     assert.equal(text(on.disk.readFileSync(on.path('a'))), 'aZc');
   });
 
-  check('a durable write, or one that was flushed, is what the medium gives', async (on) => {
+  check('an uncached read returns durable and flushed writes', async (on) => {
     const created = on.disk.openSync(on.path('a'), 'create');
     created.writeSync([Buffer.alloc(12_288, 'a')], 0);
     created.syncSync();
@@ -101,7 +101,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     await assert.rejects(on.readMedium('b', 0, 4096), withCode('ENOENT'));
   });
 
-  check('many small buffers go out in one write', async (on) => {
+  check('one write accepts many small buffers', async (on) => {
     const file = await on.open('a', 'create');
     const buffers = Array.from({ length: 5000 }, (_, i) => bytes(`${i % 10}`));
     await on.done((done) => file.write(buffers, 0, done));
@@ -130,7 +130,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
   });
 
   check(
-    'list gives the files sorted, without folders; none for a missing directory',
+    'list returns sorted files, no folders, and nothing for a missing directory',
     async (on) => {
       on.disk.makeDirectorySync(on.path('folder'));
       on.disk.makeDirectorySync(on.path('folder'));
@@ -141,7 +141,7 @@ export function diskContract(name: string, make: () => DiskUnderTest): void {
     },
   );
 
-  check('a completion never runs inside the call that submits', async (on) => {
+  check('a completion callback never runs synchronously', async (on) => {
     const file = await on.open('a', 'create');
     let isSubmitting = true;
     const completed = on.done((done) => {

@@ -1,6 +1,6 @@
 /**
- * What every Network does with its connections, the one of the operating system and the simulated
- * one alike. See datagram-contract.ts for the rest of it.
+ * Contract tests for the connections of every Network, real or simulated. See also
+ * datagram-contract.ts.
  */
 
 import assert from 'node:assert/strict';
@@ -9,15 +9,15 @@ import { errorCode } from '../../node/core/system-error.ts';
 import type { Network, Server, Socket } from '../../node/net/network.ts';
 
 export interface NetworkUnderTest {
-  /** As the machine has it that listens, at `host`. */
+  /** The network of the listening machine, `host`. */
   readonly server: Network;
-  /** As the machine has it that connects, and listens at `clientHost`. */
+  /** The network of the connecting machine, `clientHost`. */
   readonly client: Network;
   readonly host: string;
   readonly clientHost: string;
-  /** Resolves when the condition holds; rejects, naming it, when it never does. */
+  /** Resolves when the condition holds; rejects with `what` on timeout. */
   readonly until: (what: string, condition: () => boolean) => Promise<void>;
-  /** Lets whatever is under way come to its end. */
+  /** Waits for everything in flight to finish. */
   readonly calm: () => Promise<void>;
 }
 
@@ -26,7 +26,7 @@ export function networkContract(name: string, make: () => NetworkUnderTest): voi
   connectionContract(name, make);
 }
 
-/** The part that holds for every connection, also for one that needs no network. */
+/** The tests that also apply to in-process connections. */
 export function connectionContract(name: string, make: () => NetworkUnderTest): void {
   const check = checkOf(name, make);
   talking(check);
@@ -49,7 +49,7 @@ function checkOf(name: string, make: () => NetworkUnderTest): Check {
 }
 
 function connecting(check: Check): void {
-  check('a connection has two ends that know each other', async (on) => {
+  check('both ends of a connection report the remote address', async (on) => {
     const port = await on.listen();
     const dialled = on.dial(port);
     assert.deepEqual(dialled.story, [], 'nothing happens inside the call');
@@ -60,7 +60,7 @@ function connecting(check: Check): void {
     assert.equal(typeof on.end(0).socket.remotePort, 'number');
   });
 
-  check('where nobody listens the connection is refused', async (on) => {
+  check('a connection to a closed port is refused', async (on) => {
     const port = await on.listen();
     await on.stopListening();
     const dialled = on.dial(port);
@@ -69,7 +69,7 @@ function connecting(check: Check): void {
     assert.equal(dialled.socket.destroyed, true);
   });
 
-  check('a port is taken by the first, and free when that one has closed', async (on) => {
+  check('a port is in use until its listener closes', async (on) => {
     const port = await on.listen();
     const second = on.network.createServer({ allowHalfOpen: false }, () => undefined);
     let isReady = false;
@@ -97,7 +97,7 @@ function connecting(check: Check): void {
     await on.until('the end of the second', () => isClosed);
   });
 
-  check('a server has closed when its connections are gone, and takes no new ones', async (on) => {
+  check('a closing server refuses new connections and waits for open ones', async (on) => {
     const port = await on.listen();
     const dialled = await on.connect(port);
     let isClosed = false;
@@ -129,7 +129,7 @@ function talking(check: Check): void {
   });
 
   check(
-    'what is larger than any buffer arrives whole, and in front of what follows',
+    'a write larger than any buffer arrives whole and in order',
     async (on) => {
       const dialled = await on.connect(await on.listen());
       const large = Buffer.alloc(3_000_000);
@@ -143,7 +143,7 @@ function talking(check: Check): void {
     },
   );
 
-  check('nothing is read within the call that writes it', async (on) => {
+  check('data is never delivered synchronously', async (on) => {
     const dialled = await on.connect(await on.listen());
     let isWriting = false;
     on.end(0).onData = () => {
@@ -159,7 +159,7 @@ function talking(check: Check): void {
     await on.until('the answer', () => dialled.text === 'pong');
   });
 
-  check('a write completes once, and not inside the call', async (on) => {
+  check('a write completes once, asynchronously', async (on) => {
     const dialled = await on.connect(await on.listen());
     let completions = 0;
     dialled.socket.write(Buffer.from('x'), () => {
@@ -171,14 +171,14 @@ function talking(check: Check): void {
     assert.equal(completions, 1);
   });
 
-  check('who does not read makes the writer wait, and loses nothing', async (on) => {
+  check('a paused reader applies backpressure and loses nothing', async (on) => {
     const dialled = await on.connect(await on.listen());
     const reader = on.end(0);
     reader.socket.pause();
     let drains = 0;
     let written = 0;
     const chunk = Buffer.alloc(64 * 1024);
-    // What the kernels hold differs; that there is an end to it does not.
+    // Socket buffer sizes vary, but are finite.
     for (let serial = 0; serial < 1000 && dialled.socket.writableLength < 2_000_000; serial += 1) {
       chunk.fill(serial);
       if (!dialled.socket.write(Buffer.from(chunk)) && serial === 0) await on.calm();
@@ -201,7 +201,7 @@ function talking(check: Check): void {
     assert.equal(reader.text.slice(-3), 'end');
   });
 
-  check('a paused end is shown nothing, and everything in order when it goes on', async (on) => {
+  check('a paused socket emits nothing, and resumes in order', async (on) => {
     const dialled = await on.connect(await on.listen());
     const reader = on.end(0);
     reader.onData = () => reader.socket.pause();
@@ -221,7 +221,7 @@ function talking(check: Check): void {
 }
 
 function ending(check: Check): void {
-  check('an end comes behind what was written, and ends the other side', async (on) => {
+  check('end follows the written data and closes both sides', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.write(Buffer.alloc(200_000, 1));
     dialled.socket.end();
@@ -232,7 +232,7 @@ function ending(check: Check): void {
     assert.ok(dialled.socket.destroyed && on.end(0).socket.destroyed);
   });
 
-  check('a server of half-open connections still answers who has ended', async (on) => {
+  check('a half-open server can respond after the client has ended', async (on) => {
     const dialled = await on.connect(await on.listen(true));
     dialled.socket.write(Buffer.from('question'));
     dialled.socket.end();
@@ -246,7 +246,7 @@ function ending(check: Check): void {
     assert.equal(on.end(0).text, 'question');
   });
 
-  check('who destroys its end hears no more of it, and the other hears of that', async (on) => {
+  check('a destroyed socket receives no more data, and the other end closes', async (on) => {
     const dialled = await on.connect(await on.listen());
     on.end(0).socket.write(Buffer.from('too late'));
     dialled.socket.destroy();
@@ -259,7 +259,7 @@ function ending(check: Check): void {
     assert.match(on.end(0).story.join(), /^(end|error (ECONNRESET|EPIPE)),close$/);
   });
 
-  check('who only listens hears of it, too, when the other end is destroyed', async (on) => {
+  check('a socket that only reads closes when the other end is destroyed', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.write(Buffer.from('last words'));
     await on.until('the words', () => on.end(0).text === 'last words');
@@ -269,14 +269,14 @@ function ending(check: Check): void {
     assert.equal(on.end(0).text, 'last words');
   });
 
-  check('an end that is destroyed with an error says so before it closes', async (on) => {
+  check('a socket destroyed with an error emits it before close', async (on) => {
     const dialled = await on.connect(await on.listen());
     dialled.socket.destroy(Object.assign(new Error('enough'), { code: 'ENOUGH' }));
     await on.until('the close', () => dialled.has('close'));
     assert.deepEqual(dialled.story, ['connect', 'error ENOUGH', 'close']);
   });
 
-  check('one that is destroyed before it is up never connects', async (on) => {
+  check('a socket destroyed while connecting never connects', async (on) => {
     const dialled = on.dial(await on.listen());
     dialled.socket.destroy();
     await on.until('the close', () => dialled.has('close'));
@@ -288,7 +288,7 @@ function ending(check: Check): void {
     }
   });
 
-  check('who goes on writing to an end that is gone is reset', async (on) => {
+  check('writing to a destroyed socket causes a reset', async (on) => {
     const dialled = await on.connect(await on.listen(true));
     dialled.socket.destroy();
     const { socket } = on.end(0);
@@ -302,7 +302,7 @@ function ending(check: Check): void {
   });
 }
 
-/** One end of a connection, and what has happened to it. */
+/** One end of a connection, with its recorded events. */
 class End {
   readonly socket: Socket;
   readonly story: string[] = [];
@@ -337,7 +337,7 @@ class End {
   }
 }
 
-/** Somebody who listens, and those who connect. */
+/** A listening server and its clients. */
 class Lan {
   readonly host: string;
   readonly clientHost: string;
@@ -359,7 +359,7 @@ class Lan {
   }
 
   get listener(): Server {
-    if (this.server === null) throw new Error('nobody listens');
+    if (this.server === null) throw new Error('not listening');
     return this.server;
   }
 

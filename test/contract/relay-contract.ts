@@ -1,4 +1,4 @@
-/** What every Relay does, whatever device is behind it. */
+/** Contract tests for every Relay. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Relay } from '../../firmware-host/relays/relay.ts';
@@ -8,11 +8,11 @@ const WAIT_MS = 20_000;
 
 export interface RelayUnderTest {
   readonly relay: Relay;
-  /** Whether the board behind it has power. It has at first. */
+  /** Whether the board has power; true initially. */
   hasPower(): boolean;
   /** Whether the board had power after each change. */
   changes(): readonly boolean[];
-  /** The device cannot be reached, until it comes back. */
+  /** Makes the device unreachable until `comeBack`. */
   leave(): Promise<void>;
   comeBack(): Promise<void>;
   stop(): Promise<void>;
@@ -30,11 +30,11 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
       }
     });
   };
-  /** The device may take a moment longer than the one who asked it. */
+  /** The device may switch shortly after the call returns. */
   const powerIs = (on: RelayUnderTest, hasPower: boolean): Promise<boolean> =>
     until(`power ${hasPower}`, WAIT_MS, () => on.hasPower() === hasPower);
 
-  check('takes the power from a board and gives it back', async (on) => {
+  check('switches a board off and on', async (on) => {
     const says = [await on.relay.isOn()];
     await on.relay.off(60_000);
     await powerIs(on, false);
@@ -45,7 +45,7 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
     assert.ok([`${[true, false, true]}`, `${[null, null, null]}`].includes(`${says}`), `${says}`);
   });
 
-  check('never toggles: the same order twice is one', async (on) => {
+  check('commands are idempotent', async (on) => {
     await on.relay.on();
     await on.relay.on();
     await on.relay.off(60_000);
@@ -54,21 +54,21 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
     assert.deepEqual(on.changes(), [false]);
   });
 
-  check('gives the power back by itself if it has a timer', async (on) => {
+  check('restores power by itself if it has a timer', async (on) => {
     await on.relay.off(1000);
     await powerIs(on, false);
     if (on.relay.hasTimer) await powerIs(on, true);
     else await on.relay.on();
   });
 
-  check('carries out orders that come at once in their order', async (on) => {
+  check('runs concurrent commands in order', async (on) => {
     const { relay } = on;
     await Promise.all([relay.off(60_000), relay.on(), relay.off(60_000), relay.on()]);
     await until('four changes', WAIT_MS, () => on.changes().length >= 4);
     assert.deepEqual(on.changes(), [false, true, false, true]);
   });
 
-  check('says that the device cannot be reached, and sends it nothing later', async (on) => {
+  check('reports an unreachable device, and does not resend the command', async (on) => {
     await on.leave();
     await assert.rejects(on.relay.off(60_000), { name: 'RelayError', message: /\S{8,}.*; \w+/ });
     await on.comeBack();
@@ -78,7 +78,7 @@ export function relayContract(name: string, make: () => Promise<RelayUnderTest>)
     assert.deepEqual(on.changes(), [false]);
   });
 
-  check('refuses to switch off for no time', async (on) => {
+  check('rejects a zero or invalid duration', async (on) => {
     await assert.rejects(on.relay.off(0), { name: 'RelayError' });
     await assert.rejects(on.relay.off(Number.NaN), { name: 'RelayError' });
     assert.deepEqual(on.changes(), []);

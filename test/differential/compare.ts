@@ -1,6 +1,6 @@
 /**
- * Runs steps on both sides of a pair and says where they first differ: in what came of a step, in
- * the events left over at the end, in the tree as a superuser reads it, or in the servers' counts.
+ * Runs steps on both servers and reports the first difference: in a step's result, in the remaining
+ * events, in the tree as the superuser reads it, or in the `mntr` counts.
  */
 import { until } from '../helpers/system/processes.ts';
 import type { Field, Request } from './fields.ts';
@@ -17,7 +17,7 @@ const COUNTS = ['znode_count', 'watch_count', 'ephemerals_count'];
 const COUNTS_TIMEOUT_MS = 1000;
 
 export interface Difference {
-  /** The step's place among those given; their number when it shows only in the end. */
+  /** Index of the step, or the number of steps if the difference appears only at the end. */
   readonly at: number;
   readonly what: string;
   readonly apache: readonly string[];
@@ -25,19 +25,19 @@ export interface Difference {
 }
 
 export class Comparison {
-  /** How often a known difference was seen, by its name. */
+  /** Occurrences of each known difference, by name. */
   readonly known = new Map<string, number>();
-  /** What the steps met with: how many replies by their error code, and events. */
+  /** Counts of responses by error code, and of events. */
   readonly seen = new Map<string, number>();
   private readonly pair: Pair;
-  /** Slots that have not been looked at since a session was closed. */
+  /** Slots that have not been compared since a session was closed. */
   private readonly unordered = new Set<number>();
 
   constructor(pair: Pair) {
     this.pair = pair;
   }
 
-  /** Starts from an empty tree. Null when the two sides cannot be told apart. */
+  /** Starts from an empty tree. Returns null if both sides behave the same. */
   async run(steps: readonly Step[]): Promise<Difference | null> {
     await this.both((target) => begin(target));
     for (let slot = 0; slot < SLOTS; slot += 1) {
@@ -106,7 +106,7 @@ export class Comparison {
     ]);
   }
 
-  /** A connection that is gone takes a moment to give up its watches. */
+  /** Retries, because the watches of a closed connection are removed asynchronously. */
   private async counts(at: number): Promise<Difference | null> {
     let last: Difference | null = null;
     const look = async (): Promise<boolean> => {
@@ -124,7 +124,7 @@ export class Comparison {
   }
 }
 
-/** An error that says on which side it happened. */
+/** Prefixes errors with the side on which they occurred. */
 async function named<T>(side: string, action: Promise<T>): Promise<T> {
   try {
     return await action;
@@ -138,8 +138,8 @@ function isClose(step: Step): boolean {
 }
 
 /**
- * The ephemerals of a session go in the order of a hash table, and so come the events: those next
- * to each other are sorted, by all but their zxid.
+ * A session's ephemerals are deleted in hash-table order, so sort adjacent events, ignoring their
+ * zxids.
  */
 function withSortedEvents(lines: readonly string[]): string[] {
   const sorted: string[] = [];
@@ -164,7 +164,7 @@ function countsOf(mntr: string): string[] {
   return COUNTS.map((name) => new RegExp(`^zk_${name}\\t\\S*`, 'm').exec(mntr)?.[0] ?? name);
 }
 
-/** An administrator's session, an empty tree, and the numbering starts. */
+/** Opens a superuser session, empties the tree and resets the numbering. */
 async function begin(target: Target): Promise<void> {
   for (let slot = 0; slot < SLOTS; slot += 1) await target.close(slot);
   await target.close(ADMIN);
@@ -200,7 +200,7 @@ function deleteOf(path: string): Request {
   };
 }
 
-/** What each of `ops` says of every znode, parents first; the first one lists its children. */
+/** The responses to `ops` for every znode, parents first. The first op must list the children. */
 async function replies(
   target: Target,
   ops: readonly number[],

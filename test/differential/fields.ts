@@ -1,10 +1,9 @@
 /**
- * A request as a list of typed fields, and its bytes. This is an encoder of its own, apart from
- * node/jute, so that a mistake in the product's codec cannot hide itself by being made on both
- * sides; and it can write what no client would send.
+ * Encodes a request from a list of typed fields. It is independent of node/jute, so that a bug in
+ * the product's codec cannot cancel itself out, and it can encode malformed requests.
  */
 
-/** Permissions, scheme and id; null stands for a null ustring. */
+/** Permissions, scheme and id; null encodes a null ustring. */
 export type AclEntry = readonly [perms: number, scheme: string | null, id: string | null];
 
 export type Field =
@@ -17,23 +16,23 @@ export type Field =
   | readonly ['bytes', string | null]
   | readonly ['acl', readonly AclEntry[] | null]
   | readonly ['texts', readonly string[] | null]
-  /** The zxid so many transactions before the last one that this server has shown. */
+  /** The zxid this many transactions before the last one seen from this server. */
   | readonly ['zxidBack', number]
-  /** A buffer of so many zeros. */
+  /** A buffer of this many zeros. */
   | readonly ['zeros', number]
-  /** Hexadecimal, with no length before it. */
+  /** Hexadecimal, without a length prefix. */
   | readonly ['raw', string];
 
 export interface Request {
   readonly op: number;
   readonly fields: readonly Field[];
-  /** Another xid than the one a client would choose. */
+  /** Overrides the xid. */
   readonly xid?: number;
-  /** Only so many bytes of the record are sent, modulo its length. */
+  /** Truncates the record to this many bytes, modulo its length. */
   readonly cutAt?: number;
 }
 
-/** The frame with its length. */
+/** Includes the length prefix. */
 export function encodeFrame(xid: number, request: Request, lastZxid: bigint): Buffer {
   const record = Buffer.concat(request.fields.map((it) => encode(it, lastZxid)));
   const { cutAt } = request;

@@ -1,6 +1,6 @@
 /**
- * Random steps from a seed. What a step asks for depends on nothing but the seed, so that any
- * subset of a run's steps is a run, and a failure can be made smaller by leaving steps out.
+ * Generates random steps. They depend only on the seed, so any subset is a valid run and a failure
+ * can be shrunk by removing steps.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { Field, Request } from './fields.ts';
@@ -13,9 +13,8 @@ export const SLOTS = 4;
 const BATCH_MAX = 16;
 
 /**
- * Steps with `count` requests, or a few more. One seed in four sets quotas, and sends one request
- * at a time: what is checked against a quota is what has been applied, which is a matter of luck
- * while requests are on their way.
+ * Returns steps with at least `count` requests. One seed in four sets quotas and sends one request
+ * at a time: quotas are checked against applied state, which is nondeterministic with pipelining.
  */
 export function generate(seed: number, count: number): Step[] {
   const prng = new Prng(seed);
@@ -49,8 +48,8 @@ function randomStep(prng: Prng, hasQuotas: boolean): Step {
 }
 
 /**
- * What is behind a request that ends the connection may be done or not; and ZooKeeper checks the
- * old list as long as the new one is on its way.
+ * Whether a request must be sent alone. Requests that follow one that closes the connection may or
+ * may not run, and ZooKeeper checks the old ACL while a setACL is in flight.
  */
 function isLonely(request: Request): boolean {
   const isOdd = request.xid !== undefined || request.cutAt !== undefined;
@@ -124,7 +123,7 @@ function createFields(prng: Prng, op: number): Field[] {
     case Op.createContainer:
       return [...head, ['int', prng.oneIn(8) ? prng.pick([0, 2, 7]) : 4]];
     case Op.createTtl: {
-      // No negative TTL with another mode: ZooKeeper accepts that and dies applying it.
+      // No negative TTL with a non-TTL mode: ZooKeeper accepts that and crashes when it applies it.
       const isTtlMode = !prng.oneIn(8);
       const flags = isTtlMode ? 5 + prng.below(2) : prng.pick([0, 1, 2, 3, 4, 7, -1]);
       const odd = [0n, -1n, 1n, 2n ** 40n - 1n, 2n ** 40n, 2n ** 62n];
@@ -169,7 +168,7 @@ function quotaRequest(prng: Prng): Request {
   }
 }
 
-/** As `setquota` of zkCli does it. */
+/** The same requests as zkCli's `setquota`. */
 function quotaSteps(prng: Prng): Step[] {
   const at = `/zookeeper/quota${words.TOP}`;
   const limits = words.quotaText(prng, at);
@@ -196,7 +195,7 @@ function multi(prng: Prng): Request {
 }
 
 function multiOp(prng: Prng, place: number): Field[] {
-  // Another kind of operation is no operation of a multi.
+  // Occasionally use an operation that is invalid in a multi.
   const op = prng.oneIn(60)
     ? prng.pick([
         ...[Op.getData, Op.getAcl, Op.setAcl, Op.multi, Op.sync],
@@ -223,7 +222,7 @@ function multiOpFields(prng: Prng, op: number, place: number): Field[] {
     case Op.createTtl:
       return createFields(prng, op);
     default: {
-      // ZooKeeper stumbles over a TTL mode here, and what it had prepared before that stays.
+      // ZooKeeper fails on a TTL mode here without rolling back the earlier operations.
       const isTtlMode = ([kind, value]: Field): boolean => kind === 'int' && value >= 5;
       const fields = createFields(prng, op);
       return place === 0 ? fields : fields.map((it) => (isTtlMode(it) ? ['int', 4] : it));
@@ -267,7 +266,7 @@ function addWatch(prng: Prng): Request {
   return { op: Op.addWatch, fields: [at, ['int', mode === 'persistent' ? 0 : 1]] };
 }
 
-/** ZooKeeper 3.8 knows three kinds, and takes a persistent watch for one of the first two. */
+/** ZooKeeper 3.8 has three watcher types, and treats a persistent watch as one of the first two. */
 function watchKind(prng: Prng, op: number): Request {
   const at = words.rootedPath(prng);
   const isStandard = words.watchModeOf(at) === 'standard';
@@ -295,7 +294,7 @@ function setWatches(prng: Prng): Request {
   return { op: Op.setWatches2, fields };
 }
 
-/** Switched off, which is answered before anything in it is looked at. */
+/** Reconfig is disabled, so the server rejects it without validating the fields. */
 function reconfig(prng: Prng): Request {
   const text = (): Field => ['text', prng.pick([null, '', 'server.9=127.0.0.1:1:2;3'])];
   const version: Field = ['long', prng.pick([-1n, 0n, 5n])];

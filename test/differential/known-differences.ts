@@ -1,13 +1,13 @@
 /**
- * Where Picket means to differ from the ZooKeeper it is compared with, each with its reason. Two
- * unlike lines, each what came of one frame, that no rule explains are a failure. What would make
- * the two trees differ is not asked at all.
+ * Intended differences from ZooKeeper, with reasons. Each line describes one frame; two lines that
+ * differ fail the test unless a rule explains them. Requests that would make the trees diverge are
+ * never sent.
  */
 
 export interface KnownDifference {
   readonly name: string;
   readonly reason: string;
-  /** True when two unlike lines differ by this rule alone. */
+  /** True if this rule alone explains the difference. */
   explains(apache: string, picket: string): boolean;
 }
 
@@ -22,7 +22,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     name: 'order of an expanded ACL',
-    reason: "ZooKeeper puts the ids of a connection in place of `auth` in a hash table's order",
+    reason: "ZooKeeper expands `auth` to the connection's ids in hash-table order",
     explains: (apache, picket) => withSortedAcl(apache) === withSortedAcl(picket),
   },
   {
@@ -32,19 +32,19 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     name: 'recursive watches counted twice',
-    reason: '3.8 puts recursive watches that setWatches2 brings into the table of children too',
+    reason: '3.8 also adds recursive watches from setWatches2 to the child watch table',
     explains: (apache, picket) => numberIn(WATCH_COUNT, picket) < numberIn(WATCH_COUNT, apache),
   },
   {
-    name: "somebody else's watch",
-    reason: "checkWatches of 3.8 answers for a watch of any session, and for an ancestor's",
+    name: "another session's watch",
+    reason: "in 3.8, checkWatches also matches watches of other sessions and on ancestors",
     explains: (apache, picket) =>
       apache.startsWith('checkWatches err=0 ') &&
       picket === apache.replace(' err=0 ', ' err=-121 '),
   },
   {
-    name: 'existence of what may not be read',
-    reason: 'exists asks for READ since 3.9 (ZOOKEEPER-2590)',
+    name: 'exists without READ permission',
+    reason: 'exists requires READ since 3.9 (ZOOKEEPER-2590)',
     explains: (apache, picket) =>
       /^exists err=0 zxid=\S+ \(/.test(apache) &&
       picket === apache.replace(' err=0 ', ' err=-102 ').replace(/ \(.*/, ''),
@@ -53,29 +53,29 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
 
 const WATCH_COUNT = 'zk_watch_count\t';
 
-/** The number behind `label`, or NaN where the line is another. */
+/** The number after `label`, or NaN if the line has a different label. */
 function numberIn(label: string, line: string): number {
   return line.startsWith(label) ? Number(line.slice(label.length)) : Number.NaN;
 }
 
-/** What is not asked: the servers' ways part over it, so what follows could not be compared. */
+/** Requests that are never sent, because the servers would diverge. */
 export const NOT_ASKED: readonly string[] = [
-  'check outside a multi: 3.8 takes it as a write with an empty reply, 3.9 calls it unimplemented',
-  'createTTL with another mode and a negative TTL: ZooKeeper accepts it and dies applying it',
-  'createContainer with an ephemeral mode: until it is applied ZooKeeper checks as if it were one',
-  'a TTL mode without a TTL behind other operations of a multi: ZooKeeper leaves those half done',
+  'check outside a multi: 3.8 treats it as a write, 3.9 returns Unimplemented',
+  'createTTL with a non-TTL mode and a negative TTL: ZooKeeper accepts it, then crashes',
+  'createContainer with an ephemeral mode: ZooKeeper treats it as ephemeral until it is applied',
+  'a TTL mode without a TTL after other operations of a multi: ZooKeeper does not roll them back',
   'watcher types 4 and 5: new in 3.9',
-  'a null path in sync and in operations on watches: ZooKeeper takes it for one more path',
+  'a null path in sync and in watch operations: ZooKeeper treats it as a valid path',
   'watches of several modes on one path: before 3.9 the last one replaces the others',
-  'removing or checking a persistent watch as a data or child watch: 3.8 means any mode',
-  'surrogates as UTF-8: Java reads one unknown character where everybody else reads three',
-  'a null scheme or id in an ACL: ZooKeeper stumbles (-5), Picket calls the list invalid',
+  'removing or checking a persistent watch as a data or child watch: 3.8 matches any mode',
+  'surrogates as UTF-8: Java decodes one replacement character, other decoders three',
+  'a null scheme or id in an ACL: ZooKeeper returns -5, Picket InvalidACL',
   'IPv6 addresses in an ACL: new after 3.8',
-  'a wrong password while the owner is connected: ZooKeeper hangs up on the owner too',
+  'a wrong password while the owner is connected: ZooKeeper also disconnects the owner',
   'exists with a watch where reading may be forbidden: 3.8 sets the watch, 3.9 does not',
-  'limits in the stats of a quota: ZooKeeper carries them along, no tool writes them',
-  'watches on paths without a slash in front: 3.8 trips over them when it climbs to the root',
-  'requests behind a setACL that is on its way: ZooKeeper still checks the old list',
+  'limits in the stats of a quota: ZooKeeper preserves them, but no tool writes them',
+  'watches on paths without a leading slash: 3.8 fails when it walks up to the root',
+  'requests pipelined after a setACL: ZooKeeper still checks the old ACL',
   'versions that overflow: 3.10 skips -1 (ZOOKEEPER-4743), and 2^31 changes take too long',
 ];
 
@@ -88,7 +88,7 @@ function withSortedAcl(line: string): string {
   );
 }
 
-/** Texts with characters beyond the basic plane as hexadecimal, the way Java writes them. */
+/** Converts strings with non-BMP characters to the hex of Java's encoding. */
 function withSurrogates(line: string): string {
   return line.replace(/"(?:[^"\\]|\\.)*"/g, (quoted) => {
     const text: string = JSON.parse(quoted);

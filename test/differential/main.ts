@@ -1,7 +1,7 @@
 /**
- * `npm run test:differential -- [--ops N] [--seed S] [--keep 3,17] [--ensemble]`: first the seeds
- * that once failed, then rounds from S on until N operations are done; without --ops it goes on
- * until it is stopped. Exit code 1 with the smallest failing run when two servers differ.
+ * `npm run suite -- differential [--ops N] [--seed S] [--keep 3,17] [--ensemble]`: runs the
+ * regression seeds, then seeds from S until N operations are done (by default, until stopped). If
+ * the servers differ, it prints the shrunk run and exits with code 1.
  */
 import { parseArgs } from 'node:util';
 import { KNOWN_DIFFERENCES, NOT_ASKED } from './known-differences.ts';
@@ -26,7 +26,7 @@ async function main(): Promise<number> {
     if (Date.now() - shownMs < PROGRESS_MS) return;
     shownMs = Date.now();
     const perSecond = Math.round((ops * 1000) / (shownMs - startMs));
-    process.stderr.write(`\r${ops} operations, ${perSecond} a second `);
+    process.stderr.write(`\r${ops} operations, ${perSecond} per second `);
   };
   const session = new Session({ servers, onProgress });
   try {
@@ -35,11 +35,11 @@ async function main(): Promise<number> {
     const known = KNOWN_DIFFERENCES.map(
       ({ name, reason }) => `  ${session.known.get(name) ?? 0} x ${name}: ${reason}\n`,
     );
-    const silences = session.silences === 0 ? '' : `${session.silences} x Apache fell silent\n`;
+    const silences = session.silences === 0 ? '' : `${session.silences} x ZooKeeper did not respond\n`;
     const done = `${session.ops} operations compared: ${session.seen}\n${silences}`;
     const header = `${done}known differences seen:\n`;
     const notAsked = NOT_ASKED.map((what) => `  ${what}\n`);
-    process.stdout.write(`${header}${known.join('')}not asked:\n${notAsked.join('')}`);
+    process.stdout.write(`${header}${known.join('')}not tested:\n${notAsked.join('')}`);
     if (failure === null) return 0;
     process.stdout.write(`\n${failure.report}\n\nreplay: ${replayCommand(failure, servers)}\n`);
     return 1;

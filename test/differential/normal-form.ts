@@ -1,13 +1,12 @@
 /**
- * A frame from a server as text that is equal for two servers exactly when no client could tell the
- * frames apart. Zxids are counted from where the run began, sessions numbered as they came, times
- * reduced to "there is one"; names and ids are sorted, for ZooKeeper's order is that of a hash
- * table. Bytes that do not fit the layout are shown as they are. It reads for itself, without
- * node/jute.
+ * Normalizes a server's frame to text that is equal for two servers exactly when no client could
+ * distinguish the frames. Zxids are relative to the start of the run, sessions are numbered in
+ * order, and times are reduced to zero or nonzero. Names and ids are sorted, because ZooKeeper
+ * returns them in hash-table order. Undecodable bytes are shown in hex. Independent of node/jute.
  */
 import { opName, type Part, replyOf, resultOf } from './operations.ts';
 
-/** What differs between two servers by nature, translated. */
+/** Normalizes values that necessarily differ between servers. */
 export interface Names {
   zxid(zxid: bigint): string;
   session(hex: string): string;
@@ -87,7 +86,7 @@ class Cursor {
     }
   }
 
-  /** What nobody has asked for, or ''. */
+  /** Unexpected trailing bytes, or ''. */
   rest(): string {
     const more = this.frame.toString('hex', this.at);
     return more === '' ? '' : ` and ${more}`;

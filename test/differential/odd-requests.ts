@@ -1,14 +1,13 @@
 /**
- * Requests that no client library sends: operations that nobody knows, texts that are null or no
- * UTF-8, records that are cut off or lie about a length, xids out of order, and data as long as a
- * frame may be, or one byte longer.
+ * Requests that no client library sends: unknown operations, null or invalid UTF-8 strings,
+ * truncated records, false lengths, out-of-order xids, and frames at or just over the size limit.
  */
 import type { Prng } from '../../node/core/prng.ts';
 import type { Field, Request } from './fields.ts';
 import { Op } from './operations.ts';
 import * as words from './vocabulary.ts';
 
-/** Null is a text to these in ZooKeeper, or is looked at only after the mode. */
+/** For these, ZooKeeper accepts a null path or checks it only after the mode. */
 const NULL_TOLERANT: ReadonlySet<number> = new Set([
   ...[Op.sync, Op.addWatch, Op.removeWatches, Op.checkWatches],
   ...[Op.create, Op.create2, Op.createContainer, Op.createTtl],
@@ -20,10 +19,10 @@ const NO_UTF8 = ['2f742fff', '2f742fc3', '2f74c080', '2fff', '2f742f61e6bc'];
 /** `jute.maxbuffer`. */
 const FRAME_BYTES_MAX = 1_048_575;
 
-/** Some are an `ordinary` request, and something is odd about it. */
+/** Most are a corrupted `ordinary` request. */
 export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Request {
   const request = ordinary(prng);
-  // Mangled on its way to a leader of ZooKeeper, this one is never answered.
+  // A ZooKeeper leader never answers a malformed reconfig that a follower forwards.
   if (request.op === Op.reconfig) return request;
   switch (prng.below(8)) {
     case 0:
@@ -47,7 +46,7 @@ export function oddRequest(prng: Prng, ordinary: (prng: Prng) => Request): Reque
 
 const LIES = ['7fffffff', '00100000', '80000000', 'fffffffe'];
 
-/** A field that claims more than there is, or less than nothing. */
+/** Gives one field an excessive or negative length. */
 function withLie(prng: Prng, request: Request): Request {
   const at = prng.below(Math.max(1, request.fields.length));
   const fields = request.fields.map((field, i): Field => {
@@ -58,7 +57,7 @@ function withLie(prng: Prng, request: Request): Request {
         return ['raw', prng.pick(LIES)];
       case 'acl':
       case 'texts':
-        // A negative count is an empty list to ZooKeeper.
+        // ZooKeeper treats a negative count as an empty list.
         return ['raw', prng.pick(LIES.slice(0, 2))];
       case 'int':
         return ['int', prng.pick([2 ** 31 - 1, -(2 ** 31)])];

@@ -1,4 +1,4 @@
-/** The operations by number: what they are called and what stands in a successful reply. */
+/** Op codes, with their names and the layout of a successful response. */
 import type { Request } from './fields.ts';
 
 export type Part = 'text' | 'bytes' | 'int' | 'stat' | 'acl' | 'names' | 'ids' | 'results';
@@ -71,7 +71,7 @@ const OPERATIONS: ReadonlyMap<number, Operation> = new Map([
   [Op.closeSession, { name: 'closeSession', reply: [] }],
 ]);
 
-/** What stands behind the header of one result of a multi or multiRead. */
+/** The fields after the header of each multi or multiRead result. */
 const RESULTS: ReadonlyMap<number, readonly Part[]> = new Map<number, readonly Part[]>([
   [Op.create, ['text']],
   [Op.create2, ['text', 'stat']],
@@ -83,7 +83,7 @@ const RESULTS: ReadonlyMap<number, readonly Part[]> = new Map<number, readonly P
   [-1, ['int']],
 ]);
 
-/** Undefined for an operation that nobody knows. */
+/** Undefined for an unknown operation. */
 export function replyOf(op: number): readonly Part[] | undefined {
   return OPERATIONS.get(op)?.reply;
 }
@@ -92,14 +92,14 @@ export function resultOf(type: number): readonly Part[] | undefined {
   return RESULTS.get(type);
 }
 
-/** Some operations have a fixed xid; the others count. */
+/** Some operations have a fixed xid; the others use a counter. */
 export function fixedXid(op: number): number | undefined {
   if (op === Op.ping) return -2;
   if (op === Op.auth) return -4;
   return op === Op.setWatches || op === Op.setWatches2 ? -8 : undefined;
 }
 
-/** Whether a server may end the connection after its reply. */
+/** Whether a server may close the connection after its response. */
 export function mayClose({ op }: Request): boolean {
   return op === Op.auth || op === Op.sasl || op === Op.closeSession || !OPERATIONS.has(op);
 }

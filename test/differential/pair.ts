@@ -11,11 +11,11 @@ const CONFIG = [
   `DigestAuthenticationProvider.superDigest=${SUPER_DIGEST}`,
   'extendedTypesEnabled=true',
   'enforceQuota=true',
-  // A run that is being made smaller may leave a session alone for long.
+  // Shrinking may leave a session idle for a long time.
   'maxSessionTimeout=600000',
 ];
 const HOURS_MS = 100_000_000;
-/** Nothing may go by itself, at a time of its own. */
+/** Disables timed deletions, which would be nondeterministic. */
 const NO_REAPER = `znode.container.checkIntervalMs=${HOURS_MS}`;
 
 export class Pair {
@@ -23,7 +23,7 @@ export class Pair {
   readonly picket: Target;
   private readonly ensembles: readonly [apache: Ensemble, picket: Ensemble];
 
-  /** `servers` each: 1 standalone, 3 an ensemble with sessions on all of them. */
+  /** `servers` per side: 1 is standalone, 3 is an ensemble with sessions on every server. */
   static async start(servers: number): Promise<Pair> {
     const jvmFlags = [`-D${NO_REAPER}`, '-Dzookeeper.forceSync=no'];
     const settled = await Promise.allSettled([
@@ -38,14 +38,14 @@ export class Pair {
     throw apache.status === 'rejected' ? apache.reason : new Error('Picket did not start');
   }
 
-  /** Whatever stands for the two; `picketPorts` when something lies in front of Picket. */
+  /** Accepts any two ensembles. Pass `picketPorts` if a proxy is in front of Picket. */
   constructor(apache: Ensemble, picket: Ensemble, picketPorts = clientPortsOf(picket)) {
     this.ensembles = [apache, picket];
     this.apache = new Target(clientPortsOf(apache));
     this.picket = new Target(picketPorts);
   }
 
-  /** The answers of the first server of each to a four-letter word. */
+  /** Sends a four-letter word to the first server of each side. */
   async ask(word: string): Promise<readonly [apache: string, picket: string]> {
     const [apache, picket] = this.ensembles;
     return await Promise.all([
@@ -65,7 +65,7 @@ export class Pair {
   }
 }
 
-/** Picket, configured as it is for a comparison. */
+/** Starts Picket with the configuration used for comparisons. */
 export async function startPicket(servers: number): Promise<PicketEnsemble> {
   const env = { PICKET_LOG_LEVEL: 'warn' };
   return await PicketEnsemble.start(servers, { config: [...CONFIG, NO_REAPER], env });

@@ -1,10 +1,10 @@
-/** The seeds of runs that once failed, and the command that runs one of them again. */
+/** Regression seeds, and the command that replays a failure. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import type { Failure } from './session.ts';
 
-/** The seeds of seeds.txt, one a line; what follows a `#` is a remark. */
+/** Reads seeds.txt: one seed per line, and `#` starts a comment. */
 export function failedSeeds(): number[] {
   const file = path.join(REPO_DIR, 'test/differential/seeds.txt');
   const lines = fs.readFileSync(file, 'utf8').split('\n');
@@ -16,5 +16,5 @@ export function failedSeeds(): number[] {
 
 export function replayCommand({ seed, kept }: Failure, servers: number): string {
   const mode = servers === 1 ? '' : ' --ensemble';
-  return `npm run test:differential -- --seed ${seed} --keep ${kept.join(',')}${mode}`;
+  return `npm run suite -- differential --seed ${seed} --keep ${kept.join(',')}${mode}`;
 }

@@ -1,7 +1,6 @@
 /**
- * A differential session: round after round of random steps against one pair, each from its own
- * seed, until so many operations are done or two servers differ. A failing round is made smaller on
- * the pair at hand and confirmed on a fresh one.
+ * Runs rounds of random steps against one pair of servers, one seed per round. A failing round is
+ * shrunk on the same pair and confirmed on a fresh one.
  */
 import { Comparison, type Difference } from './compare.ts';
 import { generate } from './generate.ts';
@@ -10,29 +9,29 @@ import { shrink } from './shrink.ts';
 import { requestCount, type Step, stepText } from './steps.ts';
 import { CONFIG_PATH } from './vocabulary.ts';
 
-/** Requests of one round. */
+/** Requests per round. */
 export const ROUND_OPS = 500;
 const SHRINK_TRIES = 120;
-const APACHE_SILENT = 'Apache does not answer';
+const APACHE_SILENT = 'ZooKeeper does not respond';
 
 export interface SessionOptions {
   /** Servers on each side. */
   readonly servers: number;
   readonly onProgress?: (ops: number) => void;
-  /** In place of Apache and Picket side by side. */
+  /** Replaces the default pair of ZooKeeper and Picket. */
   readonly start?: () => Promise<Pair>;
 }
 
 export interface Failure {
   readonly seed: number;
-  /** Places of the steps that are left, among those of the seed. */
+  /** Indexes of the seed's steps that remain after shrinking. */
   readonly kept: readonly number[];
   readonly report: string;
 }
 
 export class Session {
   ops = 0;
-  /** Rounds in which Apache did not answer and that were done again. */
+  /** Rounds that were repeated because ZooKeeper did not respond. */
   silences = 0;
   private readonly options: SessionOptions;
   private pair: Pair | null = null;
@@ -54,13 +53,13 @@ export class Session {
     return kinds.map(([kind, count]) => `${kind} ${count}`).join(', ');
   }
 
-  /** One round, or the steps of it at `kept`. Null when the two sides were alike. */
+  /** Runs one round, or only the steps in `kept`. Returns null if both sides behaved the same. */
   async round(seed: number, kept?: readonly number[]): Promise<Failure | null> {
     const steps = generate(seed, ROUND_OPS).filter((step) => this.isComparable(step));
     const places = kept ?? steps.map((_, place) => place);
     let difference = await this.compare(pick(steps, places));
     if (difference?.what === APACHE_SILENT) {
-      // An ensemble of ZooKeeper loses a reply once in a while; it fails only if it does so again.
+      // A ZooKeeper ensemble occasionally loses a response, so fail only if it happens twice.
       this.silences += 1;
       difference = await this.compare(pick(steps, places));
     }
@@ -83,7 +82,7 @@ export class Session {
     this.pair = null;
   }
 
-  /** Each server of an ensemble writes the config znode by itself, with its own ports and time. */
+  /** Each server of an ensemble writes the config znode locally, with its own ports and time. */
   private isComparable(step: Step): boolean {
     return this.options.servers === 1 || !stepText(step).includes(`"${CONFIG_PATH}"`);
   }
@@ -100,7 +99,7 @@ export class Session {
     return difference;
   }
 
-  /** A server that hangs or dies is a difference too; the next run gets a fresh pair. */
+  /** A hang or crash counts as a difference; the next run gets a fresh pair. */
   private async runOn(comparison: Comparison, steps: readonly Step[]): Promise<Difference | null> {
     try {
       return await comparison.run(steps);
@@ -108,12 +107,12 @@ export class Session {
       const message = error instanceof Error ? error.message : String(error);
       const logs = this.pair?.logs ?? '';
       await this.stop();
-      const what = message.startsWith('Apache: ') ? APACHE_SILENT : 'a server does not answer';
+      const what = message.startsWith('Apache: ') ? APACHE_SILENT : 'a server does not respond';
       return { at: steps.length, what, apache: [], picket: [`${message}\n${logs}`] };
     }
   }
 
-  /** Leaves out what the difference does not need: the same step has to fail. */
+  /** Removes steps as long as the same step still fails. */
   private async smaller(
     steps: readonly Step[],
     places: readonly number[],

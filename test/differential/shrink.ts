@@ -1,9 +1,9 @@
-/** Makes a failing run smaller by leaving out steps for as long as it goes on failing. */
+/** Shrinks a failing run by removing steps while it still fails. */
 
 /**
- * Some of `items`, in order, for which `fails` holds as it does for all of them: halves are left
- * out, then quarters, down to single ones (Zeller's delta debugging without its complements).
- * Asks at most `tries` times.
+ * Returns a subsequence of `items` for which `fails` still holds. It removes halves, then quarters,
+ * down to single items (Zeller's delta debugging without complements). Calls `fails` at most
+ * `tries` times.
  */
 export async function shrink<T>(
   items: readonly T[],

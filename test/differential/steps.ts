@@ -1,21 +1,21 @@
-/** What a run is made of, one step after the other, each on one slot (a session). */
+/** The steps of a run. Each acts on one slot (a session). */
 import type { Request } from './fields.ts';
 import { requestText } from './operations.ts';
 
 export type Step =
-  /** More than one: written at once, without waiting for replies. */
+  /** Multiple requests are pipelined. */
   | {
       readonly kind: 'requests';
       readonly slot: number;
       readonly requests: readonly Request[];
     }
-  /** The connection breaks and the session goes on in a new one. */
+  /** Drops the connection and resumes the session on a new one. */
   | { readonly kind: 'reconnect'; readonly slot: number }
-  /** The same, while the old connection is still there. */
+  /** Resumes the session while the old connection is still open. */
   | { readonly kind: 'steal'; readonly slot: number }
-  /** In an ensemble the session goes on at the next server, and something is left behind. */
+  /** Moves the session to the next server, then writes on the old connection. */
   | { readonly kind: 'move'; readonly slot: number }
-  /** Somebody comes and goes. */
+  /** Another client opens and closes a session. */
   | {
       readonly kind: 'stranger';
       readonly slot: number;
@@ -24,7 +24,7 @@ export type Step =
       /** The last byte of a connect request, which old clients do not send. */
       readonly readOnlyHex: '' | '00' | '01';
     }
-  /** Somebody else asks for the session. */
+  /** Another client tries to resume the session. */
   | {
       readonly kind: 'impostor';
       readonly slot: number;

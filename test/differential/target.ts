@@ -1,6 +1,6 @@
 /**
- * One server, or one ensemble, under test: a connection with a session for each slot, and what came
- * of a step as lines of text. Two targets that behave alike yield equal lines for equal steps.
+ * A server or ensemble under test, with one session per slot. It returns each step's result as
+ * lines of text, which are equal for targets that behave the same.
  */
 
 import { WireClient } from '../helpers/clients/wire-client.ts';
@@ -24,7 +24,7 @@ interface Slot {
   lastXid: number;
 }
 
-/** The connect response, as far as it is the same for two servers. */
+/** The connect response; `text` is normalized. */
 interface Welcome {
   readonly text: string;
   readonly isValid: boolean;
@@ -48,7 +48,7 @@ export class Target implements Names {
     return this.ports.length > 1;
   }
 
-  /** Forgets the numbering of the last run; zxids count from the last one seen. */
+  /** Resets the numbering; zxids are now relative to the last one seen. */
   rebase(): void {
     this.sessions.length = 0;
     for (const { sessionHex } of this.slots.values()) this.sessions.push(sessionHex);
@@ -73,7 +73,7 @@ export class Target implements Names {
     return [await this.begin(slot)];
   }
 
-  /** Ends the slot's session, if it has one. */
+  /** Closes the slot's session, if it has one. */
   async close(slotNumber: number): Promise<void> {
     const slot = this.slots.get(slotNumber);
     if (slot === undefined) return;
@@ -105,7 +105,7 @@ export class Target implements Names {
       case 'steal':
         return [...before, ...(await this.steal(slot))];
       case 'impostor': {
-        // ZooKeeper hangs up on the owner before it looks at the password: he is not there.
+        // Disconnect first: ZooKeeper drops the owner's connection before it checks the password.
         slot.client.drop();
         const line = await this.impostor(slot, step.how);
         return [...before, line, ...(await this.resume(slot))];
@@ -120,7 +120,7 @@ export class Target implements Names {
     return [...lines, 'the old connection is closed'];
   }
 
-  /** What comes by the old way, when the session has moved on, is for nobody. */
+  /** After the session has moved, a request on the old connection must have no effect. */
   private async move(slot: Slot): Promise<string[]> {
     const old: Slot = { ...slot };
     const next = this.ports.indexOf(slot.port) + 1;
@@ -136,7 +136,7 @@ export class Target implements Names {
     });
     const stray = (await this.exchange(old, [write()])).map((line) => `stray ${line}`);
     old.client.drop();
-    // Nobody was told the zxid of the stray; this one is the next.
+    // No client saw the stray request's zxid; this write reveals the next one.
     return [...lines, ...stray, ...(await this.exchange(slot, [write()]))];
   }
 
@@ -154,7 +154,7 @@ export class Target implements Names {
     return [`stranger: ${welcome.text}`, ...lines];
   }
 
-  /** The replies to requests that are all written at once, and events. */
+  /** Pipelines the requests; returns the responses and events. */
   async call(slotNumber: number, requests: readonly Request[]): Promise<string[]> {
     const slot = this.slots.get(slotNumber);
     if (slot === undefined) throw new Error(`slot ${slotNumber} is not open`);
@@ -163,9 +163,9 @@ export class Target implements Names {
   }
 
   /**
-   * In an ensemble: what others have written is here before the next request. A sync alone does not
-   * see to that on a leader of ZooKeeper, so it is repeated until the last zxid shows. The events
-   * that came meanwhile.
+   * In an ensemble, waits until this server has applied all earlier writes, and returns the events
+   * received meanwhile. One sync does not guarantee that on a ZooKeeper leader, so it repeats until
+   * the last zxid appears.
    */
   private async flush(slot: Slot): Promise<string[]> {
     const sync: Request = { op: Op.sync, fields: [['text', '/']] };
@@ -177,7 +177,7 @@ export class Target implements Names {
       if (last === CLOSED) return [...events, CLOSED];
       if (last.includes(` zxid=${this.zxid(this.lastZxid)} `)) return events;
     }
-    throw new Error(`port ${slot.port} does not come to ${this.zxid(this.lastZxid)}`);
+    throw new Error(`port ${slot.port} does not reach ${this.zxid(this.lastZxid)}`);
   }
 
   private async requests(slot: Slot, requests: readonly Request[]): Promise<string[]> {
@@ -215,7 +215,7 @@ export class Target implements Names {
     return lines;
   }
 
-  /** A connection with the slot's session, or a new session when that one is over. */
+  /** Reconnects with the slot's session, or with a new one if it has expired. */
   private async resume(slot: Slot): Promise<string[]> {
     slot.client = await WireClient.open(slot.port);
     const welcome = await this.greet(slot.client, slot.sessionHex, slot.passwordHex, 0n);
@@ -238,7 +238,7 @@ export class Target implements Names {
     return `began ${this.session(welcome.sessionHex)} ${pong}`;
   }
 
-  /** Somebody who must not get the session, on a connection of his own. */
+  /** Sends a connect request that must be rejected, on a separate connection. */
   private async impostor(slot: Slot, how: 'password' | 'unknown' | 'ahead'): Promise<string> {
     const client = await WireClient.open(slot.port);
     const session = how === 'unknown' ? '00000000deadbeef' : slot.sessionHex;
@@ -278,7 +278,7 @@ export class Target implements Names {
 const CLOSED = 'closed';
 const CLOSE_TIMEOUT_MS = 2000;
 
-/** Whether a server ends the connection behind this reply. */
+/** Whether the server closes the connection after this response. */
 function closes(request: Request, reply: string): boolean {
   const isTalk = request.op === Op.auth || request.op === Op.sasl;
   return mayClose(request) && !(isTalk && reply.includes(' err=0 '));

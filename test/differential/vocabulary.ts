@@ -1,10 +1,10 @@
-/** What the random requests are put together from: few enough names that they meet each other. */
+/** Building blocks of the random requests. There are few names, so that requests collide. */
 import type { Prng } from '../../node/core/prng.ts';
 import type { AclEntry, Field } from './fields.ts';
 
 export const TOP = '/t';
 export const CONFIG_PATH = '/zookeeper/config';
-/** `super:secret` as it stands in the servers' configuration. */
+/** The digest of `super:secret` in the servers' configuration. */
 export const SUPER_DIGEST = 'super:lK75jTNcA+U9vtVEw5vB51mj/w4=';
 
 const NAMES = ['a', 'b', 'ü', '漢 字'];
@@ -92,7 +92,7 @@ const BAD_LISTS: readonly (readonly AclEntry[] | null)[] = [
   ],
 ];
 
-/** Scheme and what is sent with it, as text or null. */
+/** Scheme and credentials. */
 export const GOOD_AUTH: ReadonlyArray<readonly [string, string | null]> = [
   ['digest', 'bob:pw'],
   ['digest', 'eve:pw'],
@@ -119,11 +119,11 @@ export function path(prng: Prng): string {
   if (prng.oneIn(300)) return `${TOP}/${LONG_NAME}`;
   let result = TOP;
   for (let depth = prng.pick(DEPTHS); depth > 0; depth -= 1) result += `/${prng.pick(NAMES)}`;
-  // Now and then the name that a sequential create has chosen.
+  // Sometimes use the name that a sequential create would generate.
   return prng.oneIn(6) ? `${result}000000000${prng.below(8)}` : result;
 }
 
-/** ZooKeeper trips over a watch on a path that does not begin with a slash. */
+/** ZooKeeper fails on a watch whose path has no leading slash. */
 export function rootedPath(prng: Prng): string {
   const at = path(prng);
   return at.startsWith('/') ? at : TOP;
@@ -131,7 +131,7 @@ export function rootedPath(prng: Prng): string {
 
 export type WatchMode = 'standard' | 'persistent' | 'recursive';
 
-/** Before 3.9 the last watch on a path replaces the session's others: each path has one mode. */
+/** One mode per path: before 3.9, a session's last watch on a path replaces its others. */
 export function watchModeOf(at: string): WatchMode {
   return (['standard', 'standard', 'persistent', 'recursive'] as const)[hash(at) % 4] ?? 'standard';
 }
@@ -152,7 +152,7 @@ export function quotaPath(prng: Prng): string {
   return `${result}${prng.pick(['', '/zookeeper_limits', '/zookeeper_stats'])}`;
 }
 
-/** Limits, or stats, which have no limits. */
+/** The content of a limits or stats znode; stats never contain limits. */
 export function quotaText(prng: Prng, at: string): string {
   const number = (): number => prng.pick([-1, 0, 1, 2, 3, 5, 8, 13, 100]);
   const kind = prng.below(at.endsWith('/zookeeper_stats') ? 2 : 4);
@@ -188,16 +188,16 @@ export function text(value: string): Field {
   return ['bytes', Buffer.from(value, 'utf8').toString('hex')];
 }
 
-/** Mostly open, so that the tree stays alive. */
+/** Usually the open ACL, so that the tree stays accessible. */
 export function acl(prng: Prng, at: string): Field {
   if (prng.oneIn(12)) return ['acl', prng.pick(BAD_LISTS)];
   if (!prng.oneIn(3)) return ['acl', OPEN];
   return ['acl', prng.pick(mayHide(at) ? LISTS : READABLE_LISTS)];
 }
 
-/** Whether lists that forbid reading are ever put on the znode `at`. */
+/** Whether the znode `at` may ever get an ACL that denies reading. */
 export function mayHide(at: string): boolean {
-  // The empty path is one more name of the root.
+  // The empty path is an alias of the root.
   return hash(at.replace(/\d{10}$/, '') || '/') % 3 === 0;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Can the differential test fail? Picket is compared with a Picket that makes one mistake, planted
- * on the wire: each has to be found within a few rounds and shrunk to the steps that show it.
+ * Checks that the differential test can fail. It compares Picket with a Picket behind a proxy that
+ * injects one bug, which must be found within a few rounds and shrunk to the relevant steps.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ const EVENT_XID = -1;
 const NO_NODE = -101;
 const BAD_VERSION = -103;
 
-/** The failure that the comparison comes to; null when it notices nothing. */
+/** The failure that the comparison reports, or null. */
 async function planted(tamper: () => Tamper): Promise<Failure | null> {
   const proxies: TamperingProxy[] = [];
   const start = async (): Promise<Pair> => {
@@ -40,14 +40,14 @@ async function planted(tamper: () => Tamper): Promise<Failure | null> {
 }
 
 function assertFound(failure: Failure | null, stepsMax: number, lines: RegExp): void {
-  assert.notEqual(failure, null, 'the mistake was found');
+  assert.notEqual(failure, null, 'the bug was found');
   assert.match(failure?.report ?? '', lines);
   assert.doesNotMatch(failure?.report ?? '', /does not fail on fresh servers/);
   const kept = failure?.kept.length ?? 0;
   assert.ok(kept <= stepsMax, `${kept} steps are left:\n${failure?.report}`);
 }
 
-test('a version that is one too high is found', async () => {
+test('detects a version that is too high by one', async () => {
   const failure = await planted(() => (frame) => {
     const isStat = frame.length === HEADER_BYTES + STAT_BYTES && frame.readInt32BE(ERR_AT) === 0;
     const version = isStat ? frame.readInt32BE(VERSION_AT) : 0;
@@ -57,7 +57,7 @@ test('a version that is one too high is found', async () => {
   assertFound(failure, 6, /Apache: .* vca 2\/.*\n +Picket: .* vca 3\//);
 });
 
-test('another error code is found', async () => {
+test('detects a wrong error code', async () => {
   const failure = await planted(() => (frame) => {
     if (frame.readInt32BE(ERR_AT) === BAD_VERSION) frame.writeInt32BE(NO_NODE, ERR_AT);
     return [frame];
@@ -65,7 +65,7 @@ test('another error code is found', async () => {
   assertFound(failure, 6, /Apache: (\w+) err=-103 .*\n +Picket: \1 err=-101 /);
 });
 
-test('two events in the wrong order are found', async () => {
+test('detects two events in the wrong order', async () => {
   const failure = await planted(() => {
     let held: Buffer[] = [];
     return (frame) => {

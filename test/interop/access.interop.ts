@@ -1,6 +1,6 @@
 /**
- * What one zoo.cfg lets clients do, on Apache's server and on a peer: the same, or the peer does
- * not start where Apache's server keeps strangers out.
+ * The same zoo.cfg must grant the same access on ZooKeeper and on Picket. If Picket cannot enforce
+ * a restriction, it must refuse to start.
  */
 import assert from 'node:assert/strict';
 import type { ZooKeeperClient } from '../../node/client/zookeeper-client.ts';
@@ -18,7 +18,7 @@ const SHA1 = `${DIGEST}.superDigest=super:4CwTK01Cpcq3wARRnmeuNO3K/U8=`;
 const SHA256 = `${DIGEST}.superDigest=super:qD91EIkhWo8Z3m/lZycYPqlrg8F7+yDmBD1zYTjhBXM=`;
 const OWNERS = [{ perms: 31, id: { scheme: 'auth', id: '' } }];
 
-/** What each of them gets: `yes`, or the name of the error. */
+/** The outcome of each attempt: `yes` or the error name. */
 async function rightsOn(ensemble: Ensemble): Promise<Readonly<Record<string, string>>> {
   const rights: Record<string, string> = {};
   const attempt = async (
@@ -37,24 +37,24 @@ async function rightsOn(ensemble: Ensemble): Promise<Readonly<Record<string, str
       await client.close().catch(() => {});
     }
   };
-  await attempt('a stranger looks', null, (it) => it.exists('/'));
+  await attempt('anonymous exists', null, (it) => it.exists('/'));
   await attempt('an owner creates', 'ann:secret', (it) => it.create('/own', '', { acl: OWNERS }));
   await attempt('the owner reads', 'ann:secret', (it) => it.getData('/own'));
-  await attempt('a stranger reads', null, (it) => it.getData('/own'));
-  await attempt('the super user reads', 'super:geheim', (it) => it.getData('/own'));
+  await attempt('anonymous getData', null, (it) => it.getData('/own'));
+  await attempt('the superuser reads', 'super:geheim', (it) => it.getData('/own'));
   return rights;
 }
 
 const SAME: Readonly<Record<string, readonly string[]>> = {
-  'nothing is said': [SHA1],
+  'default settings': [SHA1],
   'skipACL=yes': ['skipACL=yes'],
   'skipACL=true': ['skipACL=true'],
   'skipACL has the prefix': ['zookeeper.skipACL=yes'],
   'digests are SHA-256': [`${DIGEST}.digestAlg=SHA-256`, SHA256],
-  'the super user has another hash': [`${DIGEST}.digestAlg=SHA-256`, SHA1],
+  'the superuser has another hash': [`${DIGEST}.digestAlg=SHA-256`, SHA1],
   'digests are off': [`${DIGEST}.enabled=false`, SHA1],
-  'a switch has a word for yes': ['sessionRequireClientSASLAuth=yes', SHA1],
-  'an address is enough': ['enforce.auth.enabled=true', 'enforce.auth.schemes=ip', SHA1],
+  'a boolean set to yes': ['sessionRequireClientSASLAuth=yes', SHA1],
+  'ip authentication is enforced': ['enforce.auth.enabled=true', 'enforce.auth.schemes=ip', SHA1],
 };
 
 for (const [what, config] of Object.entries(SAME)) {
@@ -70,7 +70,7 @@ for (const [what, config] of Object.entries(SAME)) {
   });
 }
 
-interopTest('access: who has to authenticate is kept out of both', ['zookeeper'], async () => {
+interopTest('access: neither admits unauthenticated clients', ['zookeeper'], async () => {
   const config = ['enforce.auth.enabled=true', 'enforce.auth.schemes=digest'];
   await withEnsemble(ApacheEnsemble.start(1, { config }), async (apache) => {
     const client = await clientOf(apache, [1]);

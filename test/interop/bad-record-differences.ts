@@ -1,12 +1,12 @@
 /**
- * Where Picket answers a bad record unlike ZooKeeper 3.8, each with its reason. No client library
- * sends any of these.
+ * Bad records that Picket handles differently from ZooKeeper 3.8, with reasons. No client library
+ * sends them.
  */
 import type { BadRecord } from '../helpers/clients/bad-records.ts';
 
 export interface Difference {
   readonly reason: string;
-  /** True when this is why the two outcomes are unlike. */
+  /** True if this difference explains the two outcomes. */
   explains(record: BadRecord, apache: string, picket: string): boolean;
 }
 
@@ -15,17 +15,17 @@ const isNegative = (what: string): boolean => what === 'of -2' || what === 'of -
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    reason: 'to ZooKeeper a list of less than nothing is an empty one; only -1, null, is here',
+    reason: 'ZooKeeper treats any negative list length as empty; Picket accepts only -1 (null)',
     explains: ({ place, what }, apache, picket) =>
       isVector(place) && isNegative(what) && apache !== '-5' && picket === '-5',
   },
   {
-    reason: 'ZooKeeper trips over a list of watches that is null; it is an empty one',
+    reason: 'ZooKeeper fails on a null list of watches; Picket treats it as empty',
     explains: ({ place, what }, apache, picket) =>
       isVector(place) && what === 'null' && apache === '-5' && picket === '0',
   },
   {
-    reason: 'to ZooKeeper null is one more path, which can be asked for',
+    reason: 'ZooKeeper treats null as a valid path',
     explains: ({ place, what }, apache, picket) =>
       /^(sync|removeWatches) path$/.test(place) &&
       what === 'null' &&
@@ -33,14 +33,13 @@ export const DIFFERENCES: readonly Difference[] = [
       picket === '-5',
   },
   {
-    reason: '3.8 climbs from a path to the root, and never comes there without a slash in front',
+    reason: '3.8 walks up to the root, which fails for a path without a leading slash',
     explains: ({ place, what }, apache, picket) =>
       place === 'checkWatches path' && what === '"t"' && apache === '-5' && picket === '-121',
   },
   {
     reason:
-      'check alone (13) is a write to 3.8 and unknown to 3.9; deleteContainer (20) and' +
-      ' createSession (-10) are requests of the server itself, which 3.8 takes from anybody',
+      'check outside a multi (13) is a write in 3.8 and unknown in 3.9; deleteContainer ' + '(20) and createSession (-10) are internal requests, which 3.8 accepts from any ' + 'client',
     explains: ({ place, what }, _apache, picket) =>
       place === 'unknown op codes' &&
       ['13', '20', '-10'].includes(what) &&
@@ -49,8 +48,8 @@ export const DIFFERENCES: readonly Difference[] = [
 ];
 
 /**
- * Not asked of ZooKeeper: a null scheme is never answered, and a connection that has a watch on the
- * null path can never be closed.
+ * Not sent to ZooKeeper: it never answers a null scheme, and can never close a connection with a
+ * watch on the null path.
  */
 export function isNotAsked({ place, what }: BadRecord): boolean {
   return what === 'null' && (place === 'auth scheme' || place === 'addWatch path');

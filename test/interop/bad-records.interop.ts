@@ -1,6 +1,6 @@
 /**
- * Every bad record of the table to Picket and to Apache's server: each is answered with the same
- * error by both, or costs the connection with both, but for the listed differences.
+ * Sends every bad record to Picket and to ZooKeeper. Except for the listed differences, both must
+ * return the same error or both must close the connection.
  */
 import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
@@ -27,7 +27,7 @@ async function outcomes(
   return found;
 }
 
-interopTest('bad records are refused as by Apache', ['zookeeper'], async () => {
+interopTest('bad records are rejected as by ZooKeeper', ['zookeeper'], async () => {
   const records = [...badRecords()].filter((record) => !isNotAsked(record));
   const jvmFlags = ['-Dzookeeper.extendedTypesEnabled=true'];
   const expected = await outcomes(ApacheEnsemble.start(1, { jvmFlags }), records);
@@ -42,5 +42,5 @@ interopTest('bad records are refused as by Apache', ['zookeeper'], async () => {
     else unexplained.push(`${record.place} ${record.what}: Apache ${apache}, Picket ${picket}`);
   }
   assert.deepEqual(unexplained, []);
-  assert.equal(used.size, DIFFERENCES.length, 'each listed difference is there');
+  assert.equal(used.size, DIFFERENCES.length, 'each listed difference occurs');
 });

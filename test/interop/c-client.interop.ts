@@ -1,7 +1,7 @@
 /**
- * ZooKeeper's own C client, which C, C++, Perl and PHP programs link: the threaded library with its
- * blocking calls and without them, and the single-threaded one under an event loop. The programs
- * are compiled here and the server they sit on is killed under them.
+ * ZooKeeper's C client, which C, C++, Perl and PHP programs link: the threaded library with
+ * blocking and asynchronous calls, and the single-threaded one in an event loop. The test compiles
+ * the programs and kills the server that they are connected to.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -25,7 +25,7 @@ for (const [name, source, library] of BUILDS) {
   );
 }
 
-/** Kills the server under the program; another one takes its session, or the same one again. */
+/** Kills the program's server. The session resumes on another one, or after a restart. */
 async function onEnsemble(program: Program, ensemble: Ensemble): Promise<void> {
   const [, port] = await program.waitFor(/^CONNECTED (\d+)$/m);
   const server = ensemble.servers.find(({ clientPort }) => clientPort === Number(port));

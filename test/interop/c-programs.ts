@@ -1,4 +1,4 @@
-/** The C programs of programs/*.c: compiled into a directory, linked with either library. */
+/** Compiles programs/*.c against either C client library. */
 import path from 'node:path';
 import { run } from '../helpers/system/processes.ts';
 import { PROGRAMS_DIR } from './harness.ts';
@@ -8,7 +8,7 @@ const FLAGS = ['-std=gnu11', '-O1', '-Wall', '-Wextra', '-Werror'];
 export const THREADED = ['-DTHREADED', '-l:libzookeeper_mt.so.2', '-lpthread'];
 export const SINGLE_THREADED = ['-l:libzookeeper_st.so.2'];
 
-/** Compiles `source` with the flags in `linked`; the program's path. */
+/** Compiles `source` with the flags in `linked`; returns the binary's path. */
 export async function compileC(
   source: string,
   linked: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * `picket cli` beside zkCli, the same lines on fresh Apache servers: every line of the one is meant
- * to be a line of the other. Skipped where ZooKeeper is not installed.
+ * Runs the same commands through `picket cli` and zkCli, on fresh ZooKeeper servers, and compares
+ * the output line by line. Skipped if ZooKeeper is not installed.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -13,15 +13,15 @@ const { PICKET_REQUIRE_INTEROP } = process.env;
 const skip = PICKET_REQUIRE_INTEROP === '1' ? false : (apacheMissing() ?? false);
 const MAIN = fileURLToPath(new URL('../../node/cli/main.js', import.meta.url));
 
-describe('picket cli beside zkCli', { skip, timeout: 120_000 }, () => {
+describe('picket cli compared with zkCli', { skip, timeout: 120_000 }, () => {
   for (const [what, lines] of [
     ['create, read, change and delete', operations()],
     ['flags, quotes and paths', words()],
-    ['access lists', lists()],
+    ['ACLs', lists()],
     ['history and connections', shell()],
-    ['watches that stay, and their removal', watches()],
+    ['persistent watches, and their removal', watches()],
     ['quotas', quotas()],
-    ['membership, identities, subtrees and whole words', server()],
+    ['membership, identities, subtrees and other commands', server()],
   ] as const) {
     test(what, async () => {
       const [theirs, ours] = await Promise.all([run('zkCli', lines), run('picket', lines)]);
@@ -29,7 +29,7 @@ describe('picket cli beside zkCli', { skip, timeout: 120_000 }, () => {
     });
   }
 
-  test('a command in the arguments ends with its exit code', async () => {
+  test('a command given as arguments sets the exit code', async () => {
     const apache = await ApacheEnsemble.start(1);
     try {
       const at = ['-server', apache.connectString];
@@ -38,7 +38,7 @@ describe('picket cli beside zkCli', { skip, timeout: 120_000 }, () => {
       const get = await picket([...at, 'get', '/one'], '');
       assert.deepEqual([get.stderr, get.code], ['', 0]);
       assert.equal(get.stdout.trimEnd().split('\n').at(-1), 'two words');
-      // What came with 3.9, which Debian's zkCli does not have.
+      // Options added in 3.9, which Debian's zkCli lacks.
       const set = await picket([...at, 'set', '-b', '/one', 'YWI='], '');
       assert.deepEqual([set.code, set.stderr], [0, '']);
       assert.match((await picket([...at, 'get', '-b', '/one'], '')).stdout, /^YWI=$/m);
@@ -61,7 +61,7 @@ interface Output {
   readonly stderr: string;
 }
 
-/** Runs the lines on a fresh server, so that zxids and session ids are those of the other run. */
+/** Uses a fresh server, so that zxids and session ids match those of the other run. */
 async function run(who: 'zkCli' | 'picket', lines: readonly string[]): Promise<object> {
   const apache = await ApacheEnsemble.start(1);
   try {
@@ -75,10 +75,9 @@ async function run(who: 'zkCli' | 'picket', lines: readonly string[]): Promise<o
 }
 
 /**
- * What both must have in common: times, addresses and the listed differences apart, and without the
- * banner and the noise of Java's logging. Watch events come from a thread of their own in
- * Java, so they are compared in order, but not in their place between the other lines. Each
- * connection has its own such thread: of what they say of their sessions only the sum is certain.
+ * Normalizes the output: removes times, addresses, known differences, the banner and Java's
+ * logging. Java prints watch events from a separate thread, so they are compared separately, in
+ * order. Each connection has its own event thread, so session events are compared in any order.
  */
 function comparable({ code, stdout, stderr }: Output, address: string): object {
   const clean = (text: string) =>

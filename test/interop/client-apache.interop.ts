@@ -1,6 +1,6 @@
 /**
- * Our client against real Apache ZooKeeper servers, also while they are killed and come back.
- * Skipped where ZooKeeper is not installed.
+ * Picket's client against Apache ZooKeeper servers, including kills and restarts. Skipped if
+ * ZooKeeper is not installed.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -23,7 +23,7 @@ function isNamed(name: string): (error: unknown) => boolean {
   return (error) => error instanceof ZooKeeperError && error.name === name;
 }
 
-/** Collects what is passed to `add`; `next` waits for the next one that was not taken. */
+/** A queue: `add` appends an item and `next` waits for one. */
 class Inbox<T> {
   private readonly items: T[] = [];
   private wake: () => void = () => undefined;
@@ -48,7 +48,7 @@ class Inbox<T> {
   }
 }
 
-describe('the client against one Apache server', { skip, timeout: 120_000 }, () => {
+describe('the client against one ZooKeeper server', { skip, timeout: 120_000 }, () => {
   let apache: ApacheEnsemble;
   let client: ZooKeeperClient;
   before(async () => {
@@ -111,7 +111,7 @@ describe('the client against one Apache server', { skip, timeout: 120_000 }, () 
     await assert.rejects(client.create('/ttl', null, ttl), isNamed('Unimplemented'));
   });
 
-  test('watches fire once and name what happened', async () => {
+  test('watches fire once, with the event type and path', async () => {
     const events = new Inbox<WatchEvent>();
     const defaults = new Inbox<WatchEvent>();
     const watching = await open({ onWatch: defaults.add });
@@ -168,7 +168,7 @@ describe('the client against one Apache server', { skip, timeout: 120_000 }, () 
     assert.equal(await client.exists('/m2'), null);
   });
 
-  test('identities and access lists', async () => {
+  test('authentication and ACLs', async () => {
     const owner = await open();
     await assert.rejects(owner.create('/acl', null, { acl: ALL_U }), isNamed('InvalidACL'));
     await owner.addAuth('digest', 'u:p');
@@ -185,7 +185,7 @@ describe('the client against one Apache server', { skip, timeout: 120_000 }, () 
     assert.equal(refused.state, 'AUTH_FAILED');
   });
 
-  test('a chroot is all that its client sees', async () => {
+  test('a client sees only its chroot', async () => {
     await client.create('/base', null);
     const events = new Inbox<WatchEvent>();
     const inside = await open({ connectString: `${apache.connectString}/base` });
@@ -223,8 +223,8 @@ describe('the client against one Apache server', { skip, timeout: 120_000 }, () 
   }
 });
 
-describe('the client when Apache servers die', { skip, timeout: 120_000 }, () => {
-  test('a restarted server finds session, identity and watches again', async () => {
+describe('the client when ZooKeeper servers fail', { skip, timeout: 120_000 }, () => {
+  test('restores the session, credentials and watches after a server restart', async () => {
     const apache = await ApacheEnsemble.start(1);
     const states = new Inbox<SessionEvent>();
     const events = new Inbox<WatchEvent>();
@@ -279,7 +279,7 @@ describe('the client when Apache servers die', { skip, timeout: 120_000 }, () =>
     });
   }
 
-  test('a client of an ensemble moves to another server and hears what it missed', async () => {
+  test('moves to another server and receives the events that it missed', async () => {
     const apache = await ApacheEnsemble.start(3);
     const events = new Inbox<WatchEvent>();
     const states = new Inbox<SessionEvent>();
@@ -297,7 +297,7 @@ describe('the client when Apache servers die', { skip, timeout: 120_000 }, () =>
       assert.ok(sid !== undefined);
       await apache.kill(sid);
       assert.equal(await states.next(), 'Disconnected');
-      // The writer may be on the server that has died, and lose its request with it.
+      // The writer may have been connected to the killed server, and lose its request.
       const retry = async (): Promise<void> => {
         try {
           await writer.setData('/x', 'changed');

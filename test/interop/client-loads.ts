@@ -1,7 +1,6 @@
 /**
- * What clients in this process and short programs do while the leader is killed: our own client,
- * node-zookeeper-client, playbooks of Ansible one after the other, and writes to Patroni's
- * database.
+ * Workloads that run while the leader is killed: Picket's client, node-zookeeper-client, Ansible
+ * playbooks, and writes to Patroni's database.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -20,7 +19,7 @@ import { holds, write } from './patroni-database.ts';
 const SESSION_MS = 20_000;
 const PATIENCE_MS = 60_000;
 
-/** Each write is done exactly once, the session and its ephemeral stay. */
+/** Each write must be applied exactly once, and the session and its ephemeral must survive. */
 export async function ownClientLoad(connectString: string): Promise<StepLoad> {
   const writer = new Writer('own', connectString, SESSION_MS);
   const { client } = writer;
@@ -47,10 +46,10 @@ export async function ownClientLoad(connectString: string): Promise<StepLoad> {
       'the owner of the ephemeral',
     );
   };
-  return new StepLoad({ name: 'our own client', step, verify, close: () => client.close() });
+  return new StepLoad({ name: "Picket's client", step, verify, close: () => client.close() });
 }
 
-/** Creates, sets with the version, and a watch that tells of each set. */
+/** Creates, versioned sets, and a watch that must fire for each set. */
 export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
   const node = await NodeClient.connect(connectString, { sessionTimeout: SESSION_MS });
   const session = node.client.getSessionId();
@@ -61,8 +60,8 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
   let steps = 0;
 
   /**
-   * The result of `call`, tried again when the connection is lost. Undefined when a later try fails
-   * with `code`: an earlier one has done it.
+   * Retries `call` after a connection loss. Returns undefined if a retry fails with `code`, which
+   * means that an earlier attempt succeeded.
    */
   async function answered<T>(call: () => Promise<T>, code?: number): Promise<T | undefined> {
     for (let isDoubtful = false; ; isDoubtful = true) {
@@ -80,7 +79,7 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
   const step = async (n: number): Promise<void> => {
     await answered(() => node.create(`/node/${n}`, Buffer.from(String(n))), Exception.NODE_EXISTS);
     const stat = await answered(async () => (await node.getData('/node', () => events++))[1]);
-    assert.equal(stat?.version, n, 'one version a set');
+    assert.equal(stat?.version, n, 'one version per set');
     await answered(() => node.setData('/node', Buffer.from(String(n)), n), Exception.BAD_VERSION);
     await until('the event of the set', PATIENCE_MS, () => events > n);
     steps = n + 1;
@@ -89,7 +88,7 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
     const [names] = (await answered(() => node.getChildren('/node'))) ?? [[]];
     const wanted = Array.from({ length: steps }, (_, i) => String(i));
     assert.deepEqual(new Set(names), new Set(['mine', ...wanted]));
-    assert.equal(events, steps, 'one event a watch');
+    assert.equal(events, steps, 'one event per watch');
     const mine = await answered(() => node.exists('/node/mine'));
     assert.deepEqual(mine?.ephemeralOwner, session, 'the owner of the ephemeral');
     assert.deepEqual(node.client.getSessionId(), session, 'the session');
@@ -101,7 +100,7 @@ export async function nodeClientLoad(connectString: string): Promise<StepLoad> {
   return new StepLoad({ name: 'node-zookeeper-client', step, verify, close });
 }
 
-/** One playbook after the other; a failed assertion in it is a failed run. */
+/** Runs a playbook repeatedly; a failed assertion in it fails the test. */
 export function ansibleLoad(connectString: string, dir: string): StepLoad {
   const playbook = path.join(PROGRAMS_DIR, 'znode_kills.yml');
   const step = async (n: number): Promise<void> => {
@@ -111,7 +110,7 @@ export function ansibleLoad(connectString: string, dir: string): StepLoad {
   return new StepLoad({ name: 'Ansible', step, more: 2 });
 }
 
-/** The database leader takes every write and stays what it is; the nodes find the store again. */
+/** The database leader must accept every write and stay leader; all nodes must reconnect. */
 export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode): Promise<Load> {
   const before = await leader.status();
   assert.ok(before !== undefined, 'a status of the leader');
@@ -134,7 +133,7 @@ export async function patroniLoad(cluster: PatroniCluster, leader: PatroniNode):
     abandon: () => load.abandon(),
     goesOn: async () => {
       const pastS = Date.now() / 1000 + 1;
-      await until('every node to hear from the store again', PATIENCE_MS, async () => {
+      await until('every node to reconnect to the store', PATIENCE_MS, async () => {
         const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
         return statuses.every((status) => status !== undefined && status.storeSeenS > pastS);
       });

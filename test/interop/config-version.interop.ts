@@ -1,4 +1,6 @@
-/** Apache servers with reconfigEnabled raise their configuration's version when they first lead. */
+/**
+ * With reconfigEnabled, a ZooKeeper server raises the configuration version when it first leads.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
@@ -9,7 +11,7 @@ import { awaitEqualZxids, awaitLeader } from '../helpers/servers/ensemble.ts';
 
 const skip = apacheMissing() ?? false;
 
-test('Picket leads Apache servers with a higher version of its list', { skip }, async (context) => {
+test('Picket leads ZooKeeper servers with a higher config version', { skip }, async (context) => {
   const ensemble = await MixedEnsemble.start({
     apache: 2,
     picket: 1,

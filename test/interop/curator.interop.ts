@@ -1,6 +1,6 @@
 /**
- * Curator (Java), every recipe of it: on one peer and on three with Apache's server as control, and
- * the owner of everything killed.
+ * Every Curator (Java) recipe, on one and three Picket servers and on ZooKeeper as the control.
+ * Also kills the process that holds the locks.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -15,10 +15,10 @@ import {
 } from './harness.ts';
 
 const PATIENCE_MS = 150_000;
-/** Rounds of each process of Processes.java. */
+/** Rounds per process in Processes.java. */
 const ROUNDS = 25;
 
-/** What the first server answered; the others have to answer the same. */
+/** The first target's results, which the others must match. */
 let expected: string[] | undefined;
 
 interopTestOnEach(

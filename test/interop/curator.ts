@@ -1,6 +1,6 @@
 /**
- * The Java programs of programs/curator: compiled once into a temporary directory, run against an
- * ensemble, and their lines read: `ok group: name`, `FAIL group: name: reason`.
+ * Compiles the Java programs in programs/curator once, runs them against an ensemble, and parses
+ * their output: `ok group: name` or `FAIL group: name: reason`.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -13,7 +13,7 @@ import { CURATOR_CLASS_PATH } from './software.ts';
 const SOURCES_DIR = path.join(PROGRAMS_DIR, 'curator');
 const COMPILE_TIMEOUT_MS = 120_000;
 
-/** What the programs ask of a server: Apache's looks for dead containers once a minute else. */
+/** Server options for the programs. By default ZooKeeper reaps containers only once a minute. */
 export const FOR_CURATOR: EnsembleOptions = {
   clientAddresses: true,
   jvmFlags: ['-Dznode.container.checkIntervalMs=500', '-Dzookeeper.extendedTypesEnabled=true'],
@@ -21,7 +21,7 @@ export const FOR_CURATOR: EnsembleOptions = {
 
 let compiled: Promise<string> | undefined;
 
-/** Compiles all programs, the first time; the directory goes with this process. */
+/** Compiles all programs on first use, into a directory that is removed at exit. */
 function classesDir(): Promise<string> {
   compiled ??= compile();
   return compiled;
@@ -52,7 +52,7 @@ export async function curator(
   return new Program('java', [...flags, '-cp', classPath, program, ...args]);
 }
 
-/** The checks a program has printed, sorted; none may have failed. */
+/** Returns the sorted checks that a program printed; throws if any failed. */
 export function checksOf(output: string): string[] {
   const lines = output.split('\n');
   const failed = lines.filter((line) => line.startsWith('FAIL '));

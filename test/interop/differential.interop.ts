@@ -1,6 +1,6 @@
 /**
- * A short differential run: random requests against Picket and Apache ZooKeeper side by side, on
- * seeds that once told them apart and on some fixed ones. `npm run test:differential` goes on.
+ * A short differential run of Picket against Apache ZooKeeper, with the regression seeds and some
+ * fixed ones. `npm run suite -- differential` runs longer.
  */
 import assert from 'node:assert/strict';
 import { failedSeeds, replayCommand } from '../differential/seeds.ts';
@@ -11,7 +11,7 @@ const OPS = 3000;
 const FIRST_SEED = 100;
 
 interopTest(
-  'random requests to Picket and to Apache are answered alike',
+  'Picket and ZooKeeper respond identically to random requests',
   ['zookeeper'],
   async () => {
     const session = new Session({ servers: 1 });

@@ -1,8 +1,8 @@
 /**
- * The frame of an interop test: skips with the reason where software is absent (or fails, where
- * PICKET_REQUIRE_INTEROP=1), starts the ensemble, and puts every server's log behind the message of
- * a failure. PICKET_INTEROP_ON=apache runs the scenarios on Apache ZooKeeper alone: what fails
- * there too is the test's fault, not Picket's.
+ * The interop test harness. It skips a test if software is missing (or fails it, with
+ * PICKET_REQUIRE_INTEROP=1), starts the ensemble, and appends the server logs to failures.
+ * PICKET_INTEROP_ON=apache runs the scenarios on Apache ZooKeeper only: a failure there is a bug in
+ * the test.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -16,7 +16,7 @@ import { PYTHON, type SoftwareName, softwareMissing } from './software.ts';
 
 const { PICKET_INTEROP_ON, PICKET_REQUIRE_INTEROP } = process.env;
 
-/** True when the scenarios are to run on the original, to check the scenarios themselves. */
+/** True if the scenarios run on ZooKeeper, to validate the scenarios themselves. */
 export const onApache = PICKET_INTEROP_ON === 'apache';
 
 export const PROGRAMS_DIR = path.join(REPO_DIR, 'test/interop/programs');
@@ -25,7 +25,7 @@ const TIMEOUT_MS = 240_000;
 
 const isRequired = PICKET_REQUIRE_INTEROP === '1';
 
-/** A test that needs other people's software. */
+/** Declares a test that needs third-party software. */
 export function interopTest(
   name: string,
   needs: readonly SoftwareName[],
@@ -35,7 +35,7 @@ export function interopTest(
   const all: SoftwareName[] = onApache ? [...needs, 'zookeeper'] : [...needs];
   const missing = softwareMissing(all) ?? (onApache ? undefined : picketMissing());
   const skip = missing !== undefined && !isRequired ? missing : false;
-  test(onApache ? `${name} (on Apache)` : name, { skip, timeout: timeoutMs }, async (t) => {
+  test(onApache ? `${name} (on ZooKeeper)` : name, { skip, timeout: timeoutMs }, async (t) => {
     if (missing !== undefined) throw new Error(`PICKET_REQUIRE_INTEROP=1, but ${missing}`);
     try {
       await body(t);
@@ -45,24 +45,24 @@ export function interopTest(
   });
 }
 
-/** Three peers of Picket, or three servers of Apache under PICKET_INTEROP_ON=apache. */
+/** Starts three Picket servers, or three ZooKeeper servers with PICKET_INTEROP_ON=apache. */
 export function startThree(options: EnsembleOptions = {}): Promise<Ensemble> {
   return onApache ? ApacheEnsemble.start(3, options) : PicketEnsemble.start(3, options);
 }
 
-/** What both kinds of ensemble understand; flags of the JVM are Apache's alone. */
+/** Options for both kinds of ensemble; Picket ignores the JVM flags. */
 export type EnsembleOptions = Pick<
   ApacheOptions,
   'tickTimeMs' | 'clientAddresses' | 'config' | 'jvmFlags'
 >;
 
-/** What a client is tried on, smallest first; the last one is the control. */
+/** The targets of a client test, smallest first; CONTROL runs last. */
 const TARGETS: readonly [name: string, start: (options: EnsembleOptions) => Promise<Ensemble>][] = [
-  ['one peer', (options) => PicketEnsemble.start(1, options)],
-  ['three peers', (options) => PicketEnsemble.start(3, options)],
+  ['one server', (options) => PicketEnsemble.start(1, options)],
+  ['three servers', (options) => PicketEnsemble.start(3, options)],
 ];
 const CONTROL = [
-  'one Apache server',
+  'one ZooKeeper server',
   (options: EnsembleOptions): Promise<Ensemble> =>
     ApacheEnsemble.start(1, {
       jvmFlags: ['-Dzookeeper.extendedTypesEnabled=true'],
@@ -71,8 +71,8 @@ const CONTROL = [
 ] as const;
 
 /**
- * The same test on one peer, on three, and on Apache's server: what fails on the last one is the
- * test's fault or the client's, not Picket's.
+ * Runs a test on one Picket server, on three, and on ZooKeeper. A failure on ZooKeeper is a bug in
+ * the test or the client.
  */
 export function interopTestOnEach(
   name: string,

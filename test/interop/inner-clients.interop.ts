@@ -1,6 +1,6 @@
 /**
- * Clients that act within a Picket peer, under a leader that is Apache's: it knows no local session
- * and takes no write of one, so the first write has to bring its session along.
+ * In-process clients under a ZooKeeper leader. The leader rejects writes from local sessions, so
+ * the first write must also create the session.
  */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
@@ -16,11 +16,11 @@ const WAIT_MS = 30_000;
 
 for (const observers of [0, 1]) {
   const role = observers === 0 ? 'following' : 'observing';
-  interopTest(`inner clients of a peer ${role} an Apache leader`, ['zookeeper'], async () => {
+  interopTest(`in-process clients while ${role} a ZooKeeper leader`, ['zookeeper'], async () => {
     const members = await claimMembers(1, 3, observers);
     const apache = await ApacheEnsemble.start(2, { foreign: members });
     try {
-      // Apache's leader takes its time to start again.
+      // A ZooKeeper leader restarts slowly.
       const config = ['picket.clients.electionPatienceMs=60000'];
       const peers = await LocalPeers.start(1, { members, foreign: apache.servers, config });
       try {
@@ -46,7 +46,7 @@ async function looksAndWrites(
   const zxid = async (): Promise<number> => {
     return parseSrvr(await apache.fourLetterWord(leader, 'srvr'))?.zxid ?? -1;
   };
-  // A new follower serves before it has written down that it may vote.
+  // A new follower serves before it has persisted its right to vote.
   await until(
     'its vote',
     WAIT_MS,
@@ -60,7 +60,7 @@ async function looksAndWrites(
   await client.getChildren('/', ({ type, path }) => void events.push(`${type} ${path}`));
   await client.getData('/zookeeper');
   await client.sync('/');
-  assert.equal(await zxid(), before, 'nobody has written anything');
+  assert.equal(await zxid(), before, 'reads write nothing');
   assert.deepEqual({ ...runtime.metrics.journal }, journal);
 
   const { sessionId } = client;
@@ -85,7 +85,7 @@ async function looksAndWrites(
 
   await apache.kill(leader);
   await apache.restart(leader);
-  assert.equal((await client.getData('/a')).stat.version, 1, 'it has outlived the leader');
+  assert.equal((await client.getData('/a')).stat.version, 1, 'the session survives the failover');
   await client.setData('/a', 'three');
   assert.equal(client.sessionId, sessionId);
 }

@@ -1,7 +1,6 @@
 /**
- * Run before the interop tests: installs what they need with apt-get where it is absent, and says
- * what stays absent where it cannot. Never fails by itself; the tests that lack something skip, or
- * fail where PICKET_REQUIRE_INTEROP=1.
+ * Installs missing interop dependencies with apt-get, and reports those that it cannot install. It
+ * never fails: the affected tests are skipped, or fail with PICKET_REQUIRE_INTEROP=1.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -21,7 +20,7 @@ function aptGet(...args: string[]): boolean {
 }
 
 function whyNoInstalling(): string | undefined {
-  if (spawnSync('apt-get', ['--version']).status !== 0) return 'there is no apt-get here';
+  if (spawnSync('apt-get', ['--version']).status !== 0) return 'apt-get is not available';
   if (process.getuid?.() !== 0) return 'only root may install packages';
   return undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * kazoo (Python). Every call and every recipe, two or three clients each, on one peer and on three
- * with the clients on different servers, and on Apache's server as the control; then what a client
- * keeps and what the ensemble holds when the server under it is killed.
+ * Every kazoo (Python) call and recipe, with two or three clients each: on one Picket server,
+ * spread over three, and on ZooKeeper as the control. Also checks sessions and data after the
+ * client's server is killed.
  */
 import assert from 'node:assert/strict';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
@@ -27,12 +27,12 @@ const PROGRAMS: readonly [program: string, path: string][] = [
 interopTestOnEach('kazoo: every call and recipe', ['kazoo'], async (ensemble) => {
   const hosts = ensemble.connectString;
   await Promise.all(PROGRAMS.map(([name, path]) => kazoo(name, hosts, path).succeeded()));
-  // Counts connections and watches, so it comes when the others have gone.
+  // Counts connections and watches, so it must run after the others have exited.
   await kazoo('kazoo_server.py', hosts).succeeded();
   await killedLockHolder(ensemble);
 });
 
-interopTest('kazoo: a killed server under it', ['kazoo'], () =>
+interopTest('kazoo: its server is killed', ['kazoo'], () =>
   withEnsemble(startThree(), async (ensemble) => {
     await killedServer(ensemble);
     await killedWhileWriting(ensemble, await awaitLeader(ensemble));
@@ -42,7 +42,7 @@ interopTest('kazoo: a killed server under it', ['kazoo'], () =>
   }),
 );
 
-/** The session of a killed process expires, and only then has the next one the lock. */
+/** The next process acquires the lock only after the killed holder's session expires. */
 async function killedLockHolder(ensemble: Ensemble): Promise<void> {
   const hosts = ensemble.connectString;
   const holder = kazoo('kazoo_lock.py', hosts, '/killed-lock', 'holder');

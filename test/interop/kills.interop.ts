@@ -1,7 +1,7 @@
 /**
- * Clients at work on three servers while the leader is killed under them. PICKET_KILLS=n kills it n
- * times ten seconds apart, does the same to Apache's servers, and has kazoo, Ansible and Patroni
- * take part; without, it is killed once.
+ * Clients under load on three servers while the leader is killed, once by default. PICKET_KILLS=n
+ * kills it n times, ten seconds apart, repeats the tests on ZooKeeper, and adds kazoo, Ansible and
+ * Patroni.
  */
 import assert from 'node:assert/strict';
 import path from 'node:path';
@@ -28,10 +28,10 @@ import type { SoftwareName } from './software.ts';
 const TIMEOUT_MS = (KILLS + 1) * PATIENCE_MS;
 /** A minute of kills. */
 const PATRONI_KILLS = 6;
-/** Lines of UnderKills.java. */
+/** Number of checks that UnderKills.java prints. */
 const CURATOR_LOADS = 15;
 
-/** On Picket, and in the long mode on Apache's servers, too: what fails there is not ours. */
+/** Runs on Picket, and with PICKET_KILLS also on ZooKeeper as the control. */
 function killsTest(
   name: string,
   needs: readonly SoftwareName[],
@@ -40,14 +40,14 @@ function killsTest(
 ): void {
   const slow = { ...options, tickTimeMs: 1_000 };
   interopTest(
-    `${name} at work while the leader is killed (${KILLS || 1})`,
+    `${name} under load while the leader is killed (${KILLS || 1})`,
     needs,
     () => withEnsemble(startThree(slow), body),
     TIMEOUT_MS,
   );
   if (KILLS === 0 || onApache) return;
   interopTest(
-    `${name}: the same on Apache (${KILLS})`,
+    `${name}: the same on ZooKeeper (${KILLS})`,
     [...needs, 'zookeeper'],
     () => withEnsemble(ApacheEnsemble.start(3, slow), body),
     TIMEOUT_MS,
@@ -58,7 +58,7 @@ killsTest('Curator', ['curator'], FOR_CURATOR, async (ensemble) => {
   const args = [ensemble.connectString, '/under-kills'];
   const program = await curator('UnderKills', args, ['-DsessionMs=20000']);
   const [output = ''] = await underKills(ensemble, [new ProgramLoad(program)]);
-  // Clients of a follower outlive its leader: of one kill perhaps nobody takes notice.
+  // Clients of a follower stay connected through a failover, so one kill may go unnoticed.
   if (KILLS > 0) assert.match(output, /^suspended: [1-9]/m, 'no client has noticed anything');
   assert.ok(checksOf(output).length >= CURATOR_LOADS, output);
 });
@@ -90,7 +90,7 @@ killsTest(WHO, NEEDS, {}, (ensemble) =>
 
 if (KILLS > 0) {
   interopTest(
-    `Patroni at work while the leader of its store is killed (${PATRONI_KILLS})`,
+    `Patroni under load while the leader of its store is killed (${PATRONI_KILLS})`,
     ['patroni'],
     () =>
       withEnsemble(startThree(), (ensemble) =>

@@ -1,6 +1,7 @@
 /**
- * A session with more ephemerals than a closeSession lists, in an ensemble of both kinds that
- * Picket leads: an Apache follower deletes the same as the others, and comes back from its own log.
+ * Closes a session with more ephemerals than a closeSession transaction can list, in a mixed
+ * ensemble led by Picket. The ZooKeeper follower must delete the same znodes, and recover from its
+ * own log.
  */
 import assert from 'node:assert/strict';
 import { CreateMode } from '../../node/core/request/requests.ts';
@@ -13,11 +14,11 @@ import { assertEqualTrees } from './tree-dump.ts';
 const EPHEMERALS = 12_000;
 const WINDOW = 500;
 
-interopTest('a large closeSession reaches an Apache follower', ['zookeeper'], () =>
+interopTest('a large closeSession reaches a ZooKeeper follower', ['zookeeper'], () =>
   withEnsemble(MixedEnsemble.start({ apache: 1, picket: 2, first: 'picket' }), async (ensemble) => {
     await ensemble.serving();
     const leader = await awaitLeader(ensemble);
-    assert.notEqual(leader, 1, 'a Picket peer leads');
+    assert.notEqual(leader, 1, 'a Picket server leads');
     const client = await clientOf(ensemble, [1]);
     await client.create('/many', '');
     for (let at = 0; at < EPHEMERALS; at += WINDOW) {
@@ -35,6 +36,6 @@ interopTest('a large closeSession reaches an Apache follower', ['zookeeper'], ()
     const reader = await clientOf(ensemble, [1]);
     assert.deepEqual(await reader.getChildren('/many'), []);
     await reader.close();
-    await assertEqualTrees(ensemble, 'after a restart of the Apache server');
+    await assertEqualTrees(ensemble, 'after a restart of the ZooKeeper server');
   }),
 );

@@ -1,7 +1,7 @@
 /**
- * Work that clients do while the leader is killed under them again and again: each load must go on
- * after every kill, and at the end whatever must have held is checked. A load is a program that
- * talks as UnderKills.java does, or steps repeated in this process.
+ * Workloads that run while the leader is killed repeatedly. Each must make progress after every
+ * kill, and its invariants are checked at the end. A workload is either a program with the protocol
+ * of UnderKills.java, or a step repeated in this process.
  */
 
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
@@ -11,26 +11,26 @@ import { until } from '../helpers/system/processes.ts';
 
 const { PICKET_KILLS = '0' } = process.env;
 
-/** How often the leader is killed, ten seconds apart; 0: once, at once. */
+/** Number of leader kills, ten seconds apart; 0 means one kill, immediately. */
 export const KILLS = Number(PICKET_KILLS);
 export const KILL_EVERY_MS = 10_000;
 export const PATIENCE_MS = 150_000;
 const FIRST_KILL_MS = 1_000;
-/** How many more steps show that a load goes on. */
+/** Number of further steps that count as progress. */
 const MORE = 3;
 
 export interface Load {
-  /** Resolves when it has done something. */
+  /** Resolves once it has made progress. */
   working(): Promise<void>;
-  /** Resolves when it has gone on from the moment of the call, the `round`th one. */
+  /** Resolves when it has made progress since the call; `round` numbers the calls. */
   goesOn(round: number): Promise<void>;
-  /** Ends it and checks what must have held; what it has to tell of its work. */
+  /** Stops it, checks its invariants and returns its summary. */
   finish(): Promise<string>;
-  /** Ends it at once; safe after `finish`. */
+  /** Stops it immediately; safe after `finish`. */
   abandon(): void;
 }
 
-/** One that says WORKING, answers lines with ROUND n, and checks at the end of its input. */
+/** A program that prints WORKING, answers each line with ROUND n, and runs its checks at EOF. */
 export class ProgramLoad implements Load {
   private readonly program: Program;
 
@@ -52,7 +52,7 @@ export class ProgramLoad implements Load {
     return await this.program.succeeded(PATIENCE_MS);
   }
 
-  /** Programs end with their test. */
+  /** The harness kills the program when the test ends. */
   abandon(): void {
     this.program.closeInput();
   }
@@ -60,17 +60,17 @@ export class ProgramLoad implements Load {
 
 export interface Steps {
   readonly name: string;
-  /** The `n`th, from 0. */
+  /** Runs step `n`, counted from 0. */
   readonly step: (n: number) => Promise<void>;
-  /** What must hold when no step is under way any more. */
+  /** Checks the invariants after the last step. */
   readonly verify?: () => Promise<void>;
-  /** How many more steps show that it goes on; the first may have begun before. */
+  /** Number of further steps that count as progress; the first may have started earlier. */
   readonly more?: number;
-  /** Ends a client, and a step that is under way with it. */
+  /** Closes the client, which aborts the current step. */
   readonly close?: () => Promise<void>;
 }
 
-/** Repeats a step from its start to its end; the first failure ends it. */
+/** Repeats a step until it is stopped or the step fails. */
 export class StepLoad implements Load {
   private readonly work: Steps;
   private readonly ended: Promise<void>;
@@ -123,13 +123,13 @@ export class StepLoad implements Load {
     while (!this.isStopping) {
       await this.work.step(this.steps);
       this.steps += 1;
-      // Between two steps the other loads have their turn.
+      // Yield to the other workloads.
       await new Promise((resolve) => setImmediate(resolve));
     }
   }
 }
 
-/** Kills the leader `count` times under all `loads`; what each has to tell. */
+/** Kills the leader `count` times under all `loads`; returns their summaries. */
 export async function underKills(
   ensemble: Ensemble,
   loads: readonly Load[],
@@ -158,7 +158,7 @@ export async function underKills(
   }
 }
 
-/** The figures, for whoever reads the run. */
+/** Prints the statistics from the summaries. */
 function tell(told: readonly string[]): void {
   const figures = told.flatMap((text) => text.match(/^(killed|steps|suspended).*$/gm) ?? []);
   process.stdout.write(figures.map((line) => `kills: ${line}\n`).join(''));

@@ -1,7 +1,6 @@
 /**
- * Local sessions where Apache's servers and Picket peers are in one ensemble: whoever leads and
- * whoever the client is connected to, it sees what it sees on ZooKeeper alone, which is asked
- * first.
+ * Local sessions in a mixed ensemble. For any leader and any connected server, a client must
+ * observe the same as on a pure ZooKeeper ensemble, which is tested first.
  */
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../node/core/request/error-code.ts';
@@ -15,7 +14,7 @@ import { interopTest, withEnsemble } from './harness.ts';
 const ENABLED = ['localSessionsEnabled=true'];
 const UPGRADING = [...ENABLED, 'localSessionsUpgradingEnabled=true'];
 
-/** The story from the leader and from a follower of each kind, told with upgrading and without. */
+/** Runs the scenario on the leader and on a follower of each kind, with and without upgrading. */
 function storiesOn(
   name: string,
   start: (config: readonly string[]) => Promise<Ensemble>,
@@ -27,7 +26,7 @@ function storiesOn(
       withEnsemble(start(config), async (ensemble) => {
         await ensemble.serving();
         const leader = await awaitLeader(ensemble);
-        assert.equal(kindOf(ensemble, leader), kindOfLeader, 'the leader is of the kind meant');
+        assert.equal(kindOf(ensemble, leader), kindOfLeader, 'the leader is of the expected kind');
         const sids = ensemble.servers.map(({ sid }) => sid);
         const followers = sids.filter((sid) => sid !== leader);
         const kinds = new Map(followers.map((sid) => [kindOf(ensemble, sid), sid]));
@@ -52,7 +51,7 @@ function kindOf(ensemble: Ensemble, sid: number): 'apache' | 'picket' {
 storiesOn('ZooKeeper alone', (config) => ApacheEnsemble.start(3, { config }), 'apache');
 
 storiesOn(
-  'a Picket follower of an Apache leader',
+  'a Picket follower of a ZooKeeper leader',
   (config) =>
     MixedEnsemble.start({
       apache: 2,
@@ -65,7 +64,7 @@ storiesOn(
 );
 
 storiesOn(
-  'an Apache follower of a Picket leader',
+  'a ZooKeeper follower of a Picket leader',
   (config) =>
     MixedEnsemble.start({
       apache: 1,

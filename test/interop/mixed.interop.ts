@@ -1,9 +1,9 @@
 /**
- * Mixed ensembles: Apache ZooKeeper servers and Picket peers in one quorum, each kind as leader, as
- * follower and as observer. Every kind of write goes through every member, each member is killed
- * and comes back, learners catch up by DIFF, by SNAP and from nothing, a deposed leader takes back
- * what was never committed, and whenever all are up, all trees are equal. Under
- * PICKET_INTEROP_ON=apache all members are Apache's.
+ * Ensembles of Apache ZooKeeper and Picket servers, with each kind as leader, follower and
+ * observer. Every kind of write goes through every member, and each member is killed and restarted.
+ * Learners catch up by DIFF, by SNAP and from an empty disk, and a deposed leader discards
+ * uncommitted writes. Whenever all servers are up, their trees must be equal. With
+ * PICKET_INTEROP_ON=apache all members run ZooKeeper.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -19,17 +19,17 @@ import {
 import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
 import { assertEqualTrees } from './tree-dump.ts';
 
-/** More than the 500 transactions Apache keeps in memory. */
+/** More than the 500 transactions that ZooKeeper keeps in memory. */
 const FAR_BEHIND = 700;
 
-/** Keeps an Apache leader from reading its log for a learner: what memory lacks comes as a SNAP. */
+/** Makes a ZooKeeper leader send a SNAP instead of a DIFF from its on-disk log. */
 const NO_DIFF_FROM_DISK = ['snapshotSizeFactor=-1'];
 
-/** What an Apache leader logs of a learner's synchronisation. */
+/** A ZooKeeper leader's log messages for learner synchronization. */
 const DIFF = /Sending DIFF zxid/;
 const SNAP = /Sending snapshot last zxid of peer/;
 const DIFF_FROM_DISK = /Use txnlog and committedLog for peer/;
-/** A TRUNC is told at debug level only. */
+/** A TRUNC is logged at debug level only. */
 const TRUNC = /^(?!.*Sending (DIFF|snapshot)).*Synchronizing with Learner sid/s;
 const ANY_WAY = /Synchronizing with Learner sid/;
 
@@ -43,7 +43,7 @@ function startMixed(plan: MixedPlan): Promise<Ensemble> {
     : MixedEnsemble.start(plan);
 }
 
-/** What one run knows: the ensemble, and a number for each round of writes. */
+/** The ensemble under test, and a counter for the rounds of writes. */
 class Run {
   readonly ensemble: Ensemble;
   private rounds = 0;
@@ -77,17 +77,14 @@ class Run {
     return voters.filter(({ sid }) => sids.includes(sid)).length * 2 > voters.length;
   }
 
-  /** Everyone is up and a leader leads. */
+  /** Waits until all servers are serving; returns the leader. */
   async whole(): Promise<number> {
     await this.ensemble.serving();
     return await awaitLeader(this.ensemble);
   }
 }
 
-/**
- * Kills each member in turn; the others go on where they are a quorum; it comes back and catches
- * up.
- */
+/** Kills and restarts each member in turn. The others keep writing if they form a quorum. */
 async function restartEach(run: Run): Promise<void> {
   for (const sid of run.sids) {
     await run.ensemble.kill(sid, 'SIGKILL');
@@ -105,7 +102,7 @@ async function restartEach(run: Run): Promise<void> {
   }
 }
 
-/** `sid` misses more than its leader keeps in memory, and then everything it ever had. */
+/** Makes `sid` miss more writes than the leader keeps in memory, and then wipes its disk. */
 async function farBehind(run: Run, sid: number, how = SNAP): Promise<void> {
   const rest = run.others(sid);
   if (!run.hasQuorum(rest)) return;
@@ -121,8 +118,8 @@ async function farBehind(run: Run, sid: number, how = SNAP): Promise<void> {
 }
 
 /**
- * Restarts `sid` and waits until it is in step. Where an Apache server leads, its log must tell of
- * `how` since: a scenario is of no use when the learner came back by another way.
+ * Restarts `sid` and waits until it has caught up. A ZooKeeper leader's log must match `how`, to
+ * confirm that the scenario tested the intended kind of synchronization.
  */
 async function restartBy(run: Run, sid: number, how: RegExp): Promise<void> {
   const { ensemble } = run;
@@ -130,7 +127,7 @@ async function restartBy(run: Run, sid: number, how: RegExp): Promise<void> {
   const log = path.join(ensemble.server(leader).dir, 'server.log');
   const before = readIfThere(log).length;
   await ensemble.restart(sid);
-  assert.equal(await run.whole(), leader, 'the leader goes on leading');
+  assert.equal(await run.whole(), leader, 'the leader is unchanged');
   if (before > 0) assert.match(readIfThere(log).slice(before), how);
 }
 
@@ -146,9 +143,9 @@ function wipe(ensemble: Ensemble, sid: number): void {
 }
 
 /**
- * The leader logs a write that no follower receives and dies; the others elect one of themselves.
- * When it returns, its log has a tail that the new leader's history lacks: a TRUNC takes it away,
- * or, once the new epoch has writes of its own, a SNAP.
+ * The leader logs a write that no follower receives, and is killed; the others elect a new leader.
+ * When it restarts, its uncommitted tail is removed by a TRUNC, or by a SNAP if the new epoch
+ * already has writes.
  */
 async function orphanedWrites(run: Run): Promise<void> {
   await orphanedWrite(run, TRUNC, async () => undefined);
@@ -183,8 +180,8 @@ async function orphanedWrite(
 }
 
 /**
- * Makes `wanted` lead an ensemble of three voters: the third one misses a write and the present
- * leader is down, so that of the two left `wanted` has the higher zxid.
+ * Makes `wanted` the leader of three voters: the third voter misses a write and the current leader
+ * is killed, so that `wanted` has the higher zxid of the remaining two.
  */
 async function makeLead(run: Run, wanted: number): Promise<void> {
   const { ensemble } = run;
@@ -200,9 +197,7 @@ async function makeLead(run: Run, wanted: number): Promise<void> {
   assert.equal(await run.whole(), wanted, `server ${wanted} leads`);
 }
 
-/**
- * Runs `body` while a session with ephemerals lives; at the end closes it and compares all trees.
- */
+/** Runs `body` while a session holds ephemerals; then closes it and compares all trees. */
 async function mixedRun(plan: MixedPlan, body: (run: Run) => Promise<void>): Promise<void> {
   await withEnsemble(startMixed(plan), async (ensemble) => {
     const run = new Run(ensemble);
@@ -227,7 +222,7 @@ async function everything(run: Run, how = SNAP): Promise<void> {
   await orphanedWrites(run);
 }
 
-interopTest('mixed: two Apache servers and a Picket follower', ['zookeeper', 'kazoo'], () =>
+interopTest('mixed: two ZooKeeper servers and a Picket follower', ['zookeeper', 'kazoo'], () =>
   mixedRun({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
     if (!onApache) assert.equal(await run.ensemble.mode(3), 'follower');
     await makeLead(run, 2);
@@ -235,7 +230,7 @@ interopTest('mixed: two Apache servers and a Picket follower', ['zookeeper', 'ka
   }),
 );
 
-interopTest('mixed: two Apache servers and a Picket leader', ['zookeeper', 'kazoo'], () =>
+interopTest('mixed: two ZooKeeper servers and a Picket leader', ['zookeeper', 'kazoo'], () =>
   mixedRun({ apache: 2, picket: 1, first: 'apache' }, async (run) => {
     await makeLead(run, 3);
     for (const sid of [1, 2]) await farBehind(run, sid, DIFF_FROM_DISK);
@@ -243,7 +238,7 @@ interopTest('mixed: two Apache servers and a Picket leader', ['zookeeper', 'kazo
   }),
 );
 
-interopTest('mixed: an Apache server and two Pickets, each leading', ['zookeeper', 'kazoo'], () =>
+interopTest('mixed: ZooKeeper and two Picket servers, each leading', ['zookeeper', 'kazoo'], () =>
   mixedRun(
     { apache: 1, picket: 2, apacheConfig: NO_DIFF_FROM_DISK, first: 'picket' },
     async (run) => {
@@ -256,7 +251,7 @@ interopTest('mixed: an Apache server and two Pickets, each leading', ['zookeeper
   ),
 );
 
-interopTest('mixed: two Apache servers and a Picket observer', ['zookeeper', 'kazoo'], () =>
+interopTest('mixed: two ZooKeeper servers and a Picket observer', ['zookeeper', 'kazoo'], () =>
   mixedRun(
     { apache: 2, picket: 1, picketObservers: 1, apacheConfig: NO_DIFF_FROM_DISK, first: 'apache' },
     async (run) => {
@@ -267,7 +262,7 @@ interopTest('mixed: two Apache servers and a Picket observer', ['zookeeper', 'ka
   ),
 );
 
-interopTest('mixed: two Pickets and an Apache observer', ['zookeeper', 'kazoo'], () =>
+interopTest('mixed: two Picket servers and a ZooKeeper observer', ['zookeeper', 'kazoo'], () =>
   mixedRun(
     { apache: 1, picket: 2, apacheObservers: 1, apacheConfig: NO_DIFF_FROM_DISK, first: 'picket' },
     async (run) => {

@@ -1,6 +1,6 @@
 /**
- * node-zookeeper-client, the client most Node.js programs use: every method and every state it
- * reports, two clients on different servers where there are several, and a killed server under it.
+ * Every method and state of node-zookeeper-client, the most common Node.js client. Uses two
+ * clients, on different servers if possible, and also kills a client's server.
  */
 import assert from 'node:assert/strict';
 import { ACL, CreateMode, Event, Exception, Id, Permission } from 'node-zookeeper-client';
@@ -14,8 +14,8 @@ import { closeAllNodeClients, NodeClient, zxidOf } from './node-client.ts';
 interopTestOnEach('node-zookeeper-client', [], async (ensemble) => {
   try {
     await everyMethod(ensemble.connectString);
-    // A starting Apache server fails to close a connection made before its tree is loaded (an NPE
-    // in NIOServerCnxn.close of 3.8.0), and this client waits for its answer for ever.
+    // A starting ZooKeeper server fails to close a connection made before its tree is loaded (an
+    // NPE in NIOServerCnxn.close of 3.8.0), and this client then waits forever.
     if (!(ensemble instanceof ApacheEnsemble)) await killedServer(ensemble);
   } finally {
     closeAllNodeClients();
@@ -53,7 +53,7 @@ async function znodes(one: NodeClient, two: NodeClient): Promise<void> {
   const owner = (await one.exists(ephemeral))?.ephemeralOwner;
   assert.deepEqual(owner, one.client.getSessionId());
 
-  // The client has no sync: an exists watch of the other one's server tells when it has caught up.
+  // The client has no sync, so wait until the second server has the znode.
   await two.seen(ephemeral);
   const [text, stat] = await two.getData('/n/x');
   assert.equal(text?.toString(), 'ünïcode');
@@ -72,7 +72,7 @@ async function znodes(one: NodeClient, two: NodeClient): Promise<void> {
   assert.equal(await one.exists('/n/none'), null);
   await fails(Exception.NOT_EMPTY, one.remove('/n/a'));
   await fails(Exception.NO_NODE, one.remove('/n/none'));
-  // One level of children at a time is all that its removeRecursive finds.
+  // Its removeRecursive handles only one level of children.
   await one.removeRecursive('/n/a');
   await one.removeRecursive('/n');
   assert.equal(await one.exists('/n'), null);
@@ -131,7 +131,7 @@ async function accessControl(one: NodeClient, two: NodeClient, hosts: string): P
     acls.map(({ id }) => [id.scheme, id.id.slice(0, 5)]),
     [['digest', 'user:']],
   );
-  // Whether exists asks for READ depends on ZooKeeper's version, so another znode tells.
+  // Whether exists requires READ depends on the ZooKeeper version, so wait for another znode.
   await one.create('/behind');
   await two.seen('/behind');
   await fails(Exception.NO_AUTH, two.getData('/private'));
@@ -164,7 +164,7 @@ async function chroot(hosts: string, plain: NodeClient): Promise<void> {
   await plain.removeRecursive('/jail');
 }
 
-/** A session goes on with its id and password; closed, it is expired for whoever comes with it. */
+/** Resuming a closed session with its id and password reports it as expired. */
 async function sessions(hosts: string, one: NodeClient): Promise<void> {
   const owner = await NodeClient.connect(hosts);
   await owner.create('/owned', data(''), CreateMode.EPHEMERAL);
@@ -174,12 +174,12 @@ async function sessions(hosts: string, one: NodeClient): Promise<void> {
   };
   assert.equal(owner.client.getSessionTimeout(), 8_000);
   await owner.close();
-  await until('the ephemeral to go', 60_000, async () => (await one.exists('/owned')) === null);
+  await until('the ephemeral to be deleted', 60_000, async () => (await one.exists('/owned')) === null);
   const late = NodeClient.start(hosts, options);
   await late.awaitState('EXPIRED');
 }
 
-/** The client begins with any of its servers, and clients of a follower outlive the leader. */
+/** The server that the client picked at random. Killing any other might not disconnect it. */
 async function sidServing(ensemble: Ensemble, session: Buffer): Promise<number> {
   const id = `sid=0x${session.readBigInt64BE().toString(16)},`;
   for (const { sid, clientPort } of ensemble.servers) {
@@ -188,7 +188,7 @@ async function sidServing(ensemble: Ensemble, session: Buffer): Promise<number> 
   throw new Error(`no server has a connection with ${id}`);
 }
 
-/** Session, ephemeral and watch outlive the server under them. */
+/** The session, its ephemeral and its watch survive the loss of the client's server. */
 async function killedServer(ensemble: Ensemble): Promise<void> {
   const client = await NodeClient.connect(ensemble.connectString);
   const session = client.client.getSessionId();

@@ -1,6 +1,4 @@
-/**
- * node-zookeeper-client with promises in place of callbacks, and its states in the order they came.
- */
+/** Wraps node-zookeeper-client in promises and records its state changes. */
 import {
   type ACL,
   type Client,
@@ -22,7 +20,7 @@ type Watcher = (event: Event) => void;
 
 const started = new Set<Client>();
 
-/** Ends every client: one that is left over reconnects for ever and keeps the process alive. */
+/** Closes every client; a leftover one would reconnect forever and keep the process alive. */
 export function closeAllNodeClients(): void {
   for (const client of started) client.close();
   started.clear();
@@ -30,10 +28,10 @@ export function closeAllNodeClients(): void {
 
 export class NodeClient {
   readonly client: Client;
-  /** States not asked for yet. */
+  /** States that `awaitState` has not consumed yet. */
   private readonly states: string[] = [];
 
-  /** A client whose `connect` was called. */
+  /** Starts connecting without waiting. */
   static start(hosts: string, options: Options = {}): NodeClient {
     const client = new NodeClient(createClient(hosts, { ...DEFAULTS, ...options }));
     client.client.connect();
@@ -52,7 +50,7 @@ export class NodeClient {
     client.on('state', (state: State) => this.states.push(state.getName()));
   }
 
-  /** Waits for `name` to be the next state, or one after it. */
+  /** Consumes states until `name` occurs. */
   async awaitState(name: string): Promise<void> {
     await until(`state ${name} of node-zookeeper-client`, PATIENCE_MS, () => {
       const at = this.states.indexOf(name);
@@ -61,7 +59,7 @@ export class NodeClient {
     });
   }
 
-  /** Ends the session and waits for the connection's end. */
+  /** Closes the session and waits for the disconnect. */
   async close(): Promise<void> {
     started.delete(this.client);
     this.client.close();
@@ -122,7 +120,7 @@ export class NodeClient {
   }
 }
 
-/** The 64-bit number of a Stat's field. */
+/** Decodes a 64-bit Stat field. */
 export function zxidOf(field: Buffer): bigint {
   return field.readBigInt64BE();
 }

@@ -1,6 +1,6 @@
 /**
- * What the interop tests use of node-zookeeper-client, which ships no types; those of
- * DefinitelyTyped lack session resumption, listSubTreeBFS and the ready-made ACLs.
+ * The parts of node-zookeeper-client that the interop tests use. It ships no types, and those from
+ * DefinitelyTyped lack session resumption, listSubTreeBFS and the predefined ACLs.
  */
 declare module 'node-zookeeper-client' {
   import type { EventEmitter } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * Clients of Picket peers outlive the leader in an ensemble with Apache's servers, whoever leads
- * before and after. (Clients of Apache's servers have to reconnect, as ever.)
+ * In a mixed ensemble, clients of Picket servers stay connected through a failover, whichever kind
+ * leads before and after. Clients of ZooKeeper servers still have to reconnect.
  */
 import assert from 'node:assert/strict';
 import { MixedEnsemble, type MixedPlan } from '../helpers/apache/mixed.ts';
@@ -14,9 +14,9 @@ interface Scene extends MixedPlan {
 }
 
 const SCENES: readonly Scene[] = [
-  { name: 'Apache leads, Picket follows', apache: 2, picket: 1, first: 'apache', rounds: 1 },
+  { name: 'ZooKeeper leads, Picket follows', apache: 2, picket: 1, first: 'apache', rounds: 1 },
   {
-    name: 'Apache leads, then another Apache; Picket observes',
+    name: 'ZooKeeper leads before and after; Picket observes',
     apache: 3,
     picket: 1,
     picketObservers: 1,
@@ -24,7 +24,7 @@ const SCENES: readonly Scene[] = [
     rounds: 2,
   },
   {
-    name: 'Picket leads, Picket and Apache follow',
+    name: 'Picket leads, Picket and ZooKeeper follow',
     apache: 1,
     picket: 2,
     first: 'picket',

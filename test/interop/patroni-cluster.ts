@@ -1,7 +1,7 @@
 /**
- * A PostgreSQL cluster under Patroni with ZooKeeper's protocol as its store: one Patroni a node,
- * each with its own data directory and ports on loopback. PostgreSQL refuses to run as root, so
- * there everything runs as Debian's user `postgres`. `stop` ends what was started, by process id.
+ * A PostgreSQL cluster under Patroni, with a ZooKeeper-compatible store. Each node has its own
+ * Patroni, data directory and loopback ports. PostgreSQL refuses to run as root, so under root
+ * everything runs as Debian's `postgres` user. `stop` terminates the processes by pid.
  */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -10,21 +10,21 @@ import { claimPorts, Program, until } from '../helpers/system/processes.ts';
 import { PATRONI, PATRONICTL, postgresBinDir } from './software.ts';
 
 const PASSWORD = 'of-this-test-only';
-/** The longest session that a tick of 500 ms allows. */
+/** The maximum session timeout with a tick of 500 ms. */
 const TTL_S = 10;
-/** Apache's servers take some four seconds for an election on a busy machine; none may demote. */
+/** Avoids a demotion during a ZooKeeper election, which takes about 4 s on a busy machine. */
 const RETRY_TIMEOUT_S = 8;
 const LOOP_WAIT_S = 1;
 const ANSWER_TIMEOUT_MS = 5_000;
 const END_TIMEOUT_MS = 60_000;
 export const CLUSTER_NAME = 'boards';
 
-/** What `GET /patroni` of a node says. */
+/** A node's response to `GET /patroni`. */
 export interface NodeStatus {
   readonly state: string;
   readonly role: string;
   readonly timeline: number | undefined;
-  /** When it last heard from ZooKeeper, in seconds of Unix time. */
+  /** Last contact with ZooKeeper, in Unix seconds. */
   readonly storeSeenS: number;
   readonly postmasterStart: string | undefined;
 }
@@ -62,12 +62,12 @@ export class PatroniNode {
     this.patroni = asPostgres(this.home, PATRONI, [this.configFile]);
   }
 
-  /** Ends Patroni and PostgreSQL at once, as a board that loses power does. */
+  /** Kills Patroni and PostgreSQL, as in a power failure. */
   async kill(): Promise<void> {
     await this.end((postmaster) => endPostmaster(postmaster, 'SIGKILL'));
   }
 
-  /** Ends both in a way that leaves no shared memory behind. */
+  /** Stops both without leaking shared memory. */
   async stop(): Promise<void> {
     await this.end((postmaster) =>
       endPostmaster(postmaster, 'SIGQUIT').catch(() => endPostmaster(postmaster, 'SIGKILL')),
@@ -97,7 +97,7 @@ export class PatroniNode {
     }
   }
 
-  /** Runs SQL and yields the rows, columns by `|`. */
+  /** Runs SQL and returns the rows, with columns separated by `|`. */
   async sql(text: string): Promise<string[]> {
     const output = await new Program('psql', this.psqlArgs(text), {
       env: { PGPASSWORD: PASSWORD, PGCONNECT_TIMEOUT: '5' },
@@ -109,7 +109,7 @@ export class PatroniNode {
     return this.patroni?.output ?? '';
   }
 
-  /** PostgreSQL holds Patroni's output open, so Patroni has ended for us when both have. */
+  /** PostgreSQL inherits Patroni's output, so `ended` resolves only when both have exited. */
   private async end(endPostgres: (postmaster: number) => Promise<void>): Promise<void> {
     const ended = this.patroni?.stop('SIGKILL');
     const postmaster = this.postmasterPid();
@@ -122,7 +122,7 @@ export class PatroniNode {
     return [...address, '-d', 'postgres', '-v', 'ON_ERROR_STOP=1', '-XqAt', '-c', text];
   }
 
-  /** The process that PostgreSQL says it is, while that one runs on this data directory. */
+  /** The pid in postmaster.pid, if that process still runs on this data directory. */
   private postmasterPid(): number | undefined {
     try {
       const file = path.join(this.dataDir, 'postmaster.pid');
@@ -161,7 +161,7 @@ export class PatroniNode {
         bin_dir: postgresBinDir(),
         pgpass: path.join(this.home, 'pgpass'),
         authentication: { superuser: user('postgres'), replication: user('replicator') },
-        // Processes are killed here, not the machine: what is written need not be flushed.
+        // Only processes are killed, not the machine, so fsync is unnecessary.
         parameters: { fsync: false, shared_buffers: '16MB', unix_socket_directories: this.home },
       },
     });
@@ -171,7 +171,7 @@ export class PatroniNode {
 export class PatroniCluster {
   readonly nodes: readonly PatroniNode[];
   private readonly home: string;
-  /** PostgreSQL leaves Patroni's process group, so nobody else ends it with us. */
+  /** PostgreSQL leaves Patroni's process group, so it must be stopped separately at exit. */
   private readonly endNow = (): void => {
     for (const node of this.nodes) node.endPostgresNow();
   };
@@ -208,7 +208,7 @@ export class PatroniCluster {
     });
   }
 
-  /** Waits until PostgreSQL on `leader` streams to all `others`, and each says it is a replica. */
+  /** Waits until `leader` streams to all `others`, and each reports itself as a replica. */
   async streaming(leader: PatroniNode, others: readonly string[], timeoutMs: number) {
     const query = "select application_name from pg_stat_replication where state = 'streaming'";
     await until(`${others.join(', ')} to stream from ${leader.name}`, timeoutMs, async () => {
@@ -223,7 +223,7 @@ export class PatroniCluster {
     return this.nodes.filter((other) => other !== node).map(({ name }) => name);
   }
 
-  /** Runs patronictl, a client of ZooKeeper itself. */
+  /** Runs patronictl, which is itself a ZooKeeper client. */
   async ctl(...args: string[]): Promise<string> {
     const config = this.nodes[0]?.configFile ?? '';
     return await asPostgres(this.home, PATRONICTL, ['-c', config, ...args]).succeeded();
@@ -241,7 +241,7 @@ export class PatroniCluster {
   }
 }
 
-/** Patroni 3 says `master` where later ones say `primary`. */
+/** Patroni 3 reports `master`; later versions report `primary`. */
 export function isLeader(status: NodeStatus): boolean {
   return status.role === 'master' || status.role === 'primary';
 }
@@ -250,7 +250,7 @@ function isRoot(): boolean {
   return process.getuid?.() === 0;
 }
 
-/** setpriv becomes the program, so that its process id is the program's. */
+/** setpriv execs the program, so the pid stays the same. */
 function asPostgres(home: string, command: string, args: readonly string[]): Program {
   const options = { cwd: home, env: { HOME: home, LC_ALL: 'C.UTF-8' } };
   if (!isRoot()) return new Program(command, args, options);
@@ -264,7 +264,7 @@ function giveToPostgres(file: string): void {
   fs.chownSync(file, id('-u'), id('-g'));
 }
 
-/** It is not our child, so its end shows in the table of processes only. */
+/** Polls /proc, because the postmaster is not our child. */
 async function endPostmaster(pid: number, signal: NodeJS.Signals): Promise<void> {
   process.kill(pid, signal);
   await until(`the end of PostgreSQL (${pid})`, END_TIMEOUT_MS, () => {

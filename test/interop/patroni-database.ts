@@ -1,7 +1,4 @@
-/**
- * What the Patroni tests do with their database: bring up three nodes, write rows, and see that
- * nodes hold them.
- */
+/** Database helpers for the Patroni tests: start three nodes, write rows and check replication. */
 import type { Ensemble } from '../helpers/servers/ensemble.ts';
 import { until } from '../helpers/system/processes.ts';
 import { withTempDir } from './harness.ts';
@@ -27,9 +24,9 @@ export async function withPatroni(
   });
 }
 
-/** All three nodes with a table and its first row on each; the leading one. */
+/** Starts three nodes and replicates a table with one row; returns the leader. */
 export async function comesUp(cluster: PatroniCluster): Promise<PatroniNode> {
-  // Until the first one has stored its settings, the others look every ten seconds only.
+  // Start one node first: until it has stored its settings, the others poll only every 10 s.
   cluster.nodes[0]?.start();
   const leader = await cluster.leader(PATIENCE_MS);
   const replicas = cluster.othersThan(leader);
@@ -37,7 +34,7 @@ export async function comesUp(cluster: PatroniCluster): Promise<PatroniNode> {
   await cluster.streaming(leader, replicas, PATIENCE_MS);
   await leader.sql('create table event (name text primary key)');
   await write(leader, 'before the failover');
-  // Replication is asynchronous: what is to survive has to be on every node.
+  // Replication is asynchronous, so wait until every node has the row.
   for (const name of replicas) await holds(cluster.node(name), 1);
   return leader;
 }

@@ -1,7 +1,7 @@
 /**
- * Patroni's three PostgreSQL nodes with three peers as their store: the database leader dies and
- * another takes over with every row, the dead one comes back as a replica, the store's own leader
- * dies and the database does not notice, and a switchover that somebody asks for takes place.
+ * Three Patroni nodes with three Picket servers as their store. The database leader fails over
+ * without losing a row and rejoins as a replica; the store's leader fails without affecting the
+ * database; a requested switchover succeeds.
  */
 import assert from 'node:assert/strict';
 import { awaitLeader, type Ensemble } from '../helpers/servers/ensemble.ts';
@@ -45,7 +45,7 @@ async function comesBack(cluster: PatroniCluster, leader: PatroniNode, killed: P
   await holds(killed, 2);
 }
 
-/** No failover, no restart, and no write that fails, from the loss until all nodes are past it. */
+/** Until all nodes have reconnected, there must be no failover, restart or failed write. */
 async function storeLosesLeader(
   cluster: PatroniCluster,
   ensemble: Ensemble,
@@ -60,7 +60,7 @@ async function storeLosesLeader(
   });
   let pastS = Number.POSITIVE_INFINITY;
   let written = 0;
-  await until('every node to hear from the store again', PATIENCE_MS, async () => {
+  await until('every node to reconnect to the store', PATIENCE_MS, async () => {
     written += 1;
     await write(leader, `store leader lost ${written}`);
     if (!isElected) return false;

@@ -1,6 +1,6 @@
 /**
  * The server-to-server wire against real Apache servers, with just enough of a protocol written out
- * here: once as a follower of an Apache leader (votes, handshake, SNAP, requests, pings), once as
+ * here: once as a follower of a ZooKeeper leader (votes, handshake, SNAP, requests, pings), once as
  * the leader of an Apache follower, which loads the tree we stream and shows it to a client.
  */
 import assert from 'node:assert/strict';
@@ -43,7 +43,7 @@ const skip = apacheMissing() ?? false;
 const PATIENCE_MS = 60_000;
 const PROTOCOL = 0x10000;
 
-/** Both server-to-server ports of one peer, with what came in. */
+/** The election and quorum ports of one server, with the messages received. */
 class Wire {
   readonly votes = new Map<number, Notification>();
   readonly messages: ZabMessage[] = [];
@@ -113,7 +113,7 @@ class Wire {
     this.quorum.send(this.link, message);
   }
 
-  /** The next message of a type; others before it are passed over, pings are answered. */
+  /** The next message of the given type; skips all others. */
   async next<T extends ZabMessage['type']>(type: T): Promise<ZabMessage & { type: T }> {
     return until(
       `${type} (so far ${this.messages.map((m) => m.type)}; ${this.downs})`,
@@ -156,7 +156,7 @@ function looking(sid: number, zxid: Zxid, round: number, peerEpoch = 0): Notific
   return { state, leader: sid, zxid, peerEpoch, electionEpoch: round, version: 2, config: '' };
 }
 
-/** Discovery as a learner with the history `lastZxid`; resolves to the epoch. */
+/** Runs discovery as a learner whose history ends at `lastZxid`; returns the epoch. */
 async function join(wire: Wire, leader: number, sid: number, lastZxid: Zxid): Promise<number> {
   wire.quorum.dial(leader);
   wire.link = 0;
@@ -175,7 +175,7 @@ async function join(wire: Wire, leader: number, sid: number, lastZxid: Zxid): Pr
   return epoch;
 }
 
-/** Reads up to NEWLEADER and UPTODATE, as a follower must. */
+/** Acknowledges NEWLEADER and UPTODATE. */
 async function finishSync(wire: Wire, epoch: number): Promise<void> {
   const newLeader = await wire.next('newLeader');
   assert.equal(newLeader.epoch, epoch);
@@ -186,7 +186,7 @@ async function finishSync(wire: Wire, epoch: number): Promise<void> {
 }
 
 test(
-  'an Apache leader hears our votes and serves us as a follower',
+  'a ZooKeeper leader accepts our votes and serves us as a follower',
   { skip, timeout: 120_000 },
   () =>
     withWire(
@@ -259,7 +259,7 @@ test(
         await wire.next('ping');
         assert.deepEqual(wire.downs, []);
 
-        // Again, now with something in the tree.
+        // Synchronize again, now with a non-empty tree.
         wire.quorum.close(wire.link);
         wire.messages.length = 0;
         epoch = await join(wire, 2, 3, 0);
@@ -278,7 +278,7 @@ test(
     ),
 );
 
-/** A client just able to connect and to read. */
+/** A minimal client that can connect and read. */
 class Client {
   private readonly raw: RawSocket;
   private readonly parser = new FrameParser(1024 * 1024);
@@ -310,7 +310,7 @@ class Client {
   }
 }
 
-test('an Apache follower elects us, loads our tree and serves it', { skip, timeout: 120_000 }, () =>
+test('a ZooKeeper follower elects us, loads our tree and serves it', { skip, timeout: 120_000 }, () =>
   withWire(
     1,
     [],
@@ -378,7 +378,7 @@ test('an Apache follower elects us, loads our tree and serves it', { skip, timeo
       assert.equal(children.length, 5001);
       assert.ok(children.includes('ü'));
       assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 1));
-      // With a session there is something to say in a ping.
+      // The ping response now lists the session.
       wire.send({ type: 'ping', zxid: base, sessions: [] });
       const touched = await wire.next('ping');
       assert.ok(touched.sessions.some(({ timeoutMs }) => timeoutMs > 0));

@@ -1,7 +1,7 @@
 /**
- * What a raw client hears from a server in read-only mode, as lines that are the same from every
- * server that behaves the same: sessions that are taken and refused, every kind of request, watches
- * and words. Ids, times and zxids are replaced by what is known of them.
+ * Records a read-only server's responses to a raw client as comparable lines: accepted and rejected
+ * sessions, every kind of request, watches and four-letter words. Ids, times and zxids are
+ * normalized.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
 import type { Request } from '../../node/core/request/requests.ts';
@@ -20,14 +20,14 @@ const READ_ONLY_TIMEOUT_MS = 60_000;
 const OPEN = OPEN_ACL_UNSAFE;
 const DATA = Buffer.from('x');
 
-/** What the ensemble was told while it was whole. */
+/** State written while the ensemble had a quorum. */
 export interface Past {
-  /** A session of the ensemble that is not closed and owns /ro/e. */
+  /** An open global session that owns /ro/e. */
   readonly session: Credentials;
   readonly lastZxid: number;
 }
 
-/** Writes what is read later, through the server that will be left over. */
+/** Writes the test data through the server that will survive. */
 export async function prepare(port: number): Promise<Past> {
   const client = await WireClient.open(port);
   const response = await client.hello({ timeoutMs: 40_000 });
@@ -42,7 +42,7 @@ export async function prepare(port: number): Promise<Past> {
   return { session: { session: response.session, password }, lastZxid: reply.zxid };
 }
 
-/** Ends all servers but the first, and waits until that one says that it is read-only. */
+/** Kills all servers but the first, and waits until it is read-only. */
 export async function leaveAlone(ensemble: Ensemble): Promise<number> {
   const [left, ...others] = ensemble.servers;
   if (left === undefined) throw new Error('an ensemble without servers');
@@ -53,7 +53,7 @@ export async function leaveAlone(ensemble: Ensemble): Promise<number> {
   return left.clientPort;
 }
 
-/** Everything, in one order. */
+/** Runs all parts in a fixed order. */
 export async function converse(port: number, past: Past): Promise<string[]> {
   return [
     ...(await handshakes(port, past)),
@@ -126,7 +126,7 @@ async function requests(port: number, past: Past): Promise<string[]> {
   lines.push(`ping: ${replyText(await client.reply(), past)}`);
   client.send(Xid.auth, { type: OpCode.auth, scheme: 'digest', auth: Buffer.from('u:p') });
   lines.push(`auth: ${replyText(await client.reply(), past)}`);
-  // A record that is cut off: what is refused anyway is not looked into.
+  // A truncated record: the server rejects a write without parsing it.
   client.sendRaw(bareFrame(100, OpCode.setData, Buffer.from([0, 0])));
   lines.push(`setData, cut off: ${replyText(await client.reply(), past)}`);
   client.send(101, { type: OpCode.closeSession });
@@ -174,7 +174,7 @@ async function watches(port: number, past: Past): Promise<string[]> {
     const reply = await client.call(i + 1, request);
     lines.push(`watches, ${nameOf(request.type)}: ${replyText(reply, past)}`);
   }
-  // A watch that was set before a change which this server knows of fires at once.
+  // A restored watch fires immediately if this server has a later change.
   client.send(Xid.setWatches, {
     type: OpCode.setWatches,
     relativeZxid: 0,
@@ -190,7 +190,7 @@ async function watches(port: number, past: Past): Promise<string[]> {
   return lines;
 }
 
-/** What a client may not ask, and how its connection goes on; a session that comes back. */
+/** Invalid operations and their effect on the connection; resuming a session. */
 async function endings(port: number): Promise<string[]> {
   const lines: string[] = [];
   for (const opCode of [OpCode.check, OpCode.deleteContainer, OpCode.reconfig, 99]) {
@@ -210,7 +210,7 @@ async function endings(port: number): Promise<string[]> {
   const password = sessionPassword(session);
   const second = await WireClient.open(port);
   const again = await second.hello({ readOnly: true, session, password });
-  lines.push(`the session comes back: ${handshakeText(again, session)}`);
+  lines.push(`resuming the session: ${handshakeText(again, session)}`);
   lines.push(`the connection it was on: ${(await first.frame()) === null ? 'closed' : 'open'}`);
   second.drop();
   return lines;
@@ -237,7 +237,7 @@ function normalised(line: string): string {
     line
       .replace(/^Zookeeper version: .*/, 'Zookeeper version: VERSION')
       .replace(/^Latency min\/avg\/max: .*/, 'Latency min/avg/max: LATENCY')
-      // Apache's counts what it has refused as outstanding for ever.
+      // ZooKeeper counts rejected requests as outstanding forever.
       .replace(/^(Received|Sent|Connections|Outstanding): \d+/, '$1: N')
       .replace(/^Zxid: 0x.*/, 'Zxid: ZXID')
       .replace(/^ \/127\.0\.0\.1:\d+\[\d\]\(.*\)$/, ' CONNECTION')
@@ -251,7 +251,7 @@ async function readOnlyClient(port: number): Promise<WireClient> {
   return client;
 }
 
-/** Err, zxid and what the record behind it is like. */
+/** The response's xid, error, zxid and body size. */
 function replyText(reply: WireReply | null, past: Past): string {
   if (reply === null) return 'closed';
   const zxid = reply.zxid === past.lastZxid ? 'LAST' : String(reply.zxid);

@@ -1,7 +1,6 @@
 /**
- * Read-only mode: what a raw client hears from a server that is left alone, line by line as from
- * Apache's; and clients that may be read-only, kazoo and zkCli -r, which go on reading there and
- * are back at work when the ensemble is.
+ * Read-only mode. An isolated server's responses to a raw client must match ZooKeeper's line by
+ * line. kazoo and `zkCli -r` must keep reading, and write again once the quorum is back.
  */
 import assert from 'node:assert/strict';
 import { ApacheEnsemble } from '../helpers/apache/apache.ts';
@@ -11,7 +10,7 @@ import { interopTest, kazoo, onApache, withEnsemble } from './harness.ts';
 import { converse, leaveAlone, prepare } from './read-only-conversation.ts';
 import { ZkCliSession } from './zkcli-session.ts';
 
-/** Without local sessions an Apache server answers a new read-only client with half a record. */
+/** Without local sessions, ZooKeeper sends a new read-only client a truncated response. */
 const LOCAL_SESSIONS = ['localSessionsEnabled=true', 'localSessionsUpgradingEnabled=true'];
 
 /** ZooKeeper reads this key from a system property only. */
@@ -34,20 +33,20 @@ async function linesOf(starting: Promise<Ensemble>): Promise<string[]> {
   return lines;
 }
 
-interopTest('read-only mode: the wire says what it says on Apache', ['zookeeper'], async () => {
+interopTest('read-only mode: responses match ZooKeeper', ['zookeeper'], async () => {
   const expected = await linesOf(startApache());
   assert.ok(expected.includes('sync: xid 20, err -119, zxid LAST, 0 bytes'), expected.join('\n'));
   assert.deepEqual(await linesOf(start()), expected);
 });
 
-/** Both others come back; a client's `isro` finds them. */
+/** Restarts the other two servers; clients find them with `isro`. */
 async function heal(ensemble: Ensemble): Promise<void> {
   await ensemble.restart(2, false);
   await ensemble.restart(3, false);
   await ensemble.serving();
 }
 
-interopTest('read-only mode: kazoo reads on and writes again', ['kazoo'], () =>
+interopTest('read-only mode: kazoo keeps reading and later writes', ['kazoo'], () =>
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
     await leaveAlone(ensemble);
@@ -59,7 +58,7 @@ interopTest('read-only mode: kazoo reads on and writes again', ['kazoo'], () =>
   }),
 );
 
-interopTest('read-only mode: zkCli -r reads on and writes again', ['zookeeper'], () =>
+interopTest('read-only mode: zkCli -r keeps reading and later writes', ['zookeeper'], () =>
   withEnsemble(start(), async (ensemble) => {
     await prepare(ensemble.server(1).clientPort);
     await leaveAlone(ensemble);

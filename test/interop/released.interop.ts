@@ -1,7 +1,6 @@
 /**
- * What every upgrade looks like: peers of this version and of a released one in one ensemble,
- * either kind as leader, while a board gets hot. A released version ends a link on a packet that
- * it does not know.
+ * The state during every upgrade: current and released servers in one ensemble, with either as
+ * leader, while a board overheats. A released version closes a link on an unknown packet.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +11,7 @@ import { awaitEqualZxids, awaitLeader, connectStringOf } from '../helpers/server
 import { PicketEnsemble } from '../helpers/servers/picket.ts';
 import { until } from '../helpers/system/processes.ts';
 
-/** The peer of the released version. */
+/** The sid of the server that runs the released version. */
 const OLD = 3;
 const WAIT_MS = 60_000;
 const HOT = 'the processor was at 90 °C, over its limit of 80 °C';
@@ -20,7 +19,7 @@ const HOT = 'the processor was at 90 °C, over its limit of 80 °C';
 for (const release of RELEASES) {
   const skip = releasedMissing(release) ?? ownBoardsMissing() ?? false;
 
-  test(`a hot board beside a server of ${release.version}`, { skip }, async () => {
+  test(`a hot board in an ensemble with a ${release.version} server`, { skip }, async () => {
     const released = buildReleased(release);
     const board = new OwnBoard();
     const ensemble = await PicketEnsemble.start(3, {
@@ -34,8 +33,8 @@ for (const release of RELEASES) {
       await writer.client.connect();
       await writer.client.create(LOAD, '');
       await writer.start();
-      // A hot board does lead where no other stands: where the other has just handed over, or lacks
-      // a proposal. So leaders are killed, not asked to hand over, and nobody writes meanwhile.
+      // A hot board does become leader if the other candidate has just transferred leadership or
+      // lacks a proposal. So kill leaders instead of transferring, and write nothing meanwhile.
       await until('the released version to lead', WAIT_MS, async () => {
         const leader = await awaitLeader(ensemble);
         if (leader === OLD) return true;
@@ -54,13 +53,13 @@ for (const release of RELEASES) {
       assert.equal(await ensemble.mode(1), 'follower');
       await awaitEqualZxids(ensemble);
       await ensemble.kill(OLD);
-      assert.equal(await awaitLeader(ensemble, OLD), 2, 'the board that is well leads');
+      assert.equal(await awaitLeader(ensemble, OLD), 2, 'the healthy board leads');
       const written = writer.run(() => !isOver);
       const started = ensemble.log(OLD, 1e6).length;
       await ensemble.restart(OLD);
       const before = writer.acknowledged;
       await until('writes with all three', WAIT_MS, () => writer.acknowledged > before + 100);
-      // Boards are told of every five seconds.
+      // Board reports are sent every five seconds.
       const toldAgainMs = performance.now() + 6000;
       await until('the next round', WAIT_MS, () => performance.now() > toldAgainMs);
       assert.equal(await ensemble.mode(OLD), 'follower');

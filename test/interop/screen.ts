@@ -1,12 +1,12 @@
 /**
- * The screen that a curses program has drawn, read off its output: text, line ends and the cursor
- * movements that ncurses uses on the Linux console.
+ * Reconstructs a curses program's screen from its output: text, line ends and the cursor movements
+ * that ncurses uses on the Linux console.
  */
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals are driven by them.
 const PIECE = /\x1b\[([?\d;]*)([A-Za-z])|\x1b[()][A-Z0-9]|\x1b[=>]|[\r\n\b\x0e\x0f]|[^\x1b]/g;
 
-/** The lines of the screen after `output`, without blanks at their ends. */
+/** The screen after `output`, without trailing spaces. */
 export function screenOf(output: string): string {
   const rows: string[][] = [];
   let row = 0;

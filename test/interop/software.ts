@@ -1,6 +1,6 @@
 /**
- * The other people's software that the interop tests run, how to see that it is there, and the
- * Debian packages it comes in. The installer and the tests' skip messages both read this table.
+ * The third-party software that the interop tests need, with a presence check and its Debian
+ * packages. Used by the installer and for the skip messages.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -8,7 +8,7 @@ import path from 'node:path';
 import { chromiumPath } from '../helpers/admin/browser.ts';
 import { apacheClassPath, apacheMissing } from '../helpers/apache/apache.ts';
 
-/** Curator beside Debian's ZooKeeper client and what that needs. */
+/** Curator, and Debian's ZooKeeper client with its dependencies. */
 export const CURATOR_CLASS_PATH = [
   ...['curator-client', 'curator-framework', 'curator-recipes', 'curator-x-discovery', 'guava'].map(
     (jar) => `/usr/share/java/${jar}.jar`,
@@ -23,7 +23,7 @@ export interface Software {
 }
 
 export const ZKCLI = '/usr/share/zookeeper/bin/zkCli.sh';
-/** Debian's Python sees Debian's kazoo; a `python3` found in PATH may be another one. */
+/** Debian's Python finds Debian's kazoo; the `python3` in PATH may not. */
 export const PYTHON = '/usr/bin/python3';
 export const ZKTOP = '/usr/bin/zktop';
 export const MOSQUITTO = '/usr/sbin/mosquitto';
@@ -46,8 +46,8 @@ export const SOFTWARE = {
   },
   cClient: {
     what: 'the C client, threaded and single-threaded, and a compiler',
-    // Of the two -dev packages only one can be installed. They hold the same headers; programs
-    // link the library of either -2 package by its file name.
+    // The two -dev packages conflict but have the same headers. Programs link either runtime
+    // library by its file name.
     packages: ['libzookeeper-mt-dev', 'libzookeeper-st2', 'gcc', 'libc6-dev'],
     isPresent: () =>
       fs.existsSync('/usr/include/zookeeper/zookeeper.h') &&
@@ -143,7 +143,7 @@ function sharedLibrariesPresent(...names: string[]): boolean {
   return names.every((name) => (stdout ?? '').includes(name));
 }
 
-/** Where the newest PostgreSQL installed has its programs. */
+/** The bin directory of the newest installed PostgreSQL. */
 export function postgresBinDir(): string | undefined {
   if (!fs.existsSync(POSTGRES_DIR)) return undefined;
   const versions = fs.readdirSync(POSTGRES_DIR).sort((a, b) => Number(b) - Number(a));
@@ -154,7 +154,7 @@ export function postgresBinDir(): string | undefined {
 
 export type SoftwareName = keyof typeof SOFTWARE;
 
-/** What of `needs` is absent and how to get it, or undefined when all is there. */
+/** A message naming the missing software and its packages, or undefined. */
 export function softwareMissing(needs: readonly SoftwareName[]): string | undefined {
   const absent = needs.map((name) => SOFTWARE[name]).filter((software) => !software.isPresent());
   if (absent.length === 0) return undefined;

@@ -1,12 +1,12 @@
 /**
- * Reads the whole tree of every server through a client and compares data, ACL and every field of
- * Stat, so that two servers count as equal only when no client could tell them apart.
+ * Reads every server's tree through kazoo and compares data, ACL and every Stat field. Trees are
+ * equal only if no client could distinguish them.
  */
 import assert from 'node:assert/strict';
 import { awaitEqualZxids, connectStringOf, type Ensemble } from '../helpers/servers/ensemble.ts';
 import { kazoo } from './harness.ts';
 
-/** Path to its data, ACL and Stat. */
+/** Znodes by path. */
 export type Tree = ReadonlyMap<string, Znode>;
 
 export interface Znode {
@@ -16,7 +16,7 @@ export interface Znode {
   readonly stat: Readonly<Record<string, number>>;
 }
 
-/** Each server writes this one by itself at its start: its Stat is the server's own affair. */
+/** Each server writes this znode locally at startup, so its Stat differs. */
 const OWN_STAT = '/zookeeper/config';
 
 /** The trees of `sids`, in their order. */
@@ -31,7 +31,7 @@ export async function dumpTrees(ensemble: Ensemble, sids: readonly number[]): Pr
   return [...trees.values()];
 }
 
-/** Waits until `sids` (default: all) have reached one zxid; fails where their trees differ. */
+/** Waits until `sids` (default: all) have the same zxid; fails if their trees differ. */
 export async function assertEqualTrees(
   ensemble: Ensemble,
   when: string,

@@ -26,7 +26,7 @@ function ensembleIdOf(ensemble: PicketEnsemble, sid: number): Promise<string> {
 for (const release of RELEASES) {
   const skip = releasedMissing(release) ?? false;
   describe(`from ${release.version} and back`, { skip, concurrency: true }, () => {
-    test('every acknowledged write and the session survive, also a kill', async (t) => {
+    test('every acknowledged write and the session survive, even with a kill', async (t) => {
       const old = buildReleased(release).main;
       const main = new Map(SIDS.map((sid) => [sid, old]));
       const ensemble = await PicketEnsemble.start(3, { main });
@@ -46,7 +46,7 @@ for (const release of RELEASES) {
         const leader = await awaitLeader(ensemble);
         const order = [...SIDS.filter((sid) => sid !== leader), leader];
         for (const sid of order) {
-          // Each version must also open what the other left without an orderly stop.
+          // Each version must also recover the other's data after a crash.
           await ensemble.kill(sid, sid === order[0] ? 'SIGKILL' : 'SIGTERM');
           main.set(sid, program);
           await ensemble.restart(sid);
@@ -85,7 +85,7 @@ for (const release of RELEASES) {
       assert.equal(await ensembleIdOf(ensemble, 3), id);
     });
 
-    test('the lab scenario "upgrade" holds', async (t) => {
+    test('the lab scenario "upgrade" passes', async (t) => {
       const scratch = new Scratch();
       t.after(() => scratch.remove());
       const other = buildReleased(release).directory;

@@ -1,18 +1,19 @@
 /**
- * Where `picket cli` is meant to print something else than zkCli 3.8, each with its reason. What is
- * here is taken out of both outputs before they are compared; all other lines must be equal.
+ * Intended differences between `picket cli` and zkCli 3.8, with reasons. They are removed from both
+ * outputs before the comparison; all other lines must be equal.
  *
- * Not compared at all, because there is nothing to be equal to:
- * - zkCli 3.8 ends with a stack trace on `addWatch bad`, `redo x`, `setAcl -v x`, `delete -v x`;
- *   here the error is told and the shell goes on. `redo` without a number does nothing there.
- * - `delete path version`, the form before 3.5: zkCli ignores the version, here it counts.
- * - `setAcl -R` prints what single znodes refuse without line ends there.
- * - `addauth` that is refused says nothing but the event there; here it is an error with a status.
- * - `whoami -x` ignores its words there. `version` wants a connection there.
- * - `deleteall /` fails on /zookeeper there; here it empties the rest.
- * - Behind a chroot zkCli prints `create /` as `Created ` and getEphemerals with the chroot.
- * - `config -c` of several servers comes in the order of a hash table there.
- * - zkCli ignores options before the command that it does not know; here they are refused.
+ * These cases are not compared at all:
+ * - zkCli 3.8 exits with a stack trace on `addWatch bad`, `redo x`, `setAcl -v x` and `delete -v
+ *   x`; Picket prints an error and continues. zkCli ignores `redo` without a number.
+ * - `delete path version`, the form before 3.5: zkCli ignores the version, Picket uses it.
+ * - `setAcl -R`: zkCli prints the errors of individual znodes without line ends.
+ * - A rejected `addauth`: zkCli prints only the event; Picket reports an error and sets the status.
+ * - zkCli ignores the arguments of `whoami -x`, and needs a connection for `version`.
+ * - `deleteall /`: zkCli fails on /zookeeper; Picket deletes everything else.
+ * - With a chroot, zkCli prints `Created ` for `create /`, and includes the chroot in
+ *   getEphemerals.
+ * - `config -c`: zkCli lists the servers in hash-table order.
+ * - zkCli ignores unknown options before the command; Picket rejects them.
  */
 
 export interface Difference {
@@ -23,42 +24,42 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    why: "the names of Java's classes say nothing to a user",
+    why: "Java class names mean nothing to a user",
     pattern: /org\.apache\.commons\.cli\.\w+Exception: /g,
     replacement: '',
   },
   {
-    why: 'each says who it is',
+    why: 'each prints its own name and version',
     pattern: /^(ZooKeeper|Picket) CLI version: .*$/gm,
     replacement: 'CLI version',
   },
   {
-    why: 'each says how it is called',
+    why: 'each prints its own usage',
     pattern: /^(ZooKeeper|.*picket\S* cli) -server .*$/gm,
     replacement: 'usage',
   },
   {
-    why: '`help`, `exit` and `room` are commands here; 3.8 knows none of them',
+    why: '`help`, `exit` and `room` are Picket commands that 3.8 lacks',
     pattern: /^\t(exit|help|room) \n/gm,
     replacement: '',
   },
   {
-    why: 'data of several words without quotes gets a hint here; zkCli leaves the user guessing',
+    why: 'Picket prints a hint for unquoted data with spaces',
     pattern: /^.* Put data with blanks in plain quotes: .*\n/gm,
     replacement: '',
   },
   {
-    why: 'get -b and -x came with 3.9',
+    why: 'get -b and -x added in 3.9',
     pattern: /get \[-s\] \[-w\] \[-b\] \[-x\] path/g,
     replacement: 'get [-s] [-w] path',
   },
   {
-    why: 'set -b came with 3.9',
+    why: 'set -b added in 3.9',
     pattern: /set \[-s\] \[-v version\] \[-b\] path data/g,
     replacement: 'set [-s] [-v version] path data',
   },
   {
-    why: 'removewatches -p and -r came with 3.9',
+    why: 'removewatches -p and -r added in 3.9',
     pattern: /removewatches path \[-c\|-d\|-p\|-r\|-a\]/g,
     replacement: 'removewatches path [-c|-d|-a]',
   },

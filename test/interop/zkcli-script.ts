@@ -1,6 +1,6 @@
 /**
- * What is typed into zkCli on Apache's servers and on Picket's: every command and option of 3.8,
- * errors included, because their wording comes from the error codes.
+ * The zkCli script that runs against ZooKeeper and Picket: every command and option of 3.8. It
+ * includes errors, because their wording depends on the error code.
  */
 
 const NODES = [
@@ -25,7 +25,7 @@ const WATCHES = [
   ...['removewatches /a/unwatched -l', 'get -w /a', 'removewatches /a -c', 'removewatches /a -d'],
   ...['ls -w /a', 'removewatches /a -d', 'removewatches /a -c -l', 'removewatches /a'],
   ...['stat -w /later', 'removewatches /later', 'ls -R -w /container', 'create /container/new'],
-  // The answer to a sync comes through the thread that prints events, behind those before it.
+  // The event thread prints the result of a sync, so it flushes earlier events.
   ...['set /container x', 'sync /', 'printwatches off', 'get -w /a', 'set /a unseen', 'sync /'],
   ...['printwatches on', 'config -w'],
 ];
@@ -42,7 +42,7 @@ const ACCESS = [
   ...['create /digest x digest:user:wrong=:cdrwa', 'set /digest y'],
 ];
 
-/** Hard quotas refuse in Picket unless switched off, and in ZooKeeper when switched on. */
+/** Picket enforces hard quotas by default; ZooKeeper only if configured. */
 const QUOTAS = [
   ...['setquota -n 3 /a/unwatched', 'listquota /a/unwatched', 'create /a/unwatched/1'],
   ...['listquota /a/unwatched', 'delquota -n /a/unwatched', 'listquota /a/unwatched'],

@@ -1,15 +1,15 @@
 /**
- * One interactive session of Apache's zkCli.sh: sends a command, collects what it prints up to a
- * marker, and keeps the watch events, which another thread of zkCli prints whenever it likes, in a
- * list of their own. Zxids, times, sessions and ports are replaced by names that say only which are
- * equal, so that two transcripts can be compared line by line.
+ * An interactive session of ZooKeeper's zkCli.sh. It sends a command and collects the output up to
+ * a marker. Watch events are printed asynchronously, so they are collected separately. Zxids,
+ * times, sessions and ports are replaced by placeholders, so that transcripts can be compared line
+ * by line.
  */
 import { Program, until } from '../helpers/system/processes.ts';
 import { ZKCLI } from './software.ts';
 
-/** zkCli answers `version` without asking the server: what came before it is the answer. */
+/** zkCli answers `version` locally, so its output marks the end of the previous command's. */
 const MARKER = /^ZooKeeper CLI version: .*\n/m;
-/** Head and body of an event are printed apart, so an answer may stand between them. */
+/** An event's header and body are printed separately, and other output may come between them. */
 const EVENT = /^WatchedEvent state:(\S+) type:(\S+) path:(\S+)\n/gm;
 const EVENT_HEAD = /^WATCHER::\n/gm;
 const BLANK_LINE = /^\n/gm;
@@ -25,7 +25,7 @@ export class ZkCliSession {
     options: readonly string[] = [],
     state = 'SyncConnected',
   ): Promise<ZkCliSession> {
-    // One pipe for both streams, or errors could overtake answers.
+    // Use one pipe for both streams, to keep errors and results in order.
     const program = new Program(
       'sh',
       ['-c', 'exec "$@" 2>&1', 'sh', ZKCLI, ...options, '-server', hosts],
@@ -42,7 +42,7 @@ export class ZkCliSession {
     this.program = program;
   }
 
-  /** Runs a command; its output without watch events, zxids and times as names. */
+  /** Runs a command; returns its normalized output without watch events. */
   async run(command: string): Promise<string> {
     this.program.write(`${command}\nversion\n`);
     const before = this.program.output.length;
@@ -59,12 +59,12 @@ export class ZkCliSession {
     );
   }
 
-  /** The last owner of an ephemeral that was printed, as it was printed. */
+  /** The last `ephemeralOwner` printed, not normalized. */
   get ownerSeenLast(): string | undefined {
     return [...this.program.output.matchAll(/^ephemeralOwner = (0x[0-9a-f]+)$/gm)].at(-1)?.[1];
   }
 
-  /** Waits for an event, as `events` writes it, that came after the one awaited before. */
+  /** Waits for an event, in the format of `events`, after the previously awaited one. */
   async event(expected: string, timeoutMs = 60_000): Promise<void> {
     await until(`the event ${expected} in ${this.program.name}`, timeoutMs, () => {
       const found = this.events.indexOf(expected, this.eventsAwaited);
@@ -73,7 +73,7 @@ export class ZkCliSession {
     });
   }
 
-  /** Leaves as a user does, which closes the session. */
+  /** Quits normally, which closes the session. */
   async quit(): Promise<void> {
     this.program.write('quit\n');
     await this.program.succeeded(60_000);
@@ -93,7 +93,7 @@ export class ZkCliSession {
   }
 
   private nameOf(kind: string, value: string): string {
-    // The epoch's first zxid and "no zxid" mean something by themselves.
+    // Zxid 0 is significant, so keep it.
     if (value === '0x0') return value;
     const known = this.names.get(`${kind} ${value}`);
     if (known !== undefined) return known;

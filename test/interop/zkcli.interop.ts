@@ -1,7 +1,6 @@
 /**
- * Apache's zkCli.sh on a three-peer ensemble: one scripted session printed line by line as on
- * Apache's own servers, commands through every member, and watches set by one session and fired by
- * another.
+ * ZooKeeper's zkCli.sh on three Picket servers: a scripted session whose output must match
+ * ZooKeeper's line by line, commands through every member, and watches fired by another session.
  */
 import assert from 'node:assert/strict';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
@@ -19,8 +18,8 @@ interface Transcript {
 }
 
 /**
- * On the leader: one of Apache's that has committed a setAcl and not applied it yet goes by the
- * list of before, which a client of another server can be quick enough to see.
+ * Connects to the leader. A ZooKeeper leader that has committed but not yet applied a setAcl still
+ * uses the old ACL, which a client of another server could observe.
  */
 async function transcript(ensemble: Ensemble): Promise<Transcript> {
   const leader = await awaitLeader(ensemble);
@@ -28,22 +27,22 @@ async function transcript(ensemble: Ensemble): Promise<Transcript> {
   const lines: string[] = [];
   for (const command of SCRIPT)
     lines.push(`] ${command}`, ...(await session.run(command)).split('\n'));
-  // Whether it still gets to print that it is closed is a race of its own.
+  // Read the events before quitting: whether zkCli prints the close event is a race.
   const { events } = session;
   await session.quit();
   return { lines, events };
 }
 
-interopTest('zkCli: a session prints what it prints on Apache', ['zookeeper'], async () => {
+interopTest('zkCli: a session prints the same as on ZooKeeper', ['zookeeper'], async () => {
   let expected: Transcript = { lines: [], events: [] };
-  // On in Picket unless switched off, and off in ZooKeeper unless switched on.
+  // Enabled by default in Picket, but not in ZooKeeper.
   const config = ['extendedTypesEnabled=true', 'enforceQuota=true'];
   await withEnsemble(ApacheEnsemble.start(3, { config }), async (apache) => {
     expected = await transcript(apache);
   });
   assert.ok(
     expected.lines.some((line) => line.startsWith('Created /a')) && expected.events.length > 8,
-    `the session on Apache did its work:\n${expected.lines.join('\n')}`,
+    `the session on ZooKeeper succeeded:\n${expected.lines.join('\n')}`,
   );
   await withEnsemble(startThree(), async (ensemble) => {
     const actual = await transcript(ensemble);
@@ -52,7 +51,7 @@ interopTest('zkCli: a session prints what it prints on Apache', ['zookeeper'], a
   });
 });
 
-/** One command as a program of its own, with the status it ends with. */
+/** Runs one command in a separate zkCli process, which must succeed. */
 async function once(ensemble: Ensemble, sid: number, ...command: string[]): Promise<string> {
   const program = new Program(ZKCLI, ['-server', hostPort(ensemble.server(sid)), ...command]);
   return await program.succeeded(60_000);
@@ -76,7 +75,7 @@ interopTest('zkCli: every member, watches and a killed server', ['zookeeper'], (
     assert.match(await once(ensemble, leader, 'get', '/one'), /^second$/m);
 
     assert.equal(await watching.run('get -w /one'), 'second');
-    // The client shuffles its list: end whichever server it sits on.
+    // The client shuffles its server list, so find the server that it is connected to.
     const home = await homeOf(ensemble, watching);
     await ensemble.kill(home, 'SIGKILL');
     await watching.event('Disconnected');
@@ -100,5 +99,5 @@ async function homeOf(ensemble: Ensemble, session: ZkCliSession): Promise<number
     const connections = await fourLetter(server.clientPort, 'cons');
     if (connections.includes(`sid=${session.ownerSeenLast},`)) return server.sid;
   }
-  throw new Error('no server names the session of zkCli');
+  throw new Error('no server lists the session of zkCli');
 }

@@ -1,6 +1,6 @@
 /**
- * zktop, the curses monitor of Debian: sends `stat` and shuts its half of the connection down, then
- * draws what it read. It runs in a terminal of its own, whose screen is read back.
+ * zktop, Debian's curses monitor, sends `stat`, half-closes the connection and draws the response.
+ * The test runs it in a pseudo-terminal and reads the screen.
  */
 import assert from 'node:assert/strict';
 import { fourLetter } from '../helpers/admin/four-letter.ts';
@@ -10,7 +10,7 @@ import { interopTestOnEach, kazoo } from './harness.ts';
 import { screenOf } from './screen.ts';
 import { PYTHON, ZKTOP } from './software.ts';
 
-/** Runs a command under a pseudo terminal of 40 lines by 100 columns; our input is its keyboard. */
+/** Runs a command in a pseudo-terminal of 40 lines by 100 columns, forwarding standard input. */
 const IN_A_TERMINAL = `
 import fcntl, os, pty, struct, sys, termios, threading
 pid, screen = pty.fork()
@@ -54,7 +54,7 @@ async function showsServer(ensemble: Ensemble, sid: number, leader: number): Pro
   );
   await until(`server ${sid} as ${mode} on the screen`, 60_000, () => row.test(screen()));
   assert.match(screen(), /Ensemble -- nodecount:\d+ zxid:0x[0-9a-f]+ sessions:\d+/);
-  // zktop's own connection is in the list of clients beside the sessions of others.
+  // The client list always includes zktop's own connection.
   assert.match(screen(), /CLIENT +PORT S I +QUEUED +RECVD +SENT/);
   await until('a client on the screen', 60_000, () =>
     /^127\.0\.0\.1 +\d+ 0 \d +\d+ +\d+ +\d+/m.test(screen()),

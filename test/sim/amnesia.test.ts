@@ -1,4 +1,4 @@
-/** Voters whose cards are replaced, now and then or at the worst moment: nothing is lost. */
+/** No write is lost when a voter's SD card is replaced, at random or at the worst moment. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { forgetfulPlanOf, relapsePlanOf } from './plan.ts';
@@ -7,8 +7,8 @@ import { run } from './run.ts';
 const SEEDS = 2;
 const DURATION_MS = 20_000;
 
-describe('a voter that has forgotten', () => {
-  it('is no danger among all other faults', async () => {
+describe('a voter that has lost its data', () => {
+  it('is safe in combination with all other faults', async () => {
     let cards = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const plan = forgetfulPlanOf(seed, DURATION_MS);
@@ -20,7 +20,7 @@ describe('a voter that has forgotten', () => {
   });
 
   for (const how of ['empty card', 'earlier card'] as const) {
-    it(`does not outvote what was acknowledged: ${how}`, async () => {
+    it(`does not outvote acknowledged writes: ${how}`, async () => {
       const plan = relapsePlanOf({ seed: 1, durationMs: DURATION_MS }, how);
       const { violation, faults, trace } = await run(plan, { linesMax: 60 });
       assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);

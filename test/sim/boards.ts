@@ -1,4 +1,4 @@
-/** Simulated boards without any plan of faults: what happens to them is up to the test. */
+/** Simulated boards without a fault plan; the test injects faults directly. */
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import type { EnsembleView } from '../../node/core/boards/board-report.ts';
@@ -10,20 +10,20 @@ import { SimClient } from './world/sim-client.ts';
 
 export interface Traits {
   readonly seed?: number;
-  /** The peers have no key for announcements. */
+  /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
-  /** Each board has a host; `ensemble.hosts` has to be started. */
+  /** Each board has a host agent; the test must start `ensemble.hosts`. */
   readonly hasHosts?: boolean;
 }
 
 export class Boards {
   readonly ensemble: SimEnsemble;
-  /** The picture that each server has last passed to its MQTT bridge, by sid. */
+  /** The view that each server last passed to its MQTT bridge, by sid. */
   readonly shown = new Map<number, EnsembleView>();
   private readonly history = new ClientHistory();
   private clients = 0;
 
-  /** `config`: further lines of zoo.cfg. */
+  /** `config` has extra zoo.cfg lines. */
   constructor(participants: number, config: readonly string[] = [], traits: Traits = {}) {
     this.ensemble = new SimEnsemble({
       plan: {
@@ -49,7 +49,7 @@ export class Boards {
     });
   }
 
-  /** A client of the server `sid` alone. */
+  /** Starts a client that connects only to server `sid`. */
   client(sid: number): SimClient {
     this.clients += 1;
     const client = new SimClient({
@@ -67,7 +67,7 @@ export class Boards {
     return client;
   }
 
-  /** Creates a znode through the server `sid`, which has to succeed. */
+  /** Creates a znode through server `sid`, and asserts success. */
   async create(sid: number, path: string): Promise<void> {
     const client = this.client(sid);
     await this.runFor(500);
@@ -88,7 +88,7 @@ export class Boards {
   async runFor(ms: number): Promise<void> {
     const { time } = this.ensemble;
     const endMs = time.nowMs + ms;
-    // What the product does with promises, at its start and at its stop, comes between two events.
+    // The product's start and stop use promises, which must settle between events.
     do await setImmediate();
     while (time.runNext(endMs));
     time.nowMs = endMs;

@@ -1,4 +1,4 @@
-/** A quick one of the seeded bugs, and that all of them still fit the product. */
+/** Checks that all seeded bugs still apply, and hunts the quick ones. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { patched } from './bugs/mutant.ts';
 
 const DIST = new URL('../../', import.meta.url);
 
-test('every bug has its place in the product, which occurs once', () => {
+test('the text of every bug occurs exactly once in the product', () => {
   for (const bug of BUGS) {
     for (const patch of bug.also === undefined ? [bug] : [bug, bug.also]) {
       const text = fs.readFileSync(new URL(`node/${patch.file}.js`, DIST), 'utf8');
@@ -17,9 +17,9 @@ test('every bug has its place in the product, which occurs once', () => {
   }
 });
 
-test('a bug whose place is gone has to be brought up to date', () => {
+test('a bug whose text is missing must be updated', () => {
   const patch = { file: 'core/zab/election/vote', from: 'no such text', to: '' };
-  assert.throws(() => patched('stale', patch, 'other text'), /has to be brought up to date/);
+  assert.throws(() => patched('stale', patch, 'other text'), /must be updated/);
 });
 
 for (const bug of BUGS.filter(({ isQuick }) => isQuick === true)) {

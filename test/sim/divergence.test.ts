@@ -1,4 +1,4 @@
-/** A board whose memory lies is the one that halts, and it comes back with the ensemble's tree. */
+/** Only the board with corrupted memory halts, and it rejoins with the ensemble's tree. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { corruptedPlanOf } from './plan.ts';

@@ -1,4 +1,4 @@
-/** The boards of one run with their network, and who watches them. */
+/** The boards, network and other simulated devices of one run. */
 
 import { loadConfig } from '../../node/config/load-config.ts';
 import type { PeerConfig } from '../../node/config/peer-config.ts';
@@ -16,7 +16,7 @@ import { SimBroker } from './world/sim-broker.ts';
 import { SimLog } from './world/sim-log.ts';
 import { SimNetwork } from './world/sim-network.ts';
 
-/** One purpose, one generator: a draw more for one reshuffles nothing for the others. */
+/** One random stream per purpose, so that an extra draw in one does not affect the others. */
 const STREAM = {
   network: 1,
   clocks: 2,
@@ -29,9 +29,9 @@ const STREAM = {
 
 export interface EnsembleOptions {
   readonly plan: Plan;
-  /** The peers have no key for announcements. */
+  /** The servers have no cluster key, so they cannot send dying gasp datagrams. */
   readonly isWithoutKey?: boolean;
-  /** Further lines of each zoo.cfg. */
+  /** Extra lines for each zoo.cfg. */
   readonly config?: readonly string[];
   readonly linesMax: number;
   readonly echo: ((line: string) => void) | null;
@@ -45,10 +45,10 @@ export class SimEnsemble {
   readonly log: SimLog;
   readonly network: SimNetwork;
   readonly boards: readonly SimBoard[];
-  /** Null where nobody publishes. */
+  /** Null unless the plan publishes to MQTT. */
   readonly broker: SimBroker | null;
   readonly falseWords: FalseWords;
-  /** Null where the boards have none. */
+  /** Null unless the plan has host agents. */
   readonly hosts: Hosts | null;
   readonly operator: Operator;
   readonly linkFaults = new LinkFaults(this);
@@ -101,7 +101,7 @@ export class SimEnsemble {
     this.operator = new Operator(this, votersOf(plan));
   }
 
-  /** From its next start on, the board has these voters in its zoo.cfg; the others observe. */
+  /** Sets the voters in the board's zoo.cfg for its next start; other members are observers. */
   configure(board: SimBoard, voters: readonly number[]): void {
     board.voters = voters;
     board.config = configOf(this.plan, board.sid, this.lines, voters);
@@ -125,7 +125,6 @@ export class SimEnsemble {
     };
   }
 
-  /** A generator of its own for each purpose. */
   prng(stream: number): Prng {
     return new Prng((this.plan.seed * 1000 + stream) >>> 0);
   }
@@ -140,7 +139,7 @@ export class SimEnsemble {
     return board;
   }
 
-  /** The board that leads in the newest epoch; undefined while there is none. */
+  /** The leader of the newest epoch, if any. */
   get leader(): SimBoard | undefined {
     let newest: SimBoard | undefined;
     for (const board of this.boards) {
@@ -157,7 +156,7 @@ export function addressOf(sid: number): string {
   return `10.0.0.${sid}`;
 }
 
-/** Small, so that what a board does once a week happens within a minute. */
+/** Small limits, so that events that take a week on a real board occur within a minute. */
 function limitsOf({ snapshotLogBytesMin, historyEntriesMax }: Plan): BoardOptions['limits'] {
   const historyWindow = { ...WINDOW, entriesMax: historyEntriesMax };
   return { snapshotLogBytesMin, historyWindow };
@@ -186,7 +185,7 @@ function configOf(
     'standaloneEnabled=false',
     'znode.container.checkIntervalMs=200',
     `picket.journal.segmentBytes=${plan.segmentBytes}`,
-    // Some journals pack their batches: those of one size of segment.
+    // Enable packing in some plans: those with this segment size.
     `picket.journal.packing=${plan.segmentBytes === 131_072}`,
     ...servers,
     ...lines,

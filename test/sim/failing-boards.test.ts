@@ -1,4 +1,4 @@
-/** Whole peers on boards that get hot, sag, recover and relapse. */
+/** Complete servers on boards that overheat, lose voltage, recover and fail again. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
@@ -46,7 +46,7 @@ class Room {
 
   get leader(): SimBoard {
     const { leader } = this.boards.ensemble;
-    assert.ok(leader !== undefined, 'somebody leads');
+    assert.ok(leader !== undefined, 'there is a leader');
     return leader;
   }
 
@@ -62,7 +62,7 @@ class Room {
     await this.boards.runFor(ms);
   }
 
-  /** How a board describes itself. */
+  /** A board's view of itself. */
   own(board: SimBoard): BoardView {
     const own = this.view(board).boards.find(({ sid }) => sid === board.sid);
     assert.ok(own !== undefined);
@@ -73,7 +73,7 @@ class Room {
     for (const { sensors } of this.all) sensors.ups = { status, percent };
   }
 
-  /** No server stops or serves for this long. */
+  /** Asserts that no server halts or serves for this long. */
   async staysDown(ms: number): Promise<void> {
     const halts = (): number => this.all.flatMap((board) => board.halts).length;
     const before = halts();
@@ -84,12 +84,12 @@ class Room {
   }
 
   view(asked: SimBoard): EnsembleView {
-    assert.ok(asked.peer !== null, `peer ${asked.sid} runs`);
+    assert.ok(asked.peer !== null, `server ${asked.sid} is running`);
     return asked.peer.board.view;
   }
 }
 
-/** Role, health and reason of a board, as another one tells. */
+/** A board's role, health and reason in another board's view. */
 function told(view: EnsembleView, { sid }: SimBoard): (string | null | undefined)[] {
   const board = view.boards.find((other) => other.sid === sid);
   return [board?.role, board?.health, board?.reason];
@@ -106,8 +106,8 @@ function first(boards: readonly SimBoard[]): SimBoard {
   return board;
 }
 
-describe('boards that fail', () => {
-  it('a hot leader lets another lead, follows, and every peer knows why', async () => {
+describe('failing boards', () => {
+  it('a hot leader transfers leadership and follows, and every server reports why', async () => {
     const room = await Room.of(3);
     const hot = room.leader;
     hot.sensors.findings = [HOT];
@@ -135,7 +135,7 @@ describe('boards that fail', () => {
     }
   });
 
-  it('of three boards none may go for heat, of five one', async () => {
+  it('no board of three may halt for heat, but one of five may', async () => {
     const three = await Room.of(3);
     const hot = first(three.followers);
     hot.sensors.findings = [TOO_HOT];
@@ -155,7 +155,7 @@ describe('boards that fail', () => {
     assert.deepEqual([told(view, gone), view.mayFail], [['waiting', 'failed', TOO_HOT.reason], 1]);
   });
 
-  it('say why they have gone, also without the key of the cluster', async () => {
+  it('report why they halted, even without the cluster key', async () => {
     const room = await Room.of(5, [], true);
     const [hot, broken] = room.followers;
     assert.ok(hot !== undefined && broken !== undefined);
@@ -173,17 +173,17 @@ describe('boards that fail', () => {
     assert.match(reason ?? '', /^its medium has failed: /);
   });
 
-  it('all hot at once, and the ensemble works on', async () => {
+  it('the ensemble keeps serving when all boards are hot', async () => {
     const room = await Room.of(3);
     for (const board of room.all) board.sensors.findings = [TOO_HOT];
     await room.after(30_000);
     assert.equal(room.serving, 3);
     room.leader.kill();
     await room.after(5000);
-    assert.equal(room.serving, 2, 'where nobody is better, a failing board leads');
+    assert.equal(room.serving, 2, 'a degraded board leads if no healthy one exists');
   });
 
-  it('a board that boils stops at once, and waits without a vote until it is well', async () => {
+  it('a critically hot board halts immediately, and does not vote until it has recovered', async () => {
     const room = await Room.of(3);
     const hot = first(room.followers);
     hot.heat(106);
@@ -198,13 +198,13 @@ describe('boards that fail', () => {
     assert.deepEqual(told(room.view(hot), hot), ['waiting', 'failed', waits]);
     hot.heat(50);
     await room.after(20_000);
-    assert.equal(hot.isServing, false, 'it has to be well for a while');
+    assert.equal(hot.isServing, false, 'it must be healthy for a while');
     await room.after(50_000);
     assert.equal(hot.isServing, true);
     assert.equal(hot.halts.length, 1);
   });
 
-  it('waits twice as long after a relapse', async () => {
+  it('the rejoin backoff doubles after a repeated fault', async () => {
     const room = await Room.of(3);
     const weak = first(room.followers);
     const waits: number[] = [];
@@ -220,7 +220,7 @@ describe('boards that fail', () => {
     assert.ok(twice >= once + 1500 && thrice >= twice + 3000, waits.join(', '));
   });
 
-  it('takes part at once where the others have no leader without it, and stays', async () => {
+  it('a board rejoins immediately, and stays, if the others have no quorum without it', async () => {
     const room = await Room.of(3);
     const hot = first(room.followers);
     hot.heat(106);
@@ -231,13 +231,13 @@ describe('boards that fail', () => {
     away.cutPower();
     await room.after(12_000);
     assert.equal(room.serving, 2);
-    assert.equal(hot.halts.length, 1, 'it does not stop again for what is over');
+    assert.equal(hot.halts.length, 1, 'it does not halt again for a past fault');
     away.start();
     await room.after(100_000);
-    assert.equal(room.serving, 3, 'it does not come and go');
+    assert.equal(room.serving, 3, 'it does not flap');
   });
 
-  it('after SIGPWR nothing tells that the power is back: it waits for a while', async () => {
+  it('a board waits for a fixed time after SIGPWR, since no sensor reports recovery', async () => {
     const room = await Room.of(3);
     const weak = first(room.followers);
     weak.failStop();
@@ -247,7 +247,7 @@ describe('boards that fail', () => {
     assert.equal(weak.isServing, true);
   });
 
-  it('never take the majority away, whatever the weather', async () => {
+  it('never break the quorum, under random heat and voltage faults', async () => {
     const { violation, trace, faults } = await run(boardPlanOf(2, 300_000), { linesMax: 60 });
     assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
     assert.ok((faults.get('heat') ?? 0) > 0);
@@ -267,7 +267,7 @@ describe('a critical reading on all boards', () => {
     ];
 
   for (const [name, signal, begin] of CAUSES) {
-    it(`keeps them down past the time limit and a reboot, until it ends: ${name}`, async () => {
+    it(`keeps them down past the time limit and a reboot, until it clears: ${name}`, async () => {
       const room = await Room.of(3);
       begin(room);
       await room.after(8000);
@@ -315,7 +315,7 @@ describe('a critical reading on all boards', () => {
     await room.staysDown(10_000);
   });
 
-  it('is not what a calibration reports', async () => {
+  it('is ignored during a UPS calibration', async () => {
     const room = await Room.of(3);
     room.ups('OB DISCHRG LB CAL', 9);
     await room.after(30_000);
@@ -324,7 +324,7 @@ describe('a critical reading on all boards', () => {
     }
   });
 
-  it('keeps every rule of the simulator, with reboots in between', async () => {
+  it('violates no simulator rule, even with reboots', async () => {
     const { violation, trace, faults } = await run(sharedPlanOf(1), { linesMax: 60 });
     assert.equal(violation, null, `${violation?.message}\n${trace.join('\n')}`);
     assert.ok(faults.has('heatAll') && faults.has('upsAll'));
@@ -332,7 +332,7 @@ describe('a critical reading on all boards', () => {
 });
 
 describe('a board that has recovered', () => {
-  it('reports its present temperature, and rejoins at the time that it has announced', async () => {
+  it('reports its current temperature, and rejoins at the announced time', async () => {
     const room = await Room.of(3);
     const hot = first(room.followers);
     hot.heat(106);
@@ -346,7 +346,7 @@ describe('a board that has recovered', () => {
     assert.ok(Math.abs(hot.clock.wallMs() - (rejoinsAtMs ?? 0)) < 4000);
   });
 
-  it('passes on a new temperature, although its health is the same', async () => {
+  it('publishes a new temperature even if its health is unchanged', async () => {
     const room = await Room.of(3);
     const warm = first(room.followers);
     warm.heat(70);

@@ -1,6 +1,6 @@
 /**
- * Nobody waits for a timer when a leader ends, however it does: the shortest on that way, between
- * two dials, takes 100 ms. Each seed sends messages and flushes in another order.
+ * No failover waits for a timer, however the leader stops. The shortest timer involved, the redial
+ * delay, is 100 ms. Each seed orders messages and flushes differently.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -8,12 +8,12 @@ import { failovers, type SimEnd } from './failover.ts';
 
 const ENDS: readonly SimEnd[] = ['kill', 'failStop', 'stop', 'handOver'];
 const SHORTEST_TIMER_MS = 100;
-/** `npm run test:long` asks for more. */
+/** `npm run suite -- long` uses more seeds. */
 const { PICKET_FAILOVER_SEEDS: SEEDS = 2 } = process.env;
 
-describe('when the leader ends', () => {
+describe('when the leader stops', () => {
   for (const participants of [3, 5]) {
-    it(`${participants} peers go on as fast as they can talk and flush`, async () => {
+    it(`${participants} servers fail over without waiting for a timer`, async () => {
       for (let seed = 100; seed < 100 + Number(SEEDS); seed += 1) {
         const gaps = await failovers(seed, [...ENDS, ...ENDS], {
           participants,

@@ -1,7 +1,7 @@
 /**
- * Leaders that end one after the other in a simulated ensemble in which nothing else goes wrong,
- * and how long the writers on the other boards had to wait each time. On virtual time a wait is
- * made of messages, flushes and timers alone, so a timer on the way stands out.
+ * Stops one leader after another in an otherwise fault-free simulation, and measures the write
+ * outage on the other boards. In virtual time it consists only of messages, flushes and timers, so
+ * a timer stands out.
  */
 import { OpCode } from '../../node/core/request/op-code.ts';
 import { ClientHistory } from '../../node/lab/clients/history.ts';
@@ -14,7 +14,7 @@ export type SimEnd = 'kill' | 'stop' | 'handOver' | 'failStop' | 'freeze';
 
 export interface SimGap {
   readonly end: SimEnd;
-  /** The longest that a writer had to wait. */
+  /** The longest wait of any writer. */
   readonly waitedMs: number;
   /** Connections that writers lost. */
   readonly losses: number;
@@ -22,7 +22,7 @@ export interface SimGap {
 }
 
 const LIMIT_MS = 120_000;
-/** Writes of each writer that show that all works. */
+/** Writes per writer that count as progress. */
 const WRITES = 20;
 const TRACE_LINES = 400;
 
@@ -63,7 +63,7 @@ class Writer {
   }
 }
 
-/** One round for each of `ends`, one after the other in the same ensemble. */
+/** Runs one failover for each of `ends`, in the same ensemble. */
 export async function failovers(
   seed: number,
   ends: readonly SimEnd[],
@@ -97,7 +97,7 @@ async function failover(ensemble: SimEnsemble, end: SimEnd, round: number): Prom
   const { boards, log } = ensemble;
   await runUntil(ensemble, () => boards.every(({ isServing }) => isServing));
   const { leader } = ensemble;
-  if (leader === undefined) throw new Error('all serve, and none leads');
+  if (leader === undefined) throw new Error('all boards are serving, but there is no leader');
   const history = new ClientHistory();
   const survivors = boards.filter((board) => board !== leader);
   const writers = survivors.map(
@@ -126,9 +126,9 @@ async function runUntil({ time }: SimEnsemble, condition: () => boolean): Promis
   while (!condition()) {
     if (time.runNext(endMs)) await null;
     else {
-      // A peer's start and stop are the little of it that goes by promises.
+      // A server's start and stop use promises; let them settle.
       await new Promise((resolve) => setImmediate(resolve));
-      if (!time.runNext(endMs)) throw new Error(`nothing comes of it within ${LIMIT_MS} ms`);
+      if (!time.runNext(endMs)) throw new Error(`the condition was not met within ${LIMIT_MS} ms`);
     }
   }
 }

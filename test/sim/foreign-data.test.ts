@@ -1,4 +1,4 @@
-/** Whole servers with data that is foreign, stale or gone. */
+/** Complete servers with foreign, stale or missing data. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ExitCode } from '../../node/runtime/exit-codes.ts';
@@ -8,7 +8,7 @@ import { foreignCards, identityPlanOf } from './foreign-data.ts';
 import { run } from './run.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
-/** Three servers that have written /own and are switched off. */
+/** Three servers that have written /own and are stopped. */
 async function stopped(config: readonly string[] = []) {
   const boards = new Boards(3, config);
   const [one, two, three] = boards.ensemble.boards;
@@ -43,9 +43,9 @@ function reasonFor({ sid }: SimBoard, asked: SimBoard): string {
   return asked.peer?.board.view.boards.find((board) => board.sid === sid)?.reason ?? '';
 }
 
-describe('a card from another ensemble', () => {
+describe('an SD card from another ensemble', () => {
   for (const order of ['123', '132', '213', '231', '312', '321']) {
-    it(`stays out when the servers start in the order ${order}`, async () => {
+    it(`is excluded when the servers start in the order ${order}`, async () => {
       const { boards, one, two, three, id } = await stopped();
       three.changeCard(await foreignCard(3));
       for (const sid of order) {
@@ -63,7 +63,7 @@ describe('a card from another ensemble', () => {
     });
   }
 
-  it('is not blamed while it is one against one', async () => {
+  it('is not blamed while only two servers are up', async () => {
     const { boards, one, three } = await stopped();
     three.changeCard(await foreignCard(3));
     for (const board of [one, three]) board.start();
@@ -84,7 +84,7 @@ describe('a card from another ensemble', () => {
     assert.equal(three.peer?.clients.isReadOnly, false);
   });
 
-  it('stays out among power cuts at every step of the id agreement', async () => {
+  it('is excluded despite power cuts at every step of the id agreement', async () => {
     let cards = 0;
     for (let seed = 1; seed <= 3; seed += 1) {
       const { violation, faults, trace } = await run(identityPlanOf(seed), { linesMax: 60 });
@@ -126,7 +126,7 @@ describe('foreign data without an id', () => {
     });
   }
 
-  it("has none even where the member's file `ensemble` has stayed", async () => {
+  it("is recognized even if the member's `ensemble` file remains", async () => {
     const { one, three } = await stopped();
     const card = await foreignCard(3);
     card.poke('/data/ensemble', three.medium.disk.peek('/data/ensemble'));
@@ -149,16 +149,16 @@ describe('a member without an id', () => {
   });
 });
 
-describe('writes that a quorum with a stale card has lost', () => {
+describe('writes lost by a quorum with a stale SD card', () => {
   for (const elections of [0, 1, 6]) {
-    it(`are kept by their only holder, which has seen ${elections} more elections`, async () => {
+    it(`are preserved by their only holder, which has seen ${elections} more elections`, async () => {
       const { boards, one, two, three } = await stopped();
       const stale = two.medium.disk.clone();
       for (let round = 0; round <= elections; round += 1) {
         for (const board of [one, two]) board.kill();
         for (const board of [one, two]) board.start();
         await boards.runFor(1000);
-        // The first round founds the epoch that the others will use again.
+        // The first round establishes the epoch that the others will reuse.
         if (round === 0) stale.restore(two.medium.disk);
       }
       await boards.create(1, '/lost');
@@ -186,7 +186,7 @@ describe('writes that a quorum with a stale card has lost', () => {
   }
 });
 
-describe('the file initialize', () => {
+describe('the `initialize` file', () => {
   function wipe(board: SimBoard, isMarked: boolean): void {
     board.cutPower();
     board.changeCard(null);
@@ -219,7 +219,7 @@ describe('the file initialize', () => {
     assert.deepEqual([isMarked(one), two.peer?.peer.ensembleId?.id], [false, id]);
   });
 
-  it('does not keep a server out whose ensemble can do without its vote', async () => {
+  it('does not block a server whose ensemble has a quorum without it', async () => {
     const { boards, one } = await serving();
     wipe(one, true);
     await boards.runFor(3000);

@@ -1,6 +1,6 @@
 /**
- * Data directories that do not belong where they are: those of another ensemble, and plans in which
- * faults strike while the ensemble id is agreed on.
+ * Data directories from another ensemble, and plans that inject faults during the ensemble id
+ * agreement.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
@@ -12,9 +12,7 @@ const ELECTIONS = 12;
 
 const cards = new Map<number, readonly SimDisk[]>();
 
-/**
- * The cards of another ensemble with this many servers, in the order of sids. Do not write them.
- */
+/** The SD cards of another ensemble of this size, in sid order. They are shared: do not write. */
 export async function foreignCards(servers: number): Promise<readonly SimDisk[]> {
   const known = cards.get(servers);
   if (known !== undefined) return known;
@@ -33,7 +31,7 @@ export async function foreignCards(servers: number): Promise<readonly SimDisk[]>
   return images;
 }
 
-/** Adds faults at the steps of the id agreement, and foreign cards later on. */
+/** Adds faults at the steps of the id agreement, and foreign SD cards later. */
 export function withForeignData(plan: Plan): Plan {
   const prng = new Prng(plan.seed ^ 0x1d1d1d);
   const boards = plan.participants + plan.observers;
@@ -50,7 +48,7 @@ export function withForeignData(plan: Plan): Plan {
   return { ...plan, faults };
 }
 
-/** Short runs with little else than these faults. */
+/** Short runs with few other faults. */
 export function identityPlanOf(seed: number, durationMs = 10_000): Plan {
   const plan = planOf(seed, durationMs);
   const kept = ({ kind }: TimedFault): boolean => kind === 'powerCutAll' || kind === 'handOver';

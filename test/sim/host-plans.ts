@@ -1,4 +1,4 @@
-/** Plans about peers that are said to be dead: by last words that lie, and by hosts. */
+/** Plans in which servers are declared dead, by false dying gasps or by host agents. */
 import { Prng } from '../../node/core/prng.ts';
 import { type Fault, type Plan, planOf, type TimedFault } from './plan.ts';
 import { HOST_TROUBLES } from './world/board-host.ts';
@@ -6,7 +6,7 @@ import { LIES } from './world/false-words.ts';
 import { CABLE_TROUBLES } from './world/serial-cable.ts';
 import { SUPERVISOR_TROUBLES } from './world/sim-supervisor.ts';
 
-/** A world in which nothing happens by itself, and little is asked for. */
+/** A fast network and disks, and a light load. */
 const CALM = {
   clients: 2,
   thinkMaxMs: 400,
@@ -20,8 +20,8 @@ const CALM = {
 } as const;
 
 /**
- * Last words that lie, and peers that really stop. In every second plan nothing else goes wrong, so
- * that `checkers/relief.ts` can tell what they alone do. In every fourth the boards have hosts.
+ * False dying gasps and real fail-stops. Odd seeds have no other faults, so that
+ * `checkers/relief.ts` applies. One seed in four has host agents.
  */
 export function lastWordsPlanOf(seed: number, durationMs = 30_000): Plan {
   const plan = planOf(seed, durationMs);
@@ -53,12 +53,12 @@ function liesOrStops(
   return { kind: 'lastWords', target, how: prng.pick([...LIES, 'forged', 'forged'] as const) };
 }
 
-/** What may happen to a peer by itself; what stands here more than once comes more often. */
+/** Server faults; repeated entries are more likely. */
 const OF_PEERS = ['busy', 'busy', 'busy', 'hang', 'kill', 'powerCut', 'powerCut'] as const;
-/** From a blink to what no healthy peer takes. Most are short, or nobody would ever serve. */
+/** From very brief to longer than any healthy pause. Most are short, so that servers can serve. */
 const DURATIONS_MS = [20, 200, 200, 800, 2500, 6000, 12_000] as const;
 
-/** Every board has a host: peers, hosts, their supervisor and its cables fail, and nothing else. */
+/** Every board has a host agent. Only servers, host agents, the supervisor and its cables fail. */
 export function hostPlanOf(seed: number, durationMs = 60_000): Plan {
   const prng = new Prng(seed);
   const participants = prng.pick([3, 3, 5]);

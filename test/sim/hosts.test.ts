@@ -1,6 +1,6 @@
 /**
- * Peers that are said to be dead: by last words that lie, and by the hosts of their boards, which
- * must never be wrong. More seeds of both are in `npm run test:long`.
+ * Servers declared dead by false dying gasps, and by host agents, which must never be wrong. `npm
+ * run suite -- long` runs more seeds of both.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -16,7 +16,7 @@ async function expectClean(plan: Plan): Promise<RunResult> {
   return result;
 }
 
-/** Until another leads, after what happens to the leader of three boards with hosts. */
+/** The failover time after the leader of three boards with host agents fails. */
 async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
   const boards = new Boards(3, [], { hasHosts: true });
   const { ensemble } = boards;
@@ -24,7 +24,7 @@ async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
   ensemble.hosts?.start();
   await boards.runFor(5000);
   const { leader, time } = ensemble;
-  assert.ok(leader !== undefined, 'somebody leads');
+  assert.ok(leader !== undefined, 'there is a leader');
   const sinceMs = time.nowMs;
   leader[end]();
   const others = ensemble.boards.filter((board) => board !== leader);
@@ -32,20 +32,20 @@ async function gapAfter(end: 'freeze' | 'cutPower'): Promise<number> {
   return time.nowMs - sinceMs;
 }
 
-describe('last words that lie', () => {
-  it('cost elections, and nothing else', async () => {
+describe('false dying gasps', () => {
+  it('cause elections but no other harm', async () => {
     for (const seed of [9, 6]) {
       const { faults } = await expectClean(lastWordsPlanOf(seed, 10_000));
-      assert.ok((faults.get('forged last words') ?? 0) > 0, `seed ${seed} has none`);
+      assert.ok((faults.get('forged dying gasp') ?? 0) > 0, `seed ${seed} has none`);
     }
   });
 });
 
-describe('hosts', () => {
-  it('kill no peer that is busy, and announce none that lives', async () => {
+describe('host agents', () => {
+  it('never kill a busy server or declare a live one dead', async () => {
     const results = [];
     for (const seed of [3, 6]) results.push(await expectClean(hostPlanOf(seed, 25_000)));
-    const expected = ['stopped peer killed by its host', 'peer announced by another host'] as const;
+    const expected = ['stopped server killed by its host agent', 'dying gasp from another host agent'] as const;
     for (const what of expected) {
       assert.ok(
         results.some(({ sightings }) => (sightings.get(what) ?? 0) > 0),
@@ -54,12 +54,12 @@ describe('hosts', () => {
     }
   });
 
-  it('spare the others the wait for a leader that was stopped', async () => {
+  it('speed up the failover from a frozen leader', async () => {
     const gapMs = await gapAfter('freeze');
     assert.ok(gapMs < 300, `${gapMs} ms`);
   });
 
-  it('spare them the wait for one whose board has lost its power', async () => {
+  it('speed up the failover from a leader that has lost power', async () => {
     const gapMs = await gapAfter('cutPower');
     assert.ok(gapMs < 100, `${gapMs} ms`);
   });

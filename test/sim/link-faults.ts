@@ -1,7 +1,6 @@
 /**
- * Faults that close no connection: network outages after which connections stay silent, leaders
- * that freeze in a chosen phase, and copies of a server. Each leaves a deadline for
- * checkers/recovery.ts.
+ * Faults that close no connection: network outages that leave connections silent, leaders that
+ * freeze in a chosen phase, and duplicate servers. Each sets a deadline for checkers/recovery.ts.
  */
 import type { SimEnsemble } from './ensemble.ts';
 import type { SimBoard } from './world/sim-board.ts';
@@ -19,8 +18,8 @@ export type LinkFault =
   /** The next leader gets SIGSTOP `afterMs` into the phase, for `forMs`. */
   | { readonly kind: 'freezeLeader'; readonly phase: Phase; readonly afterMs: number }
   /**
-   * From `afterMs` into the phase, no board reaches another for `forMs`. Connections from before,
-   * all or those of the quorum port, never carry anything again and are not closed either.
+   * From `afterMs` into the phase, all boards are partitioned for `forMs`. Existing connections,
+   * all or only those of the quorum port, stay open but never deliver data again.
    */
   | {
       readonly kind: 'outage';
@@ -28,15 +27,17 @@ export type LinkFault =
       readonly afterMs: number;
       readonly silences: 'all' | 'quorum';
     }
-  /** The next leader's follower freezes as it synchronises, while the other voter is restarted. */
+  /** The next leader's follower freezes during synchronization, while the third voter restarts. */
   | { readonly kind: 'freezeFollower' }
-  /** A copy of a voter's card runs at another address for `forMs`; the original may be killed. */
+  /**
+   * A copy of a voter's SD card runs at another address for `forMs`; the original may be killed.
+   */
   | { readonly kind: 'clone'; readonly target: number | 'leader'; readonly killsOriginal: boolean };
 
 export interface Deadline {
   readonly atMs: number;
   readonly what: string;
-  /** The id that some server has to report as claimed twice. */
+  /** The sid that some server must report as a duplicate. */
   readonly conflictSid?: number;
   /** This board must not have lost its role meanwhile. */
   readonly undisturbed?: { readonly board: SimBoard; readonly sinceMs: number };
@@ -44,7 +45,7 @@ export interface Deadline {
 
 const FREEZE_LIMIT_MS = 2000;
 const OUTAGE_LIMIT_MS = 3000;
-/** A copy that is not answered at the configured address waits for a probe first. */
+/** If the configured address does not respond, a copy must first wait for a probe. */
 const CLONE_LIMIT_MS = 4000;
 const POLL_MS = 0.25;
 const PHASE_WAIT_MS = 1000;
@@ -60,7 +61,7 @@ export class LinkFaults {
     this.ensemble = ensemble;
   }
 
-  /** False when the fault meets nobody. It takes itself back. */
+  /** Returns false if the fault has no target. The fault heals by itself. */
   begin(fault: LinkFault, forMs: number): boolean {
     const { leader } = this.ensemble;
     if (leader === undefined || leader.host.frozen) return false;
@@ -88,7 +89,7 @@ export class LinkFaults {
     this.undos.clear();
   }
 
-  /** Brings a change of leader about, and calls `strike` with the next leader. */
+  /** Triggers a leader change, and calls `strike` with the next leader. */
   private inPhase(
     leader: SimBoard,
     { phase, afterMs }: { readonly phase: Phase; readonly afterMs: number },

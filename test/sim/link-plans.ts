@@ -8,7 +8,7 @@ import { sharedPlanOf } from './shared-plans.ts';
 export const LINK_KINDS = ['freezeLeader', 'outage', 'freezeFollower', 'clone'] as const;
 type LinkKind = LinkFault['kind'];
 
-/** From the end of one fault to the next: more than any deadline. */
+/** Pause between faults; longer than any deadline. */
 const PAUSE_MS = 5500;
 
 /** One fault at a time with default timeouts, so that checkers/recovery.ts applies. */
@@ -34,10 +34,10 @@ export function linkPlanOf(
 }
 
 /**
- * The plans of a default soak: one in eight is a `linkPlanOf`, and two in eight have outages and
- * frozen leaders among their other faults. A copy is not drawn with those: two servers with one id
- * on two sides of a partition can make two quorums. Two in eight have foreign data, and a few,
- * which take long, have faults that hit all boards at once.
+ * The plans of a default soak. One in eight is a `linkPlanOf`, and two in eight add outages and
+ * frozen leaders to the other faults. Those never include a duplicate server, which could form a
+ * second quorum across a partition. Two in eight have foreign data, and a few long ones have faults
+ * that hit all boards simultaneously.
  */
 export function soakPlanOf(seed: number, durationMs: number): Plan {
   if (seed % 8 === 0) return linkPlanOf(seed, durationMs);

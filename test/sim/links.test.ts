@@ -27,7 +27,7 @@ for (const phase of PHASES) {
 it('a leader serves within 3 s after an outage of a minute', () =>
   survives({ kind: 'outage', phase: 'broadcast', afterMs: 0, silences: 'all' }, 60_000));
 
-it('a silent quorum connection is noticed while the election connections work', () =>
+it('a silent quorum connection is detected while the election connections work', () =>
   survives({ kind: 'outage', phase: 'synchronization', afterMs: 0, silences: 'quorum' }, 1));
 
 it('a follower that freezes in synchronization does not hold up the other two', () =>
@@ -63,7 +63,7 @@ function isSynchronising({ peer }: SimBoard): boolean {
   return [...(peer?.peer.leading?.learners ?? [])].some(({ phase }) => phase === 'syncing');
 }
 
-it('followers of a working ensemble send each other nothing', async () => {
+it('followers of a healthy ensemble send each other nothing', async () => {
   const [boards, one, two] = await serving();
   const { network } = boards.ensemble;
   network.cut(one.host, two.host);
@@ -73,12 +73,12 @@ it('followers of a working ensemble send each other nothing', async () => {
     if (host === one.host) sent += 1;
   };
   await boards.runFor(10_000);
-  // A hundred answers to the leader's heartbeats, and a few reports of the board.
+  // A hundred heartbeat responses, and a few board reports.
   assert.ok(sent >= 90 && sent < 115, `${sent} packets`);
 });
 
 for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
-  it(`a follower ${how} in synchronization is waited for`, async () => {
+  it(`the leader waits for a follower ${how} in synchronization`, async () => {
     const [boards, one, two, three] = await serving();
     three.kill();
     await until(boards, () => isSynchronising(two));
@@ -92,7 +92,7 @@ for (const how of ['whose disk is slow', 'whose process stalls'] as const) {
   });
 }
 
-it('a leader that stalls in every synchronization is joined in the end', async () => {
+it('a follower eventually joins a leader that stalls in every synchronization', async () => {
   const [boards, one, two, three] = await serving();
   three.kill();
   for (let stalls = 0; !one.isServing; stalls += 1) {
@@ -128,7 +128,7 @@ it('a server that has moved follows, until the original is back', async () => {
   assert.deepEqual(one.peer?.idConflicts, []);
 });
 
-it('a copy does not take the place of an original that is frozen for a while', async () => {
+it('a copy does not replace an original that is briefly frozen', async () => {
   const [boards, one, two] = await serving();
   two.freeze();
   two.copyTo('10.0.2.2').start();
@@ -143,7 +143,7 @@ it('a copy that finds the quorum port does not displace the follower', async () 
   const copy = one.copyTo('10.0.2.1');
   copy.start();
   await boards.runFor(500);
-  // As if the other two had told it who leads.
+  // Simulate notifications from the other two that name the leader.
   const vote = { leader: 3, zxid: 0, peerEpoch: 1, electionEpoch: 1, version: 2, config: '' };
   const runtime = copy.peer as unknown as { step(input: object): void };
   runtime.step({ type: 'notification', from: 2, notification: { ...vote, state: 1 } });

@@ -1,7 +1,7 @@
 /**
- * `npm run soak`: seed after seed in worker processes, for so many minutes or seeds. What fails is
- * shrunk, kept as a plan, and shown with the command that runs it again. `--seed` and `--plan` run
- * one.
+ * `npm run soak`: runs seeds in worker processes, for a number of minutes or seeds. A failure is
+ * shrunk, saved as a plan and printed with its replay command. `--seed` and `--plan` run a single
+ * plan.
  */
 import fs from 'node:fs';
 import os from 'node:os';
@@ -35,26 +35,26 @@ const HELP = `usage: npm run soak -- [options]
   --minutes N     run for N minutes of real time
   --seeds N       run N seeds (default 100)
   --first S       the first seed (default 1)
-  --seconds N     how long each run is under faults, simulated seconds (default 30)
+  --seconds N     simulated seconds of faults per run (default 30)
   --workers N     processes (default 2)
   --failures N    stop after N failing seeds (default 1)
-  --shrink N      seconds to spend on making a failing plan smaller (default 60)
-  --out DIR       where failing plans are kept (default: the system's directory for such)
-  --json FILE     write the report there, too
-  --leaders       faults of leaders only, which clients have to outlive
-  --boards        boards get hot, sag, recover and relapse
-  --shared        all boards at once: critical heat, a nearly empty UPS, reboots meanwhile
-  --relapses      one voter forgets at the worst moment
-  --corrupted     the memory of one board lies
-  --members       voters come and go, and boards come back with old files
-  --identity      faults while the ensemble id is agreed on, and foreign cards
-  --hosts         peers, their hosts and the supervisor fail
-  --words         last words that are forged, recorded, late, repeated or lost
-  --links         silent connections, frozen leaders and copies of servers, with time limits
-  --cards         besides all other faults, cards of voters are replaced by empty ones
-  --seed S        run this seed alone
-  --plan FILE     run this plan alone
-  --trace         with --seed or --plan: print everything that happens`;
+  --shrink N      seconds to spend on shrinking a failing plan (default 60)
+  --out DIR       where to save failing plans (default: the temporary directory)
+  --json FILE     also save the report as JSON
+  --leaders       only leaders fail, and clients must stay connected
+  --boards        recurring heat and low voltage
+  --shared        critical heat or a nearly empty UPS on all boards, with reboots
+  --relapses      one voter loses data at the worst moment
+  --corrupted     the memory of one board is corrupted
+  --members       voters are added and removed; boards restart with an old zoo.cfg
+  --identity      faults during the ensemble id agreement, and foreign SD cards
+  --hosts         servers, host agents and the supervisor fail
+  --words         dying gasps are forged, replayed, late, repeated or lost
+  --links         silent connections, frozen leaders and duplicate servers, with time limits
+  --cards         all default faults, and voters get empty SD cards
+  --seed S        run only this seed
+  --plan FILE     run only this plan
+  --trace         with --seed or --plan: print every event`;
 
 const { values } = parseArgs({
   options: {
@@ -85,7 +85,7 @@ const { values } = parseArgs({
   },
 });
 
-/** Campaigns of one subject, by their options. */
+/** Focused campaigns, by command-line option. */
 const SUBJECTS = [
   ['leaders', leaderPlanOf],
   ['boards', (seed: number) => boardPlanOf(seed)],
@@ -117,7 +117,7 @@ function print(text: string): void {
 
 function number(name: 'minutes' | 'seeds' | 'first' | 'seconds' | 'workers' | 'failures'): number {
   const value = Number(values[name]);
-  if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} wants a number`);
+  if (!Number.isFinite(value) || value < 0) throw new Error(`--${name} must be a number`);
   return value;
 }
 
@@ -178,11 +178,11 @@ async function soak(): Promise<void> {
   const hasHosts = subject === 'hosts';
   const never = hasAllFaults || hasHosts ? unseen(report.sightings, report.seeds, hasHosts) : [];
   if (never.length > 0)
-    print(`FAILED: this never happened, so it was not tested: ${never.join(', ')}`);
+    print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
   if (failed.length + never.length > 0) process.exitCode = 1;
 }
 
-/** Shows a failure, and keeps the smallest plan that fails like it. */
+/** Shrinks a failing plan, saves it and prints the failure. */
 async function explain(plan: Plan, verdict: Verdict): Promise<void> {
   const small = await shrink(plan, verdict, {
     judge: (candidate) => verdictOf(candidate, 0),
@@ -194,12 +194,12 @@ async function explain(plan: Plan, verdict: Verdict): Promise<void> {
   fs.writeFileSync(file, encodePlan(small));
   print(trace.join('\n'));
   print(`seed ${plan.seed}: ${verdict.violation?.text}`);
-  print(`as shrunk: ${violation?.text}`);
-  print(`${plan.faults.length} faults were shrunk to ${small.faults.length}; run it again with`);
+  print(`after shrinking: ${violation?.text}`);
+  print(`${plan.faults.length} faults were shrunk to ${small.faults.length}; replay with`);
   print(`  npm run soak -- --plan ${file} --trace`);
   const option = subject === '' ? '' : ` --${subject}`;
   const asItWas = `--seed ${plan.seed} --seconds ${values.seconds}${option}`;
-  print(`or as it was: npm run soak -- ${asItWas} --trace`);
+  print(`or the original: npm run soak -- ${asItWas} --trace`);
 }
 
 if (values.help) print(HELP);

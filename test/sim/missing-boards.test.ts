@@ -1,4 +1,4 @@
-/** What the other peers know of a board that is gone, and how soon. */
+/** What the other servers report about a missing board, and how soon. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { BoardView, EnsembleView } from '../../node/core/boards/board-report.ts';
@@ -6,7 +6,7 @@ import { Boards } from './boards.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
 function viewOf({ peer, sid }: SimBoard): EnsembleView {
-  assert.ok(peer !== null, `peer ${sid} runs`);
+  assert.ok(peer !== null, `server ${sid} is running`);
   return peer.board.view;
 }
 
@@ -20,7 +20,7 @@ function spareIn({ boards }: EnsembleView): (boolean | null)[] {
   return boards.map(({ isSpare }) => isSpare);
 }
 
-/** Three boards at work, so long after the start. */
+/** Starts three boards and runs them for `afterMs`. */
 async function atWork(afterMs: number) {
   const boards = new Boards(3);
   const all = boards.ensemble.boards;
@@ -32,14 +32,14 @@ async function atWork(afterMs: number) {
   return { boards, leader, gone, asked };
 }
 
-// Figures are told now and then. Of two moments so far apart one comes long before the next time.
+// Reports are periodic; at least one of these two times is long before the next report.
 for (const afterMs of [5000, 7500]) {
-  it(`a follower knows soon that a board is missing, ${afterMs} ms after the start`, async () => {
+  it(`a follower soon reports a missing board, ${afterMs} ms after the start`, async () => {
     const { boards, leader, gone, asked } = await atWork(afterMs);
     assert.equal(viewOf(asked).mayFail, 1);
     assert.deepEqual(spareIn(viewOf(asked)), [true, true, true]);
     assert.deepEqual(asked.peer?.board.runs, leader.peer?.board.runs);
-    assert.equal(leader.peer?.board.runs.size, 3, 'each peer has said the name of its run');
+    assert.equal(leader.peer?.board.runs.size, 3, 'each server has reported its boot id');
     gone.cutPower();
     while (told(viewOf(leader), gone).role !== 'offline') await boards.runFor(100);
     await boards.runFor(1500);
@@ -49,7 +49,7 @@ for (const afterMs of [5000, 7500]) {
   });
 }
 
-it('a board whose cable is out is missed long before its link is given up', async () => {
+it('an unplugged board is reported offline long before its link times out', async () => {
   const { boards, leader, gone, asked } = await atWork(5000);
   const { network } = boards.ensemble;
   for (const other of [leader, asked]) {
@@ -61,7 +61,7 @@ it('a board whose cable is out is missed long before its link is given up', asyn
   assert.deepEqual([viewOf(leader).mayFail, told(viewOf(leader), gone).role], [0, 'offline']);
 });
 
-it('all say the same of when a board has gone, and that it is gone', async () => {
+it('all servers agree that a board is offline, and since when', async () => {
   const { boards, leader, gone, asked } = await atWork(5000);
   gone.failStop();
   gone.cutPower();
@@ -72,9 +72,9 @@ it('all say the same of when a board has gone, and that it is gone', async () =>
   assert.ok(apartMs < 50, `${apartMs} ms apart`);
 });
 
-it('a new leader learns why a board has failed from a peer that heard it', async () => {
+it('a new leader learns why a board failed from a server that received its dying gasp', async () => {
   const { boards, leader, gone, asked } = await atWork(5000);
-  assert.equal(leader.sid, 3, 'of equal peers the one with the highest sid leads');
+  assert.equal(leader.sid, 3, 'with equal histories the highest sid leads');
   gone.failStop();
   await boards.runFor(100);
   gone.cutPower();
@@ -89,7 +89,7 @@ it('a new leader learns why a board has failed from a peer that heard it', async
   }
 });
 
-it('a follower keeps the last words of its leader while there is no other', async () => {
+it("a follower keeps its leader's failure reason while there is no new leader", async () => {
   const { boards, leader, gone, asked } = await atWork(5000);
   gone.cutPower();
   leader.failStop();

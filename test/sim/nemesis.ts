@@ -1,4 +1,4 @@
-/** Carries the faults of a plan out, and takes each back when its time is over. */
+/** Injects the faults of a plan, and heals each one when its time is up. */
 import type { Input } from '../../node/core/zab/inputs.ts';
 import type { Output } from '../../node/core/zab/outputs.ts';
 import type { SimDisk } from '../helpers/storage/sim-disk.ts';
@@ -13,7 +13,7 @@ import { ROOM_CELSIUS } from './world/sim-sensors.ts';
 const SLOW = { delayMaxMs: 300, lateOneIn: 10, lateMaxMs: 3000 };
 
 export class Nemesis {
-  /** How often each kind was carried out. */
+  /** Number of injected faults, by kind. */
   readonly counts = new Map<string, number>();
   /** By sid - 1; empty unless the plan needs them. */
   foreignCards: readonly SimDisk[] = [];
@@ -32,7 +32,7 @@ export class Nemesis {
     }
   }
 
-  /** Counts the steps of the agreement on the ensemble id: each write's beginning and end. */
+  /** Counts the steps of the ensemble id agreement: the start and the end of each write. */
   zabStepped(_board: SimBoard, input: Input, outputs: readonly Output[]): void {
     if (input.type !== 'idStored' && !outputs.some(({ type }) => type === 'storeId')) return;
     const { time } = this.ensemble;
@@ -43,7 +43,7 @@ export class Nemesis {
     }
   }
 
-  /** From here on everything works. */
+  /** Heals all faults. */
   end(): void {
     this.isOver = true;
     const { network, boards, broker, falseWords, hosts, operator } = this.ensemble;
@@ -78,7 +78,7 @@ export class Nemesis {
     });
   }
 
-  /** Null when the fault meets nobody; otherwise what takes it back. */
+  /** Returns the function that heals the fault, or null if it has no target. */
   private carryOut(fault: TimedFault): (() => void) | null {
     const { network, boards, log, hosts } = this.ensemble;
     switch (fault.kind) {
@@ -109,7 +109,7 @@ export class Nemesis {
         for (const client of this.clients) client.move();
         return () => undefined;
       case 'cable':
-        log.note(0, `a cable of the supervisor: ${fault.how}`);
+        log.note(0, `supervisor cable: ${fault.how}`);
         return hosts?.troubleCable(fault.index, fault.how) ?? null;
       case 'supervisor':
         log.note(0, `the supervisor ${fault.how}`);
@@ -142,7 +142,7 @@ export class Nemesis {
   ): (() => void) | null {
     const { network, log } = this.ensemble;
     const start = (): void => board.start();
-    // The checkers know nothing of a foreign card, so nothing else happens to it.
+    // The checkers do not track a foreign SD card, so inject no other fault into that board.
     if (board.hasForeignCard) return null;
     switch (fault.kind) {
       case 'kill':
@@ -167,29 +167,29 @@ export class Nemesis {
         board.freeze(true);
         return () => board.thaw();
       case 'host':
-        log.note(board.sid, `has a host that ${fault.how}`);
+        log.note(board.sid, `host agent ${fault.how}`);
         return this.ensemble.hosts?.troubleHost(board, fault.how) ?? null;
       case 'stall':
-        log.note(board.sid, `has a disk that stalls for ${fault.forMs} ms`);
+        log.note(board.sid, `disk stalls for ${fault.forMs} ms`);
         board.medium.stall(fault.forMs);
         return () => undefined;
       case 'diskError':
-        log.note(board.sid, `has a disk that will fail with ${fault.code}`);
+        log.note(board.sid, `disk will fail with ${fault.code}`);
         board.medium.failAfter(fault.after, fault.code);
         return start;
       case 'corrupt':
         board.corrupt(fault.how);
         return () => undefined;
       case 'full':
-        log.note(board.sid, 'has a disk that is full');
+        log.note(board.sid, 'disk is full');
         board.medium.fill(true);
         return () => {
-          log.note(board.sid, 'has room on its disk');
+          log.note(board.sid, 'disk has free space again');
           board.medium.fill(false);
           board.start();
         };
       case 'flushError':
-        log.note(board.sid, `has a disk whose next flush fails, ${fault.how}`);
+        log.note(board.sid, `next flush will fail, ${fault.how}`);
         board.medium.failFlush(fault.how);
         return start;
       case 'bitRot':
@@ -199,7 +199,7 @@ export class Nemesis {
       case 'foreignCard':
         return this.foreignCard(board);
       case 'lastWords':
-        log.note(board.sid, `has last words that are ${fault.how}`);
+        log.note(board.sid, `dying gasps are ${fault.how}`);
         return this.ensemble.falseWords.begin(fault.how, board);
       case 'oldFile':
         this.ensemble.operator.giveOldFile(board, fault.back);
@@ -225,7 +225,7 @@ export class Nemesis {
         const other = this.ensemble.board(fault.other);
         if (other === board) return null;
         const both = fault.kind === 'cut';
-        log.note(board.sid, `${both ? 'and' : 'is not heard by'} ${other.sid}: cut`);
+        log.note(board.sid, `${both ? 'and' : 'one way to'} ${other.sid}: cut`);
         network.cut(board.host, other.host);
         if (both) network.cut(other.host, board.host);
         return () => {
@@ -250,12 +250,12 @@ export class Nemesis {
     const { log } = this.ensemble;
     if (cutsPower) board.cutPower();
     const what = rot(board.medium.disk, board.config, { place, how, isCached: board.host.isOn });
-    if (what !== null) log.note(board.sid, `${what} on its medium`);
+    if (what !== null) log.note(board.sid, `${what} on disk`);
     if (cutsPower) board.start();
     if (what === null) return cutsPower ? () => undefined : null;
     const { disk } = board.medium;
     return () => {
-      log.note(board.sid, 'reads its medium as it should');
+      log.note(board.sid, 'bit rot is healed');
       disk.healRot();
       board.start();
     };
@@ -288,7 +288,7 @@ export class Nemesis {
     if (returnsEmpty) board.cutPower();
     else board.stop();
     return () => {
-      // Somebody else may have started it meanwhile; the card is changed all the same.
+      // Another fault may have restarted the board meanwhile; replace the SD card anyway.
       board.returnOwnCard();
       if (returnsEmpty) board.cutPower();
       if (returnsEmpty) board.changeCard(null);
@@ -300,7 +300,7 @@ export class Nemesis {
     return this.ensemble.boards.slice(0, this.plan.participants);
   }
 
-  /** Nothing is lost as long as all others remember. */
+  /** Safe only while all other voters have their data. */
   private newCard(board: SimBoard): (() => void) | null {
     const others = this.voters.filter((other) => other !== board);
     if (others.length < 2 || !others.every(({ hasVote }) => hasVote)) return null;
@@ -309,7 +309,7 @@ export class Nemesis {
     return () => board.start();
   }
 
-  /** One at a time, and only among settled ids: a provisional one excludes nobody. */
+  /** One at a time, and only once all ids are settled: a provisional id excludes no server. */
   private foreignCard(board: SimBoard): (() => void) | null {
     const card = this.foreignCards[board.sid - 1];
     const isReady = ({ hasSettledId, hasForeignCard }: SimBoard) => hasSettledId && !hasForeignCard;

@@ -1,17 +1,16 @@
 /**
- * The person who changes the members of a simulated ensemble: a file for each board, and one board
- * after the other restarted with it, newcomers first and the leader last. A board that was away
- * meanwhile, or that gets an old file by mistake, comes back with another list than the rest.
+ * A simulated operator who changes the membership with a rolling restart: each board gets a new
+ * zoo.cfg, new voters first and the leader last. A board that was offline, or that gets an old file
+ * by mistake, restarts with a different voter list than the rest.
  */
 import type { SimEnsemble } from './ensemble.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
-/** From one look at the ensemble to the next. */
 const LOOK_MS = 50;
 const VOTERS_MIN = 3;
 
 export class Operator {
-  /** Every list of voters that was in force, the present one last. */
+  /** The history of voter lists; the last is current. */
   private readonly lists: (readonly number[])[];
   private readonly ensemble: SimEnsemble;
   private isChanging = false;
@@ -27,8 +26,8 @@ export class Operator {
   }
 
   /**
-   * Gives the board a vote, or takes its own. False while the last change goes on, or where fewer
-   * than three voters would be left.
+   * Toggles a board between voter and observer. Returns false if a change is in progress, or if
+   * fewer than three voters would remain.
    */
   change(changed: number): boolean {
     const { boards, leader, log } = this.ensemble;
@@ -38,7 +37,7 @@ export class Operator {
       .map(({ sid }) => sid)
       .filter((sid) => (sid === changed ? isNew : this.list.includes(sid)));
     this.isChanging = true;
-    log.note(0, `the voters are to be ${voters.join(', ')}`);
+    log.note(0, `changing the voters to ${voters.join(', ')}`);
     const rank = ({ sid }: SimBoard): number => {
       if (sid === leader?.sid) return 2;
       return sid === changed && isNew ? 0 : 1;
@@ -48,7 +47,7 @@ export class Operator {
     return true;
   }
 
-  /** The board loses its power, and gets the file from `back` changes ago. */
+  /** Power-cycles the board with the zoo.cfg from `back` changes ago. */
   giveOldFile(board: SimBoard, back: number): void {
     const voters = this.lists.at(-1 - Math.min(back, this.lists.length - 1)) ?? this.list;
     this.ensemble.log.note(board.sid, `gets the voters ${voters.join(', ')}`);
@@ -63,7 +62,7 @@ export class Operator {
     board.start();
   }
 
-  /** Every board has the present list. */
+  /** Gives every board the current list. */
   end(): void {
     this.isOver = true;
     for (const board of this.ensemble.boards) if (board.voters !== this.list) this.giveFile(board);
@@ -75,7 +74,7 @@ export class Operator {
     return boards.every(({ isServing }) => isServing) && new Set(zxids).size === 1;
   }
 
-  /** When all is well, the first of these is stopped and started with its new file. */
+  /** Once the ensemble is healthy, restarts the first of these boards with its new file. */
   private next([board, ...others]: readonly SimBoard[]): void {
     const { time } = this.ensemble;
     if (this.isOver) return;

@@ -1,4 +1,4 @@
-/** Plans and seeds that have failed once: see plans/README.md. */
+/** Regression plans and seeds: see plans/README.md. */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
@@ -13,18 +13,18 @@ async function expectClean(name: string, plan: Plan): Promise<void> {
   assert.equal(violation, null, `${name}: ${violation?.message}\n${trace.join('\n')}`);
 }
 
-test('seeds that have failed do not fail any more', async () => {
+test('regression seeds pass', async () => {
   const text = fs.readFileSync(new URL('seeds.txt', DIRECTORY), 'utf8');
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
-  assert.notEqual(lines.length, 0, 'without a seed this test says nothing');
+  assert.notEqual(lines.length, 0, 'seeds.txt has no seeds');
   for (const line of lines) {
     const [, seed, seconds] = /^(\d+) (\d+) +# \S/.exec(line) ?? [];
-    assert.ok(seed && seconds, `"${line}" is not like "17 20  # what it found"`);
+    assert.ok(seed && seconds, `"${line}" is not of the form "17 20  # what it found"`);
     await expectClean(`seed ${seed}`, planOf(Number(seed), Number(seconds) * 1000));
   }
 });
 
-test('plans that have failed do not fail any more', async () => {
+test('regression plans pass', async () => {
   for (const name of fs.readdirSync(DIRECTORY).filter((file) => file.endsWith('.json'))) {
     await expectClean(name, parsePlan(fs.readFileSync(new URL(name, DIRECTORY), 'utf8')));
   }

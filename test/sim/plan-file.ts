@@ -1,7 +1,7 @@
 /**
- * Plans as files: what a failing seed was shrunk to, kept as a schedule so that it stays one when
- * seeds come to mean something else. The format has a version; raise it when a field changes its
- * meaning, and say here what becomes of files of the version before.
+ * Saves plans as files, so that a shrunk failure stays reproducible when the generator changes.
+ * Increment the version when a field changes its meaning, and document here how older files are
+ * handled.
  */
 import type { Plan } from './plan.ts';
 import { planOf } from './plan.ts';
@@ -12,23 +12,23 @@ export function encodePlan(plan: Plan): string {
   return `${JSON.stringify({ version: PLAN_VERSION, ...plan }, null, 2)}\n`;
 }
 
-/** Throws when the text is no plan of this version. */
+/** Throws if the text is not a plan of this version. */
 export function parsePlan(text: string): Plan {
   const file = new Map<string, unknown>(Object.entries(JSON.parse(text)));
   const version = file.get('version');
   if (version !== PLAN_VERSION) {
-    throw new Error(`the plan has version ${String(version)}, this is ${PLAN_VERSION}`);
+    throw new Error(`the plan has version ${String(version)}, expected ${PLAN_VERSION}`);
   }
   const seed = file.get('seed');
   if (typeof seed !== 'number') throw new Error('the plan has no seed');
   const faults = file.get('faults');
   if (!Array.isArray(faults)) throw new Error('the plan has no list of faults');
   for (const fault of faults) checkFault(fault);
-  // A field that is newer than the file is as the file's own seed has it.
+  // Fields that an older file lacks default to the values for its seed.
   const plan: Plan = planOf(seed);
   for (const [name, value] of Object.entries(plan)) {
     const own = file.get(name) ?? value;
-    if (typeof own !== typeof value) throw new Error(`the plan's ${name} is no ${typeof value}`);
+    if (typeof own !== typeof value) throw new Error(`the plan's ${name} is not a ${typeof value}`);
     Object.assign(plan, { [name]: own });
   }
   return plan;
@@ -37,6 +37,6 @@ export function parsePlan(text: string): Plan {
 function checkFault(fault: unknown): void {
   const { kind, atMs, forMs }: { kind?: unknown; atMs?: unknown; forMs?: unknown } = Object(fault);
   if (typeof kind !== 'string' || typeof atMs !== 'number' || typeof forMs !== 'number') {
-    throw new Error(`no fault: ${JSON.stringify(fault)}`);
+    throw new Error(`invalid fault: ${JSON.stringify(fault)}`);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * One run, decided before it begins: the ensemble, the temper of its world and every fault with its
- * time. A plan comes from a seed, and shrinking makes a smaller plan of it; a plan and a commit are
- * enough to run it again.
+ * A plan fixes a run in advance: the ensemble, the environment and every fault with its time. It is
+ * generated from a seed, and can be shrunk. A plan and a commit are enough to reproduce a run.
  */
 import { Prng } from '../../node/core/prng.ts';
 import type { LinkFault } from './link-faults.ts';
@@ -10,14 +9,14 @@ import type { Lie } from './world/false-words.ts';
 import type { CableTrouble } from './world/serial-cable.ts';
 import type { SupervisorTrouble } from './world/sim-supervisor.ts';
 
-/** A sid, or whoever leads when the time comes. */
+/** A sid, or the leader at the time of the fault. */
 export type Target = number | 'leader';
 
 export type Fault =
   | LinkFault
   /** SIGKILL, and a new process after `forMs`. */
   | { readonly kind: 'kill'; readonly target: Target }
-  /** The leader, killed, deprived of power or asked to stop while all others are well. */
+  /** The leader is killed, loses power or is stopped, while all other boards are serving. */
   | { readonly kind: 'fell'; readonly how: 'kill' | 'powerCut' | 'stop' }
   /** No power for `forMs`. */
   | { readonly kind: 'powerCut'; readonly target: Target }
@@ -31,18 +30,18 @@ export type Fault =
   | { readonly kind: 'handOver'; readonly target: Target }
   /** The link between two boards, both ways. */
   | { readonly kind: 'cut'; readonly target: Target; readonly other: number }
-  /** What `target` says does not reach `other`. */
+  /** Packets from `target` do not reach `other`. */
   | { readonly kind: 'cutOneWay'; readonly target: Target; readonly other: number }
-  /** All links of a board, its clients' too. */
+  /** Cuts all links of a board, including those to clients. */
   | { readonly kind: 'isolate'; readonly target: Target }
   /**
-   * The links of a board to all others, but not to its clients: a leader goes on proposing what
-   * nobody else will ever have.
+   * Cuts a board off from the other boards but not from its clients, so that a leader keeps
+   * proposing transactions that no other server receives.
    */
   | { readonly kind: 'secede'; readonly target: Target }
-  /** The disk answers nothing for `forMs`. */
+  /** The disk does not respond for `forMs`. */
   | { readonly kind: 'stall'; readonly target: Target }
-  /** The operation after the next `after` ones fails; a new process after `forMs`. */
+  /** A disk operation fails after `after` successful ones; a new process after `forMs`. */
   | {
       readonly kind: 'diskError';
       readonly target: Target;
@@ -50,73 +49,73 @@ export type Fault =
       readonly code: 'EIO' | 'ENOSPC' | 'EROFS';
     }
   /**
-   * Memory that lies: a znode changes by itself (`memory`), or a transaction is applied as it is
-   * nowhere else (`apply`). Clients would read it, so it is a znode that they do not look at.
+   * Memory corruption: a znode changes without a transaction (`memory`), or one board misapplies a
+   * transaction (`apply`). It affects a znode that clients do not read.
    */
   | { readonly kind: 'corrupt'; readonly target: Target; readonly how: 'memory' | 'apply' }
-  /** Nothing more fits on the disk for `forMs`; processes that halt for it are started again. */
+  /** The disk is full for `forMs`; processes that halt are restarted. */
   | { readonly kind: 'full'; readonly target: Target }
-  /** The next flush fails once, and no later one tells of it. */
+  /** The next flush fails, and later ones do not report the error. */
   | {
       readonly kind: 'flushError';
       readonly target: Target;
       readonly how: 'pages kept' | 'pages dropped';
     }
   /**
-   * Something on the medium reads otherwise than it was written, for `forMs`: then it is read as it
-   * should be, as if from a copy. The power is cut and comes back at once, or the board runs on.
+   * Data on disk is corrupted for `forMs` and then restored, as if from a backup. The board is
+   * either power-cycled or keeps running.
    */
   | {
       readonly kind: 'bitRot';
       readonly target: Target;
       readonly how: 'bit' | 'zeroed sector';
-      /** Of all places at which recovery must notice: the first 0, the last almost 1. */
+      /** Position, from 0 to below 1, among the bytes whose corruption recovery must detect. */
       readonly place: number;
       readonly cutsPower: boolean;
     }
   | { readonly kind: 'clockJump'; readonly target: Target; readonly byMs: number }
   /** The clock runs `factor` times as fast as it should for `forMs`. */
   | { readonly kind: 'clockDrift'; readonly target: Target; readonly factor: number }
-  /** All connections break and all links are down for a moment, `rounds` times within `forMs`. */
+  /** Resets all connections and briefly cuts all links, `rounds` times within `forMs`. */
   | { readonly kind: 'reconnectStorm'; readonly rounds: number }
-  /** An observer (number `index` of them, round about) is away; it may have lost everything. */
+  /** Observer `index` (modulo their number) is offline, and may return with an empty disk. */
   | { readonly kind: 'observerAway'; readonly index: number; readonly returnsEmpty: boolean }
-  /** The board of a voter is without power for `forMs`, and has an empty card afterwards. */
+  /** A voter is without power for `forMs`, and restarts with an empty SD card. */
   | { readonly kind: 'newCard'; readonly target: Target }
-  /** For `forMs` the board runs with the card of another ensemble: see foreign-data.ts. */
+  /** For `forMs` the board runs with another ensemble's SD card: see foreign-data.ts. */
   | { readonly kind: 'foreignCard'; readonly target: Target }
-  /** A voter comes back with less than it had acknowledged, and its leader goes: see relapse.ts. */
+  /** A voter loses acknowledged writes, and then its leader fails: see relapse.ts. */
   | { readonly kind: 'relapse'; readonly how: 'empty card' | 'earlier card' }
-  /** The processor is so hot for `forMs`. */
+  /** The CPU has this temperature for `forMs`. */
   | { readonly kind: 'heat'; readonly target: Target; readonly celsius: number }
-  /** All boards stand in one room. */
+  /** All boards have this temperature. */
   | { readonly kind: 'heatAll'; readonly celsius: number }
-  /** One UPS carries all boards, and reports this for `forMs`. */
+  /** A UPS shared by all boards reports this for `forMs`. */
   | { readonly kind: 'upsAll'; readonly status: string; readonly percent: number }
   /** Low voltage for `forMs`. */
   | { readonly kind: 'sag'; readonly target: Target }
-  /** For `forMs`, announcements lie: see world/false-words.ts. Some are about `target`. */
+  /** False dying gasps for `forMs`, some about `target`: see world/false-words.ts. */
   | { readonly kind: 'lastWords'; readonly target: Target; readonly how: Lie }
-  /** For `forMs`, the peer's process runs and does nothing that others see. */
+  /** The server is running but unresponsive for `forMs`. */
   | { readonly kind: 'busy'; readonly target: Target }
-  /** The host of the board has a trouble; see world/board-host.ts. */
+  /** A fault of the board's host agent: see world/board-host.ts. */
   | { readonly kind: 'host'; readonly target: Target; readonly how: HostTrouble }
-  /** One of the two cables between the supervisor and a host has one. */
+  /** A fault of one of the two cables between the supervisor and the host agents. */
   | { readonly kind: 'cable'; readonly index: number; readonly how: CableTrouble }
   | { readonly kind: 'supervisor'; readonly how: SupervisorTrouble }
-  /** A board gets a vote, or loses its own, and all get a new zoo.cfg: see operator.ts. */
+  /** A board becomes a voter or an observer, and all get a new zoo.cfg: see operator.ts. */
   | { readonly kind: 'relist'; readonly sid: number }
   /** For `forMs` a board has the zoo.cfg from `back` changes ago. */
   | { readonly kind: 'oldFile'; readonly target: Target; readonly back: number }
   /** The network is slow for `forMs`. */
   | { readonly kind: 'slow' }
-  /** Every client hangs up and goes elsewhere. */
+  /** Every client disconnects and moves to another server. */
   | { readonly kind: 'moveClients' };
 
 export type TimedFault = Fault & {
   readonly atMs: number;
   readonly forMs: number;
-  /** `atMs` counts from this step of the agreement on the ensemble id, not from the start. */
+  /** If set, `atMs` is relative to this step of the ensemble id agreement. */
   readonly afterIdStep?: number;
 };
 
@@ -131,34 +130,34 @@ export interface Plan {
   readonly lateOneIn: number;
   readonly lateMaxMs: number;
   readonly diskLatencyMaxMs: number;
-  /** Of a client between two bursts of requests. */
+  /** A client's maximum pause between bursts of requests. */
   readonly thinkMaxMs: number;
   /** Requests that a client may have in flight. */
   readonly window: number;
   readonly segmentBytes: number;
-  /** Log between two snapshots, at least. */
+  /** Minimum log size between snapshots. */
   readonly snapshotLogBytesMin: number;
   /** Committed transactions that a leader has for a DIFF or a TRUNC. */
   readonly historyEntriesMax: number;
-  /** Of a znode. Snapshots are taken by the bytes that were logged, so it takes large ones. */
+  /** Maximum znode size. Snapshots are triggered by log size, so they need large znodes. */
   readonly dataBytesMax: number;
   /**
-   * What the clients ask for: `wide` is all there is, `mixed` is without the znodes of regions.ts,
-   * `registers` is for the search in `checkers/linearizable.ts`.
+   * `wide` has all requests, `mixed` omits the znodes of regions.ts, and `registers` is for
+   * `checkers/linearizable.ts`.
    */
   readonly workload: 'mixed' | 'wide' | 'registers';
-  /** The last client goes away for good when the faults end, and its session has to run out. */
+  /** The last client disappears when the faults end, and its session must expire. */
   readonly vanishes: boolean;
-  /** The boards tell an MQTT broker of every change. */
+  /** The boards publish every change to an MQTT broker. */
   readonly publishes: boolean;
-  /** A peer that had to stop for its board waits at its next start. */
+  /** A server that halted for a board fault applies the rejoin backoff at its next start. */
   readonly remembersFaults: boolean;
-  /** Each board has a host, and two of them hear a power supervisor. */
+  /** Each board has a host agent, and two of them are connected to a supervisor. */
   readonly hasHosts: boolean;
   readonly faults: readonly TimedFault[];
 }
 
-/** What stands here more than once comes more often. */
+/** Repeated entries are more likely. */
 const KINDS: readonly CommonKind[] = [
   'kill',
   'powerCut',
@@ -189,10 +188,10 @@ const KINDS: readonly CommonKind[] = [
   'observerAway',
 ];
 
-/** So long it takes the others to elect a new leader, which is the point of it. */
+/** Extra duration of a secession, so that the others have time to elect a new leader. */
 const SECEDED_MS = 1000;
 
-/** What touches media, or what is to be read from them again. */
+/** Faults that affect disks or trigger recovery. */
 const OF_MEDIA: readonly CommonKind[] = [
   'bitRot',
   'kill',
@@ -204,12 +203,12 @@ const OF_MEDIA: readonly CommonKind[] = [
   'stall',
 ];
 
-/** Each seed has its own temper, or all of them would explore the same corner. */
+/** Each seed gets its own mix of faults and parameters, so that seeds explore different states. */
 export function planOf(seed: number, durationMs = 30_000): Plan {
   const prng = new Prng(seed);
   const participants = prng.pick([3, 3, 3, 3, 5, 5, 1, 4]);
   const observers = prng.pick([0, 0, 0, 0, 0, 1, 1, 2, 3]);
-  // Large znodes are for snapshots, and for what becomes of them: a few requests fill the log.
+  // Large znodes exercise snapshots: a few requests fill the log.
   const isLarge = prng.oneIn(32);
   const kinds = isLarge ? OF_MEDIA : KINDS.filter(() => !prng.oneIn(3));
   const everyMs = 300 + prng.below(4000);
@@ -250,8 +249,8 @@ export function planOf(seed: number, durationMs = 30_000): Plan {
 }
 
 /**
- * Nothing fails but the leader, again and again, each time with all others there to take its place;
- * no client has so short a timeout that it could not wait for that.
+ * Only the leader fails, repeatedly, and always while all others are serving. Session timeouts are
+ * long enough to survive a failover.
  */
 export function leaderPlanOf(seed: number, durationMs = 40_000): Plan {
   const prng = new Prng(seed);
@@ -286,7 +285,7 @@ export function leaderPlanOf(seed: number, durationMs = 40_000): Plan {
   };
 }
 
-/** Boards get hot, sag, recover and relapse, and nothing else goes wrong. */
+/** The only faults are recurring heat and low voltage. */
 export function boardPlanOf(seed: number, durationMs = 600_000): Plan {
   const plan = leaderPlanOf(seed, durationMs);
   const prng = new Prng(seed);
@@ -308,7 +307,7 @@ export function boardPlanOf(seed: number, durationMs = 600_000): Plan {
   return { ...plan, participants, ...calm, faults };
 }
 
-/** Any other plan, in which voters get new cards besides. */
+/** A default plan in which voters also get empty SD cards. */
 export function forgetfulPlanOf(seed: number, durationMs = 30_000): Plan {
   const plan = planOf(seed, durationMs);
   const prng = new Prng(seed);
@@ -322,8 +321,8 @@ export function forgetfulPlanOf(seed: number, durationMs = 30_000): Plan {
 }
 
 /**
- * Servers get and lose their votes, one at a time, while boards fail, lose their power all at once,
- * and come back with files of any age. There are five boards.
+ * Five boards. Voters are added and removed one at a time, while boards fail, lose power
+ * simultaneously, and restart with a zoo.cfg of any age.
  */
 export function membersPlanOf(seed: number, durationMs = 60_000): Plan {
   const plan = planOf(seed, durationMs);
@@ -358,7 +357,7 @@ export function membersPlanOf(seed: number, durationMs = 60_000): Plan {
   return { ...plan, ...calm, participants, observers: boards - participants, faults };
 }
 
-/** One voter of three forgets, with the worst that may happen meanwhile, and nothing else. */
+/** One voter of three loses data under the worst-case schedule; there are no other faults. */
 export function relapsePlanOf(
   { seed, durationMs }: Pick<Plan, 'seed' | 'durationMs'>,
   how: 'empty card' | 'earlier card',
@@ -372,8 +371,8 @@ export function relapsePlanOf(
 }
 
 /**
- * The memory of one board lies, and nothing else goes wrong. There are three voters, an observer
- * (4) and enough to do for a few comparisons.
+ * The only fault is memory corruption on one board. There are three voters, an observer (sid 4),
+ * and enough load for a few digest comparisons.
  */
 export function corruptedPlanOf(
   { seed, durationMs }: Pick<Plan, 'seed' | 'durationMs'>,
@@ -394,11 +393,11 @@ export function corruptedPlanOf(
   };
 }
 
-/** As reports count it. */
+/** The fault's name in reports. */
 export function nameOf(fault: Fault): string {
   switch (fault.kind) {
     case 'lastWords':
-      return `${fault.how} last words`;
+      return `${fault.how} dying gasp`;
     case 'host':
     case 'cable':
     case 'supervisor':
@@ -408,7 +407,7 @@ export function nameOf(fault: Fault): string {
   }
 }
 
-/** The others come in plans of their own. */
+/** The other kinds occur only in dedicated plans. */
 type CommonKind = Exclude<
   Exclude<Exclude<Fault, LinkFault>['kind'], 'upsAll'>,
   'heat' | 'heatAll' | 'lastWords' | 'busy' | 'host' | 'cable' | 'supervisor' | 'relist' | 'oldFile'

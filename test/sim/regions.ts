@@ -1,7 +1,6 @@
 /**
- * What clients ask for where a request meets something else that is on its way: containers and TTL
- * znodes, which the leader deletes; znodes whose access control list changes between two writes; a
- * znode with a quota.
+ * Requests that race with other operations: on containers and TTL znodes, which the leader deletes;
+ * on znodes whose ACL changes between two writes; and under a quota.
  */
 import type { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
@@ -15,7 +14,7 @@ const LIMITED = '/u';
 const QUOTA = `/zookeeper/quota${LIMITED}`;
 /** The znode itself and two below it. */
 const LIMITS = Buffer.from('count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=3');
-/** All that there is there, for a last look. */
+/** The top-level paths, for the final reads. */
 export const REGION_PATHS = [...TRANSIENTS, ...GUARDED, LIMITED];
 
 export const CREDENTIALS = ['ann:a', 'ben:b'] as const;
@@ -23,7 +22,7 @@ const ANYONE = { scheme: 'world', id: 'anyone' };
 const LISTS: readonly AclList[] = [
   OPEN_ACL_UNSAFE,
   [{ perms: 31, id: { scheme: 'auth', id: '' } }],
-  // One may do everything, and change it back; all others one thing less, or nothing but read.
+  // The owner has all permissions; everyone else lacks one, or can only read.
   ...CREDENTIALS.flatMap((credentials) =>
     [31 - 1, 31 - 2, 31 - 4, 31 - 8, 1].map((perms): AclList => {
       const owner = { scheme: 'digest', id: userOf(credentials) };
@@ -59,12 +58,12 @@ export class Regions {
     }
   }
 
-  /** The last child of a container goes and another comes: the leader may be about to delete it. */
+  /** Empties and refills containers, to race with their deletion by the leader. */
   private transient(prng: Prng): readonly Request[] {
     const path = prng.pick(TRANSIENTS);
     const child = `${path}/c${prng.below(2)}`;
     const watch = prng.oneIn(2);
-    // A write prolongs the life of a TTL znode, maybe at the last moment.
+    // A write extends the life of a TTL znode, possibly at the last moment.
     if (path.startsWith('/t') && prng.oneIn(2)) return [this.set(path)];
     switch (prng.below(8)) {
       case 0:
@@ -135,7 +134,7 @@ export class Regions {
     return { type: OpCode.setData, path, data: this.data(), version: -1 } as const;
   }
 
-  /** The name says which kind of znode it is. */
+  /** The name determines the kind of znode. */
   private create(path: string, prng: Prng) {
     const common = { path, data: this.data(), acl: OPEN_ACL_UNSAFE };
     if (/^\/k\d$/.test(path)) {

@@ -1,18 +1,18 @@
 /**
- * The schedule in which a voter that has forgotten is most dangerous. One follower is cut off, so
- * that leader and other follower commit without it. The other comes back with an empty card, or one
- * from before those writes, and as soon as it can be counted the leader is killed and the one that
- * was cut off is back: two of three, and neither has what was acknowledged.
+ * The worst-case schedule for a voter that loses data. One follower is cut off, so the leader
+ * commits with the other. That one restarts with an empty or older SD card. As soon as it could
+ * vote, the leader is killed and the partition heals: two of three voters are up, and neither has
+ * the acknowledged writes.
  */
 import type { SimEnsemble } from './ensemble.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
 /** Long enough for some writes. */
 const WRITES_MS = 400;
-/** What the leader had sent into the cut must not arrive after its end. */
+/** Heal late, so that the leader's in-flight messages do not arrive after it is killed. */
 const HEAL_AFTER_MS = 50;
 
-/** Null unless all is well; otherwise what brings the leader back. */
+/** Returns a function that restarts the leader, or null unless three voters are healthy. */
 export function relapse(
   ensemble: SimEnsemble,
   voters: readonly SimBoard[],
@@ -30,7 +30,7 @@ export function relapse(
     }
   };
   const strike = (): void => {
-    // Killed, not without power: the others notice at once.
+    // A kill, unlike a power cut, closes the connections, so the others notice immediately.
     leader.kill();
     time.at(time.nowMs + HEAL_AFTER_MS, () => change('heal'));
   };
@@ -46,7 +46,7 @@ export function relapse(
   return () => leader.start();
 }
 
-/** Only its leader can tell a peer with an earlier card what it has forgotten. */
+/** A server with an older SD card can learn only from its leader that it has lost data. */
 function whenIntroduced({ peer }: SimBoard, then: () => void): void {
   if (peer === null) return;
   const { peer: zab } = peer;

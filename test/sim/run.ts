@@ -1,6 +1,6 @@
 /**
- * One run of one plan: a phase with faults, in which nothing wrong may happen; then everything is
- * healed, and within a bound everything must work.
+ * Runs one plan. No rule may be violated during the fault phase. Then all faults are healed, and
+ * the ensemble must converge within a time limit.
  */
 import { InvariantError } from '../../node/core/invariant.ts';
 import { formatZxid } from '../../node/core/zxid.ts';
@@ -40,26 +40,26 @@ import type { SimBoard } from './world/sim-board.ts';
 import { SimClient } from './world/sim-client.ts';
 
 export interface RunOptions {
-  /** Trace lines to keep for the report of a failure. */
+  /** Trace lines to keep for a failure report. */
   readonly linesMax?: number;
   readonly echo?: (line: string) => void;
 }
 
 export interface RunResult {
-  /** Null: nothing wrong was seen. */
+  /** Null if the run passed. */
   readonly violation: Violation | null;
-  /** Of everything that was logged: two runs of a plan must have the same. */
+  /** Hash of the whole trace; it must be the same for every run of a plan. */
   readonly hash: number;
   readonly simulatedMs: number;
   readonly operations: number;
   readonly committed: number;
   readonly faults: ReadonlyMap<string, number>;
-  /** How often what ought to happen sometimes did happen. */
+  /** Coverage counts: see checkers/sightings.ts. */
   readonly sightings: ReadonlyMap<Sighting, number>;
   readonly trace: readonly string[];
 }
 
-/** From the moment when everything is healed, in ticks: elections, snapshots, sessions. */
+/** Time allowed after healing, for elections, snapshots and sessions. */
 const SETTLE_TICKS = 60;
 
 export async function run(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
@@ -204,13 +204,13 @@ class Run {
   private async runUntil(endMs: number, isOver: () => boolean): Promise<void> {
     const { time } = this.ensemble;
     while (!isOver() && time.runNext(endMs)) {
-      // The little that the product does with promises: its start and its stop.
+      // The product's start and stop use promises; let them settle.
       await null;
       for (const checker of this.stepping) checker.stepped?.();
     }
   }
 
-  /** Until whoever went away is forgotten: nothing but pings, of those who have stayed. */
+  /** Idles, with only pings, until the abandoned session has expired. */
   private async rest(): Promise<void> {
     this.tell((checker) => checker.resting?.());
     if (!this.plan.vanishes) return;
@@ -227,7 +227,7 @@ class Run {
     const waiting = this.clients.map((client) => `${client.name} ${client.pending}`).join(' ');
     throw new Violation(
       'progress',
-      `not at rest after ${SETTLE_TICKS} ticks: ${states}; ${waiting}`,
+      `not converged after ${SETTLE_TICKS} ticks: ${states}; ${waiting}`,
     );
   }
 
@@ -244,7 +244,7 @@ class Run {
   }
 }
 
-/** Clients of each kind: with a name or without, and one that counts anew on each connection. */
+/** Varies the clients: with or without credentials, and some reset the xid on each connection. */
 function habitsOf(index: number) {
   return {
     credentials: CREDENTIALS[index % 3],
@@ -253,7 +253,7 @@ function habitsOf(index: number) {
   };
 }
 
-/** Lets the checkers see what the process that has just been started steps through and applies. */
+/** Attaches the checkers to the Zab core and the replica of a newly started process. */
 export function attach(board: SimBoard, checkers: readonly Checker[]): void {
   const { peer } = board;
   if (peer === null) return;
@@ -278,7 +278,7 @@ export function attach(board: SimBoard, checkers: readonly Checker[]): void {
 }
 
 function stateOf({ sid, peer, halted }: SimBoard): string {
-  if (peer === null) return `${sid} down (${halted?.reason ?? 'ended'})`;
+  if (peer === null) return `${sid} down (${halted?.reason ?? 'exited'})`;
   return `${sid} ${peer.role} at ${formatZxid(peer.replica.tree.lastZxid)}`;
 }
 

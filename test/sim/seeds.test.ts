@@ -1,7 +1,4 @@
-/**
- * The first seeds of the simulator, and the proof that a seed is a schedule. What takes many seeds
- * is for `npm run test:long`.
- */
+/** Runs the first few seeds and checks determinism. `npm run suite -- long` runs more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { leaderPlanOf, planOf } from './plan.ts';
@@ -11,7 +8,7 @@ const SEEDS = 6;
 const LEADER_SEEDS = 3;
 const DURATION_MS = 20_000;
 
-test('ensembles under faults keep their promises', async () => {
+test('ensembles under random faults violate no rule', async () => {
   let committed = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const result = await run(planOf(seed, DURATION_MS), { linesMax: 60 });
@@ -22,7 +19,7 @@ test('ensembles under faults keep their promises', async () => {
   assert.ok(committed > SEEDS * 100, `only ${committed} transactions were committed`);
 });
 
-test('clients of those that are left outlive their leader', async () => {
+test('clients of the surviving servers stay connected through a failover', async () => {
   let fallen = 0;
   for (let seed = 1; seed <= LEADER_SEEDS; seed += 1) {
     const plan = leaderPlanOf(seed, DURATION_MS);
@@ -30,10 +27,10 @@ test('clients of those that are left outlive their leader', async () => {
     assert.equal(violation, null, `seed ${seed}: ${violation?.message}\n${trace.join('\n')}`);
     fallen += faults.get('fell') ?? 0;
   }
-  assert.ok(fallen > LEADER_SEEDS, `only ${fallen} leaders fell`);
+  assert.ok(fallen > LEADER_SEEDS, `only ${fallen} leaders failed`);
 });
 
-test('a plan runs the same way twice', async () => {
+test('a plan is deterministic', async () => {
   const plan = planOf(4, DURATION_MS);
   const [first, second] = [await run(plan), await run(plan)];
   assert.equal(first.hash, second.hash);

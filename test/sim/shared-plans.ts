@@ -1,4 +1,4 @@
-/** Plans whose faults hit all boards at once, because they share a room or a UPS. */
+/** Plans whose faults hit all boards simultaneously, because they share a room or a UPS. */
 import { Prng } from '../../node/core/prng.ts';
 import { boardPlanOf, type Fault, type Plan, type TimedFault } from './plan.ts';
 
@@ -17,7 +17,7 @@ export function sharedPlanOf(seed: number, durationMs = 300_000): Plan {
   const prng = new Prng(seed);
   const faults: TimedFault[] = [];
   for (let atMs = 3000 + prng.below(5000); atMs < durationMs; ) {
-    // Some outlast the time limit for waiting, which is two minutes in the simulator.
+    // Some outlast the maximum rejoin backoff, which is two minutes in the simulator.
     const forMs = 1000 + prng.below(prng.oneIn(4) ? 180_000 : 30_000);
     faults.push({ ...prng.pick(SHARED), atMs, forMs });
     const target = 1 + prng.below(plan.participants + plan.observers);

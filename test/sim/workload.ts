@@ -1,6 +1,6 @@
 /**
- * What the simulator's clients ask for: the lab's random requests, and by the plan also registers
- * for the search for a linearization, large multis, or the znodes of `regions.ts`.
+ * The simulator's workload: the lab's random requests plus, depending on the plan, registers for
+ * the linearizability check, large multis, or the znodes of `regions.ts`.
  */
 import type { Prng } from '../../node/core/prng.ts';
 import { OpCode } from '../../node/core/request/op-code.ts';
@@ -9,11 +9,11 @@ import { RandomRequests } from '../../node/lab/clients/random-requests.ts';
 import type { Plan } from './plan.ts';
 import { REGION_PATHS, Regions } from './regions.ts';
 
-/** For the search for a linearization: so many keys at a time, each for so many requests. */
+/** Number of keys in use at a time, and requests per key. */
 const REGISTERS = 3;
 const REQUESTS_PER_REGISTER = 60;
 
-/** Changes in a transaction so large that somebody who publishes them can be interrupted. */
+/** Enough changes in one transaction that its MQTT publication can be interrupted. */
 const LARGE_MULTI = 300;
 const LARGE_MULTI_PATH = '/m';
 const LARGE_MULTIS_MAX = 3;
@@ -50,7 +50,7 @@ export class Workload extends RandomRequests {
     return super.requests(prng);
   }
 
-  /** A leaf below the root that nobody wants for long. */
+  /** A request on a short-lived key under the root. */
   private register(prng: Prng): Request {
     const generation = Math.floor(this.registerRequests / (REGISTERS * REQUESTS_PER_REGISTER));
     this.registerRequests += 1;

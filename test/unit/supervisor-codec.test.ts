@@ -1,6 +1,6 @@
 /**
- * The firmware's codec, compiled for this machine, on the examples that the host is tested with,
- * too: hw/vectors.json.
+ * Tests the firmware's codec, compiled natively, with the same vectors as the host agent:
+ * hw/vectors.json.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -8,7 +8,7 @@ import { describe, it } from 'node:test';
 import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 import { vectors } from '../helpers/boards/supervisor-vectors.ts';
 
-/** What the codec answers to each line. */
+/** The codec's output for the input lines. */
 function answers(lines: readonly string[]): string {
   const { stdout, stderr, status } = spawnSync(built('codec'), {
     input: lines.map((line) => `${line}\n`).join(''),
@@ -19,7 +19,7 @@ function answers(lines: readonly string[]): string {
 }
 
 describe("the firmware's codec", { skip: missing('codec') }, () => {
-  it('writes every message as its frame', () => {
+  it('encodes every message', () => {
     const frames = answers(vectors.messages.map(({ items }) => `frame ${items.join(' ')}`));
     assert.deepEqual(
       frames.trimEnd().split('\n'),
@@ -27,20 +27,20 @@ describe("the firmware's codec", { skip: missing('codec') }, () => {
     );
   });
 
-  it('reads every message out of its frame', () => {
+  it('decodes every frame', () => {
     for (const { about, items, frame } of vectors.messages) {
       assert.equal(answers([`stream ${frame}`]), `${items.join(' ')}\ndropped 0\n`, about);
     }
   });
 
-  it('finds the messages among garbage, half frames and frames of others', () => {
+  it('finds the messages among garbage, partial frames and foreign frames', () => {
     for (const { about, bytes, messages, dropped } of vectors.streams) {
       const expected = [...messages.map((items) => items.join(' ')), `dropped ${dropped}`];
       assert.equal(answers([`stream ${bytes}`]), `${expected.join('\n')}\n`, about);
     }
   });
 
-  it('reads garbage of any kind without harm', () => {
+  it('survives random garbage', () => {
     const frame = vectors.messages[0]?.frame;
     const streams = Array.from({ length: 300 }, (_, length) => {
       const noise = Buffer.from(Array.from({ length }, () => Math.random() * 256));

@@ -1,4 +1,4 @@
-/** What people without a compiler flash is what the sources say, and fits. */
+/** The prebuilt firmware image matches the sources and fits on the chip. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { built, missing } from '../helpers/boards/supervisor-programs.ts';
 import { readFile } from '../tidy/source-files.ts';
 
-/** Of Debian 12. Another version makes other code of the same sources. */
+/** Debian 12's version. Other versions generate different code. */
 const COMPILER = '5.4.0';
 const BYTES_MAX = 16 * 1024;
 
@@ -20,11 +20,11 @@ function notComparable(): string | false {
 }
 
 describe('supervisor.hex', () => {
-  it('is what the sources build to', { skip: notComparable() }, () => {
+  it('matches a build of the sources', { skip: notComparable() }, () => {
     assert.equal(fs.readFileSync(built('firmware'), 'utf8'), text, 'run make -C hw/firmware');
   });
 
-  it('takes less than 16 KB of the chip', (t) => {
+  it('uses less than 16 KB of flash', (t) => {
     // :LLAAAATT…, where LL is the number of bytes and TT is 00 for data.
     const lengths = Array.from(text.matchAll(/^:(..)....00/gm), ([, length]) => `0x${length}`);
     const bytes = lengths.reduce((sum, length) => sum + Number(length), 0);

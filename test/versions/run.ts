@@ -1,6 +1,6 @@
 /**
- * `npm run test:versions`: the unit and scenario tests under each Node line we promise to run on.
- * Exit code 1 when a line fails or is absent.
+ * `npm run suite -- versions`: the unit and scenario tests on each supported Node.js release line.
+ * Exits with code 1 if a line fails or is missing.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
@@ -17,7 +17,7 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Runs the tests under one line; says how it went. */
+/** Runs the tests on one release line and prints the result. */
 function passes(line: string, files: readonly string[]): boolean {
   const binary = binaryOf(line);
   const version = spawnSync(binary, ['--version'], { encoding: 'utf8' }).stdout?.trim();
@@ -28,7 +28,7 @@ function passes(line: string, files: readonly string[]): boolean {
   const { status } = spawnSync(binary, ['--enable-source-maps', '--test', ...files], {
     stdio: 'inherit',
     cwd: REPO_DIR,
-    // Tests that start processes start them under this Node too.
+    // Child processes must use the same Node.js.
     env: { ...process.env, PATH: [path.dirname(binary), PATH].join(path.delimiter) },
   });
   say(`versions: Node ${version}: ${status === 0 ? 'passed' : 'FAILED'}`);

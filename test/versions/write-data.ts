@@ -1,13 +1,13 @@
 /**
- * Has a released build write the data that later versions must read:
+ * Uses a released build to write the data fixtures that later versions must read:
  *
  *   node dist/test/versions/write-data.js RELEASED_CLONE TARGET
  *
- * RELEASED_CLONE is a built checkout of the release. TARGET gets the data directory of one of its
- * peers twice, `after-stop` and `after-kill`, each with `expected.json`: what that peer answered
- * last. The data hold every kind of record: a snapshot that a leader sent, ACLs, containers, TTL
- * znodes, a quota, an ephemeral, a multi, a refused one, a truncation and several epochs.
- * `standalone` has the same znodes, written by a standalone server and stopped by SIGTERM.
+ * RELEASED_CLONE is a built checkout of the release. TARGET gets two copies of one server's data
+ * directory, `after-stop` and `after-kill`, each with that server's last state in `expected.json`.
+ * The data has every kind of record: a snapshot from a leader, ACLs, containers, TTL znodes, a
+ * quota, an ephemeral, a successful and a failed multi, a truncation and several epochs.
+ * `standalone` has the same znodes, from a standalone server stopped with SIGTERM.
  */
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -28,7 +28,7 @@ import { run, until } from '../helpers/system/processes.ts';
 const WAIT_MS = 30_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const YEAR_MS = 365 * DAY_MS;
-/** The peer whose data are kept: of equals the highest sid is elected. */
+/** The server whose data is saved. With equal histories, the highest sid is elected. */
 const SID = 3;
 const OTHERS = [1, 2];
 const LOST = 'written by a leader without a quorum';
@@ -42,7 +42,7 @@ const ensemble = await PicketEnsemble.start(3, { main, config });
 const standalone = await PicketEnsemble.start(1, { main, config, firstSid: SID });
 const dataDir = path.join(ensemble.server(SID).dir, 'data');
 
-/** The peer gets a snapshot, because its leader does not remember how the tree began. */
+/** Forces a SNAP: wipes the server once the leader has dropped the start of its history. */
 async function sendSnapshot(): Promise<void> {
   const client = await clientOf(ensemble, OTHERS);
   await client.create('/long', null);
@@ -56,7 +56,7 @@ async function sendSnapshot(): Promise<void> {
 }
 
 async function lead(): Promise<void> {
-  await until(`peer ${SID} to lead`, WAIT_MS, async () => {
+  await until(`server ${SID} to lead`, WAIT_MS, async () => {
     const leader = await ensemble.leader();
     if (leader === undefined || leader === SID) return leader === SID;
     await ensemble.kill(leader);
@@ -106,7 +106,7 @@ async function cli(servers: PicketEnsemble, ...words: string[]): Promise<void> {
   await run(process.execPath, [main, 'cli', '-server', `127.0.0.1:${clientPort}`, ...words]);
 }
 
-/** The leader logs a write that nobody else hears of; the others go on without it. */
+/** The leader logs a write that no other server receives; the others continue without it. */
 async function loseWrite(client: ZooKeeperClient): Promise<void> {
   for (const sid of OTHERS) await ensemble.kill(sid, 'SIGSTOP');
   client.create('/lost', LOST).catch(() => undefined);
@@ -129,7 +129,7 @@ function isLogged(text: string): boolean {
   });
 }
 
-/** Ends the peer by `signal`, and keeps its directory and what it answered before. */
+/** Stops the server with `signal`, and saves its data directory and last state. */
 async function keep(
   servers: PicketEnsemble,
   name: string,
@@ -147,7 +147,7 @@ async function keep(
   assert.deepEqual(new Set(dump.match(/0x[0-9a-f]{8,}/g)), new Set(Object.keys(sessions)));
   const lastZxid = formatZxid((await serverReport(clientPort))?.zxid ?? 0);
   await servers.kill(SID, signal);
-  // Clients are not told what marks containers and TTL znodes: the tools of the release read it.
+  // Clients cannot see container and TTL markers, so read them with the release's tools.
   const tools = pathToFileURL(path.join(clone, 'dist/node/cli/storage/picket-data.js'));
   const { readPicketData }: typeof import('../../node/cli/storage/picket-data.ts') = await import(
     tools.href
@@ -165,11 +165,11 @@ async function keep(
 try {
   await sendSnapshot();
   await lead();
-  // Its session is to outlive every server but the two that are kept.
+  // This session must stay open in the saved data.
   const owner = await clientOf(ensemble, [SID, ...OTHERS], DAY_MS);
   await writeAllKinds(ensemble, owner);
   await loseWrite(owner);
-  await until('the session to go on', WAIT_MS, () => owner.exists('/ephemeral').catch(() => false));
+  await until('the session to resume', WAIT_MS, () => owner.exists('/ephemeral').catch(() => false));
   await keep(ensemble, 'after-stop', 'SIGTERM', owner);
   await ensemble.restart(SID);
   await owner.setData('/long', 'written after the stop');

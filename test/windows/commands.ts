@@ -1,4 +1,4 @@
-/** What the manual promises for Windows: the client commands, the two scripts, a peer, `up`. */
+/** The documented Windows support: the client commands, the two scripts, a server and `up`. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -28,23 +28,23 @@ function printed([program = '', ...args]: readonly string[], code = 0): string {
   return `${stdout}${stderr}`;
 }
 
-/** Resolves to a function that kills the peer of a data directory. */
+/** Starts a server; resolves to a function that kills it, given its data directory. */
 async function serving(t: TestContext, [program = '', ...args]: readonly string[], port: number) {
   const child = spawn(program, args, options);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (it) => (output += it));
   t.after(() => child.kill());
-  await until(`a peer on ${port}`, 60_000, async () => {
+  await until(`a server on ${port}`, 60_000, async () => {
     assert.equal(child.exitCode, null, output);
     return (await serverReport(port))?.mode;
   });
   return async (dataDir: string) => {
     process.kill(Number.parseInt(fs.readFileSync(`${dataDir}/picket.flock`, 'utf8'), 10));
-    await until('its end', 20_000, () => child.exitCode !== null);
+    await until('the server to exit', 20_000, () => child.exitCode !== null);
   };
 }
 
-test('a peer of zkServer.cmd keeps what zkCli.cmd wrote, and keeps a second one out', async (t) => {
+test('zkServer.cmd persists writes from zkCli.cmd, and locks out a second server', async (t) => {
   const [port = 0] = await claimPorts(1);
   const dataDir = `${dir.replaceAll('\\', '/')}/data`;
   const lines = [`dataDir=${dataDir}`, `clientPort=${port}`, 'clientPortAddress=127.0.0.1'];

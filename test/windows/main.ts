@@ -1,6 +1,6 @@
 /**
- * `npm run test:windows`: runs the tests of `commands.ts` on Windows. On Linux it takes the path of
- * a node.exe, and runs them with it under Wine, in a network of their own.
+ * `npm run suite -- windows`: runs the tests of `commands.ts` on Windows. On Linux it takes the
+ * path of a node.exe and runs them under Wine, in a separate network namespace.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -15,11 +15,11 @@ const [, , nodeExe] = process.argv;
 if (process.platform === 'win32') {
   await import('./commands.ts');
 } else if (nodeExe === undefined) {
-  process.stderr.write('name a Node.js for Windows: npm run test:windows -- PATH/node.exe\n');
+  process.stderr.write('usage: npm run suite -- windows PATH/node.exe\n');
   process.exitCode = 2;
 } else {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-wine-'));
-  // Under Wine, Node.js cannot write to a pipe of Linux.
+  // Under Wine, Node.js cannot write to a Linux pipe.
   const output = path.join(dir, 'output');
   const fd = fs.openSync(output, 'a');
   const command = ['-rn', 'sh', '-c', UNDER_WINE, 'sh', nodeExe, `Z:${import.meta.filename}`];

@@ -1,7 +1,6 @@
 /**
- * One ensemble of Apache ZooKeeper servers and Picket peers: the servers have sids 1..apache, the
- * peers the next ones. Start order decides who leads first: a quorum that is complete elects its
- * leader before the others arrive.
+ * An ensemble of Apache ZooKeeper servers (sids 1..apache) and Picket servers (the following sids).
+ * The start order determines the first leader, because a quorum elects one before the others start.
  */
 
 import type { Ensemble, EnsembleServer } from '../servers/ensemble.ts';
@@ -13,16 +12,16 @@ export type MemberKind = 'apache' | 'picket';
 export interface MixedPlan {
   readonly apache: number;
   readonly picket: number;
-  /** How many of each kind, its last ones, are observers. */
+  /** Number of observers of each kind; they have the highest sids of that kind. */
   readonly apacheObservers?: number;
   readonly picketObservers?: number;
-  /** Further lines of zoo.cfg for the Apache servers. */
+  /** Extra zoo.cfg lines for the ZooKeeper servers. */
   readonly apacheConfig?: readonly string[];
-  /** The same for the Picket peers. */
+  /** Extra zoo.cfg lines for the Picket servers. */
   readonly picketConfig?: readonly string[];
-  /** Whether the server lines of the Picket peers say where clients connect. */
+  /** Whether Picket's `server.N` lines include client addresses. */
   readonly clientAddresses?: boolean;
-  /** Who is up and serving before the other kind starts, where that is a quorum. */
+  /** The kind that starts first, and serves first if it forms a quorum. */
   readonly first: MemberKind;
 }
 

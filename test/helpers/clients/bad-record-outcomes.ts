@@ -1,7 +1,7 @@
 /**
- * What comes of each bad record on a peer of Picket, in the form of `summarize`: an error code, or
- * the end of the connection. What does not stand here is -5, a marshalling error, throughout:
- * records that are cut off, above all. Bytes behind a record change nothing.
+ * The expected outcome of each bad record on Picket, in the format of `summarize`: an error code or
+ * a closed connection. Unlisted cases, mostly truncated records, return -5 (marshalling error).
+ * Trailing bytes are ignored.
  */
 const LENGTHS = 'of 2^31-1, of -2, of -2^31, of more than there is';
 

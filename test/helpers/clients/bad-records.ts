@@ -1,14 +1,14 @@
 /**
- * Every record that a client may send, with each field at its limits and beyond: numbers at both
- * ends, lengths that are negative or claim more than the frame holds, texts that are null or no
- * UTF-8, paths with each kind of forbidden character, records that are cut off at every byte or go
- * on behind their end. Each request is whole but for one thing, and does nothing when it is whole.
+ * Every client request, with each field at and beyond its limits: extreme numbers, negative or
+ * excessive lengths, null or invalid UTF-8 strings, paths with each kind of forbidden character,
+ * truncation at every byte, and trailing bytes. Each request has one defect, and would have no
+ * effect without it.
  */
 import { encodeFrame, type Field, type Request } from '../../differential/fields.ts';
 import { fixedXid, Op, opName } from '../../differential/operations.ts';
 import { WireClient } from './wire-client.ts';
 
-/** There, with a child, so that no request deletes it. */
+/** Must exist. The child prevents requests from deleting `/t`. */
 export const TREE = ['/t', '/t/c'] as const;
 
 type Kind = 'path' | 'text' | 'bytes' | 'int' | 'long' | 'bool' | 'acl' | 'texts' | 'raw';
@@ -26,7 +26,7 @@ const LISTS = ['dataWatches', 'existWatches', 'childWatches'].map(texts);
 const PERSISTENT = ['persistentWatches', 'recursiveWatches'].map(texts);
 const ZXID: NamedField = ['relativeZxid', 'long', ['long', 0n]];
 
-/** The header of an operation in a multi, and the one behind the last. */
+/** The header of an operation in a multi; END follows the last operation. */
 const header = (op: number): NamedField[] => [
   ['type', 'int', ['int', op]],
   ['done', 'bool', ['bool', 0]],
@@ -120,7 +120,7 @@ const VARIANTS: Readonly<Record<Kind, readonly (readonly [what: string, field: F
 };
 
 export interface BadRecord {
-  /** Operation and field, and what is wrong there. */
+  /** `place` names the operation and field, and `what` the defect. */
   readonly place: string;
   readonly what: string;
   readonly request: Request;
@@ -154,7 +154,7 @@ export function* badRecords(): IterableIterator<BadRecord> {
   }
 }
 
-/** Sends bad records one by one; a connection that one of them has cost is replaced. */
+/** Sends bad records one by one, and reconnects when the server closes the connection. */
 export class BadClient {
   private readonly port: number;
   private client: WireClient | null = null;
@@ -165,14 +165,14 @@ export class BadClient {
     this.port = port;
   }
 
-  /** The error code of the reply, and `closed` when the connection has ended. */
+  /** The response's error code, and `closed` if the server closed the connection. */
   async outcome({ request }: BadRecord): Promise<string> {
-    // Watches that one operation has set are none of the next one's.
+    // Use a new session so that watches do not carry over to the next operation.
     if (request.op !== this.op) await this.close();
     this.op = request.op;
     const client = this.client ?? (await this.open());
     const err = await this.errOf(client, request);
-    // ZooKeeper hangs up some time after it has called an operation unimplemented.
+    // ZooKeeper closes the connection some time after it returns Unimplemented.
     const pings = err === UNIMPLEMENTED ? PINGS_MAX : 1;
     if (err !== null && (await this.isOpenAfter(client, pings))) return String(err);
     client.drop();
@@ -220,8 +220,8 @@ const UNIMPLEMENTED = -6;
 const PINGS_MAX = 1000;
 
 /**
- * Place by place what came of its records: the outcome that most have, then the others. `-8; -5:
- * null, of -2` says that those two are answered -5 and the rest -8.
+ * Summarizes the outcomes per `place`: the most common one, then the exceptions. `-8; -5: null, of
+ * -2` means that those two return -5 and the rest -8.
  */
 export function summarize(
   outcomes: ReadonlyMap<BadRecord, string>,

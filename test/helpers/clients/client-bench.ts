@@ -1,6 +1,6 @@
 /**
- * The clients of one peer without a peer: a ClientService on virtual time, callers on sockets that
- * are none, and a leader that writes down what it is asked. What is committed, the test says.
+ * A ClientService in isolation: virtual time, fake sockets and a fake leader that records requests.
+ * The test decides what is committed.
  */
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
@@ -40,7 +40,7 @@ const MB = 1024 * 1024;
 export const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
 const SERVERS = [1, 2, 3].map((sid) => `server.${sid}=10.0.0.${sid}:2888:3888`);
 
-/** A connection that leads nowhere. */
+/** A socket that only records the frames written to it. */
 export class FakeSocket extends EventEmitter implements Socket {
   readonly writableLength = 0;
   destroyed = false;
@@ -151,12 +151,12 @@ export class ClientBench {
   readonly clock = new VirtualClock(1_000_000);
   readonly clients: ClientService;
   readonly replica = new Replica(new DataTree(), null);
-  /** What the present leader was asked: `cxid:op`, `sync cxid`, `revalidate`. */
+  /** Requests sent to the current leader: `cxid:op`, `sync cxid`, `revalidate`. */
   asked: string[] = [];
-  /** Those that the leader was asked to make. */
+  /** Sessions that the leader was asked to create. */
   readonly sessions: SessionId[] = [];
   epoch = 1;
-  /** What this peer has heard of and not applied. */
+  /** The last zxid that this server has logged, possibly not yet applied. */
   lastLogged = 0;
   private zxid = 0x100000000;
   private callers = 0;
@@ -205,7 +205,7 @@ export class ClientBench {
     return new Caller(this, this.callers, isInner);
   }
 
-  /** A client within the peer, with the session that it has at once. */
+  /** An in-process client, which gets its session immediately. */
   innerCaller(): Caller {
     const caller = this.connect(true);
     caller.hello();
@@ -214,7 +214,7 @@ export class ClientBench {
     return caller;
   }
 
-  /** A client with a session, at rest. */
+  /** An idle client with a session. */
   caller(): Caller {
     const caller = this.connect();
     caller.hello();
@@ -258,7 +258,7 @@ export class ClientBench {
     this.asked = [];
   }
 
-  /** A leader is there: of a new epoch, or the old one over a new link. */
+  /** Connects to a leader: one of a new epoch, or the same one over a new link. */
   gain(isNew = true, isOldLinkClosed = true): void {
     if (isNew) this.epoch += 1;
     this.clients.begin(this.upstream, this.epoch, isOldLinkClosed);

@@ -1,6 +1,6 @@
 /**
- * What the TypeScript client asks beside the six classic operations, told as one course of events
- * on one server: the same on Picket (integration) and on Apache ZooKeeper (interop).
+ * Scenarios for the TypeScript client's operations beyond the six basic ones. They run on one
+ * server, both on Picket (integration) and on Apache ZooKeeper (interop).
  */
 import assert from 'node:assert/strict';
 import { type Dial, dialTcp } from '../../../node/client/transport.ts';
@@ -12,23 +12,23 @@ import { until } from '../system/processes.ts';
 
 const WAIT_MS = 30_000;
 
-/** The server that is asked: alone, and new. */
+/** A fresh standalone server. */
 export interface OneServer {
   readonly connectString: string;
-  /** TCP unless given. */
+  /** Defaults to TCP. */
   readonly dial?: Dial;
   kill(sid: number): Promise<void>;
   restart(sid: number): Promise<void>;
 }
 
-/** Watch events as they come, as `type path`. */
+/** Records watch events as `type path`. */
 class Ears {
   readonly heard: string[] = [];
   readonly watcher = ({ type, path }: WatchEvent): void => {
     this.heard.push(`${type} ${path}`);
   };
 
-  /** Waits for exactly these, and takes them. */
+  /** Waits for exactly these events and consumes them. */
   async hears(...expected: string[]): Promise<void> {
     const { heard } = this;
     await until(`${expected.length} events`, WAIT_MS, () => heard.length >= expected.length);
@@ -77,7 +77,7 @@ export async function questionsAndAnswers(server: OneServer): Promise<void> {
     await assert.rejects(client.multiRead([{ type: OpCode.getData, path: 'a' }]), {
       name: 'BadArguments',
     });
-    // The membership is the same znode under any chroot.
+    // A chroot does not apply to the config znode.
     assert.deepEqual(await client.getConfig(), await root.getData('/zookeeper/config'));
     await assert.rejects(client.reconfig({ leavingServers: '3' }), { name: 'ReconfigDisabled' });
   } finally {
@@ -86,7 +86,7 @@ export async function questionsAndAnswers(server: OneServer): Promise<void> {
   }
 }
 
-/** Each watch has a path of its own: ZooKeeper 3.8 keeps one mode for a path and a connection. */
+/** Each watch uses its own path: ZooKeeper 3.8 keeps one mode per path and connection. */
 export async function watchesThatStay(server: OneServer): Promise<void> {
   const client = await open(server);
   const other = await open(server);
@@ -100,7 +100,7 @@ export async function watchesThatStay(server: OneServer): Promise<void> {
     await below.hears('NodeDataChanged /r', 'NodeCreated /r/first', 'NodeDataChanged /r/first');
     await server.kill(1);
     await server.restart(1);
-    // Its reply says that the watches before it are set again.
+    // The response confirms that the watches have been restored.
     await client.getData('/p');
     await change(other, 'second');
     await here.hears('NodeDataChanged /p', 'NodeChildrenChanged /p');

@@ -1,7 +1,6 @@
 /**
- * The tree of a peer as a client sees it, and the comparison of several: data, access control list,
- * every field of Stat, and ZooKeeper's digest over all of it. Peers count as equal only when no
- * client could tell them apart.
+ * Reads a server's tree through a client, and compares trees: data, ACL, every Stat field and
+ * ZooKeeper's digest. Trees are equal only if no client could distinguish them.
  */
 import assert from 'node:assert/strict';
 import { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
@@ -9,15 +8,15 @@ import { znodeDigest } from '../../../node/core/tree/digest/digest.ts';
 import type { ZnodeRecord } from '../../../node/core/tree/table/znode.ts';
 import { type Ensemble, hostPort } from '../servers/ensemble.ts';
 
-/** Path to what a peer keeps of the znode. */
+/** Znodes by path. */
 export type ClientTree = ReadonlyMap<string, ZnodeRecord>;
 
-/** Reads that are on their way at once. */
+/** Maximum number of reads in flight. */
 const WINDOW = 1000;
-/** Each peer writes this one by itself at its start: its Stat is the peer's own affair. */
+/** Each server writes this znode locally at startup, so its Stat differs. */
 const OWN_STAT = '/zookeeper/config';
 
-/** A connected client of some peers, tried in the order given. */
+/** Connects a client to the given servers, trying them in order. */
 export async function clientOf(
   ensemble: Ensemble,
   sids: readonly number[],
@@ -32,7 +31,7 @@ export async function clientOf(
   return client;
 }
 
-/** The tree at `root` behind `client`, as of everything committed when it is called. */
+/** Reads the tree at `root`, including everything committed before the call. */
 export async function readTree(client: ZooKeeperClient, root = '/'): Promise<ClientTree> {
   await client.sync(root);
   const tree = new Map<string, ZnodeRecord>();
@@ -59,7 +58,7 @@ async function readNode(
   const [{ data, stat }, { acl }] = await Promise.all([client.getData(path), client.getAcl(path)]);
   const children = stat.numChildren === 0 ? [] : await client.getChildren(path);
   const { czxid, mzxid, pzxid, ctime, mtime, version, aversion, ephemeralOwner } = stat;
-  // What a client sees counts the deletions, too; what is stored counts the creations.
+  // The reported cversion counts creations and deletions; the stored one only creations.
   const cversion = (stat.cversion + stat.numChildren) / 2;
   const times = { czxid, mzxid, pzxid, ctime, mtime };
   const record = { path, data, acl, ...times, version, cversion, aversion, ephemeralOwner };
@@ -74,8 +73,8 @@ export function digestOf(tree: ClientTree): bigint {
 }
 
 /**
- * Reads the tree of each of `sids` (default: all) through a client of its own; fails, naming the
- * first difference, unless they are equal. The tree of the first.
+ * Reads the tree from each of `sids` (default: all) and fails at the first difference. Returns the
+ * first tree.
  */
 export async function assertEqualTrees(
   ensemble: Ensemble,
@@ -85,7 +84,7 @@ export async function assertEqualTrees(
   return assertSameTrees(trees, sids);
 }
 
-/** The same for trees that were read already, one of each of `sids`. */
+/** Compares trees that have already been read, one for each of `sids`. */
 export function assertSameTrees(trees: readonly ClientTree[], sids: readonly number[]): ClientTree {
   const [first = new Map<string, ZnodeRecord>(), ...others] = trees;
   others.forEach((tree, i) => {
@@ -107,7 +106,7 @@ async function treeOf(ensemble: Ensemble, sid: number): Promise<ClientTree> {
   }
 }
 
-/** One text a znode: cheap to compare, readable where it differs. */
+/** One string per znode: cheap to compare, and readable in a diff. */
 function describe(record: ZnodeRecord | undefined): string {
   if (record === undefined) return 'missing';
   const data = record.data === null ? null : Buffer.from(record.data).toString('latin1');

@@ -1,6 +1,6 @@
 /**
- * A ZooKeeper server of a few lines whose every answer the test decides: for what a client does on
- * silence, refusal, a lost connection or a wrong reply, which a real server does not do on demand.
+ * A minimal ZooKeeper server whose responses the test controls. It produces silence, rejections,
+ * lost connections and wrong responses on demand.
  */
 import net from 'node:net';
 import type { Request } from '../../../node/core/request/requests.ts';
@@ -41,7 +41,7 @@ export class FakeConnection {
     });
   }
 
-  /** Resolves when `condition` holds; it is looked at after everything that arrives. */
+  /** Resolves when `condition` holds; it is checked whenever data arrives. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       if (this.isClosed) throw new Error('the client has closed the connection');
@@ -65,7 +65,7 @@ export class FakeConnection {
     return this.hello;
   }
 
-  /** The next request that has not been taken yet. */
+  /** Consumes the next request. */
   async next(): Promise<Received> {
     await this.until(() => this.received.length > 0);
     const received = this.received.shift();
@@ -84,7 +84,7 @@ export class FakeConnection {
     this.socket.write(encodeConnectRefusal(true));
   }
 
-  /** A reply without a record. */
+  /** Sends a response without a body. */
   reply(xid: number, err = 0, zxid = 1): void {
     this.send((writer) => writeHeaderReply(writer, xid, zxid, err));
   }
@@ -93,7 +93,7 @@ export class FakeConnection {
     this.send((writer) => writeWatcherEvent(writer, -1, type, path));
   }
 
-  /** Bytes that `write` appends: a frame with its length. */
+  /** Sends what `write` appends, which must be a length-prefixed frame. */
   send(write: (writer: JuteWriter) => void): void {
     const writer = new JuteWriter();
     write(writer);
@@ -104,7 +104,6 @@ export class FakeConnection {
     this.socket.destroy();
   }
 
-  /** What has arrived. */
   read(chunk: Buffer): void {
     this.parser.push(chunk);
     for (let frame = this.parser.next(); frame !== null; frame = this.parser.next()) {
@@ -120,7 +119,7 @@ export class FakeConnection {
 }
 
 export class FakeZooKeeper {
-  /** What it answers to `isro`. */
+  /** The response to `isro`. */
   isro = 'rw';
   private readonly server: net.Server;
   private readonly fresh: FakeConnection[] = [];

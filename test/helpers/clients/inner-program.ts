@@ -1,6 +1,6 @@
 /**
- * A process of its own for one question: does anything that inner clients leave behind keep it
- * alive? Two of three peers stop; the third is asked things that nobody can answer, and stops too.
+ * A test program that checks that in-process clients do not keep a process alive. Two of three
+ * servers stop; the third receives requests that cannot complete, and then stops too.
  */
 import { LocalPeers } from '../servers/local-peers.ts';
 

@@ -1,21 +1,21 @@
-/** What SessionStory tells, whoever is asked: the lines of ZooKeeper 3.8. */
+/** The expected output of SessionStory on any server, recorded from ZooKeeper 3.8. */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 
 /** With localSessionsUpgradingEnabled. */
 export function storyWithUpgrading(): readonly string[] {
   return storyWith([
     ...ephemeralsWith(['0', '0', '0 of 0 0 0', '-101'], '+0, +1'),
-    'an upgraded session goes on elsewhere: true',
+    'an upgraded session resumes on another server: true',
     'setData there: 0',
-    'a write on the connection it left: closed',
+    'a write on the old connection: closed',
     'closeSession there: 0',
-    'the ephemeral is there: false',
+    'the ephemeral exists: false',
   ]);
 }
 
 /**
- * With localSessionsEnabled alone. In a multi a follower of ZooKeeper passes on what its leader
- * says, that it knows no such session; a leader of ZooKeeper, and any Picket, says what is wrong.
+ * With localSessionsEnabled only. For a multi, a ZooKeeper follower forwards its leader's
+ * unknown-session error; a ZooKeeper leader and any Picket server report the actual cause.
  */
 export function storyWithout(
   inMulti: number = ErrorCode.ephemeralOnLocalSession,
@@ -26,7 +26,7 @@ export function storyWithout(
 /** `ephemerals` is the part that differs. */
 function storyWith(ephemerals: readonly string[]): readonly string[] {
   return [
-    'a new session is a transaction: false',
+    'a new session creates a transaction: false',
     'sessions with a new session, local and global: +1, +0',
     'create: 0',
     'setData: 0',
@@ -37,15 +37,15 @@ function storyWith(ephemerals: readonly string[]): readonly string[] {
     'its watch fires: true',
     'then the reply: 0',
     'getEphemerals: 0',
-    'it goes on at its server: true',
-    'it goes on elsewhere: false',
-    'setData at home afterwards: 0',
+    'resumes on its server: true',
+    'resumes on another server: false',
+    'setData on its server afterwards: 0',
     ...ephemerals,
     'closeSession of a local session: 0',
-    'that was a transaction: false',
-    'it goes on: false',
-    'a silent one expires: true',
-    'it goes on: false',
+    'that created a transaction: false',
+    'resumes: false',
+    'an idle session expires: true',
+    'resumes: false',
   ];
 }
 
@@ -57,6 +57,6 @@ function ephemeralsWith(outcomes: readonly string[], counts: string): string[] {
     'setData: 0',
     'closeSession: 0',
     'sessions after the end, local and global: +0, +0',
-    'the ephemeral is there: false',
+    'the ephemeral exists: false',
   ]);
 }

@@ -1,7 +1,7 @@
 /**
- * What a client sees of its session when local sessions are on, told line by line: the same story
- * is played to Apache's servers, to Picket's and to both in one ensemble, and compared. No line
- * holds an id, a zxid or a time.
+ * Records, line by line, what a client observes with local sessions enabled. The scenario runs on
+ * ZooKeeper, on Picket and on a mixed ensemble, and the outputs are compared. The lines contain no
+ * ids, zxids or times.
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -38,7 +38,7 @@ export async function newSession(
   return { connection, credentials: { session, password: password ?? new Uint8Array() } };
 }
 
-/** The session's new connection to server `sid`; null when the server says that it is gone. */
+/** Resumes the session on server `sid`; returns null if it has expired. */
 export async function resume(
   ensemble: Ensemble,
   sid: number,
@@ -72,7 +72,7 @@ export class SessionStory {
   private xid = 0;
   private before = { local: 0, global: 0 };
 
-  /** `home` makes the sessions; `away` is where they try to go. Different roots do not meet. */
+  /** Sessions are created on `home` and try to move to `away`. Use a different `root` per run. */
   constructor(ensemble: Ensemble, home: number, away: number, root: string) {
     this.ensemble = ensemble;
     this.home = home;
@@ -95,7 +95,7 @@ export class SessionStory {
     this.before = await sessionCounts(ensemble, home);
     const before = await this.zxid();
     const { connection, credentials } = await newSession(ensemble, home);
-    this.note('a new session is a transaction', (await this.zxid()) !== before);
+    this.note('a new session creates a transaction', (await this.zxid()) !== before);
     await this.counts('with a new session');
     await this.ask('create', connection, createOf(root));
     await this.ask('setData', connection, setDataOf(root));
@@ -118,12 +118,12 @@ export class SessionStory {
     await this.ask('getEphemerals', connection, { type: OpCode.getEphemerals, prefix: '/' });
 
     const again = await resume(ensemble, home, credentials);
-    this.note('it goes on at its server', again !== null);
+    this.note('resumes on its server', again !== null);
     await connection.closed();
     const elsewhere = await resume(ensemble, away, credentials);
-    this.note('it goes on elsewhere', elsewhere !== null);
+    this.note('resumes on another server', elsewhere !== null);
     if (again === null) return;
-    await this.ask('setData at home afterwards', again, setDataOf(root));
+    await this.ask('setData on its server afterwards', again, setDataOf(root));
     await again.call(this.nextXid(), { type: OpCode.closeSession });
     await again.closed();
   }
@@ -138,11 +138,11 @@ export class SessionStory {
       await this.ask('closeSession', connection, { type: OpCode.closeSession });
       await connection.closed();
       await this.counts('after the end');
-      this.note('the ephemeral is there', await this.exists(pathOf(request)));
+      this.note('the ephemeral exists', await this.exists(pathOf(request)));
     }
   }
 
-  /** A session that has become global goes elsewhere with what it owns. */
+  /** An upgraded session moves to another server with its ephemerals. */
   private async moved(): Promise<void> {
     const { ensemble, home, away, root } = this;
     const { connection, credentials } = await newSession(ensemble, home);
@@ -153,13 +153,13 @@ export class SessionStory {
       return;
     }
     const elsewhere = await resume(ensemble, away, credentials);
-    this.note('an upgraded session goes on elsewhere', elsewhere !== null);
+    this.note('an upgraded session resumes on another server', elsewhere !== null);
     if (elsewhere === null) return;
     await this.ask('setData there', elsewhere, setDataOf(mine));
     connection.send(this.nextXid(), setDataOf(mine));
-    this.note('a write on the connection it left', (await connection.reply())?.err ?? 'closed');
+    this.note('a write on the old connection', (await connection.reply())?.err ?? 'closed');
     await this.ask('closeSession there', elsewhere, { type: OpCode.closeSession });
-    this.note('the ephemeral is there', await this.exists(mine));
+    this.note('the ephemeral exists', await this.exists(mine));
   }
 
   private async closes(): Promise<void> {
@@ -168,22 +168,22 @@ export class SessionStory {
     const before = await this.zxid();
     await this.ask('closeSession of a local session', connection, { type: OpCode.closeSession });
     await connection.closed();
-    this.note('that was a transaction', (await this.zxid()) !== before);
-    this.note('it goes on', (await resume(ensemble, home, credentials)) !== null);
+    this.note('that created a transaction', (await this.zxid()) !== before);
+    this.note('resumes', (await resume(ensemble, home, credentials)) !== null);
   }
 
   private async expires(): Promise<void> {
     const { ensemble, home } = this;
     const { connection, credentials } = await newSession(ensemble, home, 1);
     await connection.closed();
-    this.note('a silent one expires', true);
+    this.note('an idle session expires', true);
     const report = await serverReport(ensemble.server(home).clientPort);
     const again = await resume(ensemble, home, credentials).catch((error: unknown) => {
       if (report?.version.includes('picket') !== false) throw error;
-      // While Apache's server is still closing a session, it may hang up without an answer.
+      // While ZooKeeper is still closing a session, it may disconnect without a response.
       return resume(ensemble, home, credentials);
     });
-    this.note('it goes on', again !== null);
+    this.note('resumes', again !== null);
   }
 
   private note(what: string, value: unknown): void {
@@ -195,7 +195,7 @@ export class SessionStory {
     this.note(what, reply === null ? 'closed' : outcomeOf(request, reply));
   }
 
-  /** How many more there are than before. */
+  /** Records the change in the session counts. */
   private async counts(when: string): Promise<void> {
     const { local, global } = await sessionCounts(this.ensemble, this.home);
     const more = `+${local - this.before.local}, +${global - this.before.global}`;
@@ -241,7 +241,7 @@ function pathOf(request: Request): string {
   return 'path' in request ? request.path : '';
 }
 
-/** The error, and for a multi that of each operation. */
+/** The error code, and for a multi that of each operation. */
 function outcomeOf(request: Request, { err, body }: WireReply): string {
   if (request.type !== OpCode.multi || err !== ErrorCode.ok) return String(err);
   const errors = decodeMultiReply(body).map((result) => result.err);

@@ -1,7 +1,7 @@
 /**
- * A client with one connection that it never replaces: it keeps writes, syncs and reads in flight
- * on it and takes the end of the connection, a reply out of turn and an error for a failure. With
- * it goes the round in which a leader is killed under such clients.
+ * A client that never reconnects. It pipelines writes, syncs and reads, and fails on a closed
+ * connection, an out-of-order response or an error. Also has the scenario that kills a leader under
+ * such clients.
  */
 import assert from 'node:assert/strict';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -16,12 +16,12 @@ import type { WireClient } from './wire-client.ts';
 const WINDOW = 16;
 const TIMEOUT_MS = 20_000;
 const WAIT_MS = 60_000;
-/** Answers after which a client counts as being at work. */
+/** Number of responses after which a client counts as making progress. */
 const BUSY = 200;
 
 export class SteadfastClient {
   readonly name: string;
-  /** Of watch events, in order. */
+  /** Paths of the watch events, in order. */
   readonly events: string[] = [];
   created = 0;
   answered = 0;
@@ -42,7 +42,7 @@ export class SteadfastClient {
     this.parent = parent;
     this.name = name;
     this.running = this.run();
-    // Whoever waits for it hears of a failure; until then it must not end the process.
+    // Avoid an unhandled rejection; `goesOn` and `end` report the failure.
     this.running.catch(() => undefined);
   }
 
@@ -50,14 +50,14 @@ export class SteadfastClient {
     this.send({ type: OpCode.exists, path, watch: true });
   }
 
-  /** Waits until so many more requests are answered than now, or the client has failed. */
+  /** Waits for `count` more responses, or until the client fails. */
   async goesOn(count = BUSY): Promise<void> {
     const goal = this.answered + count;
-    const reached = until(`${this.name} to go on`, WAIT_MS, () => this.answered >= goal);
+    const reached = until(`${this.name} to make progress`, WAIT_MS, () => this.answered >= goal);
     await Promise.race([reached, this.running.then(() => reached)]);
   }
 
-  /** No further requests; resolves when all are answered. */
+  /** Stops sending; resolves when all responses have arrived. */
   async end(): Promise<void> {
     this.isOver = true;
     await this.running;
@@ -74,8 +74,8 @@ export class SteadfastClient {
         this.events.push(decodeWatcherEvent(reply.body).path);
         continue;
       }
-      assert.equal(reply.xid, this.due.shift(), `${this.name}: a reply in its turn`);
-      // The watch is on a path that is not there.
+      assert.equal(reply.xid, this.due.shift(), `${this.name}: responses arrive in order`);
+      // The watched path does not exist.
       assert.ok(reply.err === 0 || reply.err === -101, `${this.name}: error ${reply.err}`);
       this.answered += 1;
     }
@@ -97,9 +97,9 @@ export class SteadfastClient {
 }
 
 /**
- * One round: clients at `sids` are at work, the leader is killed, they go on over the connections
- * they have, hear of a znode that they watch, and everything they wrote is there once. The killed
- * one is started again.
+ * Kills the leader while clients on `sids` are writing. They must continue on the same connections,
+ * their watches must fire, and each write must be applied exactly once. Then restarts the killed
+ * server.
  */
 export async function killLeaderUnder(
   ensemble: Ensemble,
@@ -118,11 +118,11 @@ export async function killLeaderUnder(
   const gate = `${parent}-gate`;
   for (const client of clients) client.watch(gate);
   await Promise.all(clients.map((client) => client.goesOn()));
-  // This client sends no pings, and an election disconnects one that has long been silent.
+  // This client sends no pings, and an election disconnects clients that have long been idle.
   await admin.call(2, { type: OpCode.sync, path: parent });
   await ensemble.kill(leader, 'SIGKILL');
   await Promise.all(clients.map((client) => client.goesOn()));
-  assert.equal((await admin.call(3, createOf(gate)))?.err, 0, 'a client that was idle goes on');
+  assert.equal((await admin.call(3, createOf(gate)))?.err, 0, 'an idle client still works');
   await until('the watches to fire', WAIT_MS, () =>
     clients.every(({ events }) => events.length > 0),
   );
@@ -134,7 +134,7 @@ export async function killLeaderUnder(
   const names = decodeGetChildrenReply(children.body);
   for (const { name, created } of clients) {
     const own = names.filter((child) => child.startsWith(`${name}-`));
-    assert.equal(own.length, created, `${name}: every write is there, once`);
+    assert.equal(own.length, created, `${name}: every write was applied once`);
   }
   admin.drop();
   await ensemble.restart(leader);

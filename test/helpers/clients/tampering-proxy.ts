@@ -1,14 +1,11 @@
-/**
- * Lies between clients and a server, and does to the server's frames what a test says: a server
- * with a mistake that the test has planted.
- */
+/** A proxy that modifies the server's frames, to simulate a server with a planted bug. */
 import net from 'node:net';
 import { FrameParser } from '../../../node/jute/frame-parser.ts';
 import { framed } from '../net/ports.ts';
 
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
-/** What a client gets in place of one frame, without lengths; each connection has its own. */
+/** Maps a frame to those that the client receives, without length prefixes. One per connection. */
 export type Tamper = (frame: Buffer) => readonly Buffer[];
 
 export class TamperingProxy {

@@ -1,7 +1,6 @@
 /**
- * One connection to a client port, byte by byte: for the handshake with all its quirks, for a
- * session that moves, and for requests that no client library would send. It does nothing by
- * itself, so its session lives from what the test sends.
+ * A low-level connection to a client port, for testing handshakes, session moves and malformed
+ * requests. It sends no pings, so only the test's requests keep its session alive.
  */
 import net from 'node:net';
 import type { Request } from '../../../node/core/request/requests.ts';
@@ -24,11 +23,11 @@ const WAIT_MS = 20_000;
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface WireReply extends ReplyHeader {
-  /** At the record behind the header. */
+  /** Positioned after the header. */
   readonly body: JuteReader;
 }
 
-/** What a client shows to take its session elsewhere. */
+/** Needed to resume a session. */
 export interface Credentials {
   readonly session: SessionId;
   readonly password: Uint8Array;
@@ -42,7 +41,7 @@ export class WireClient {
   private isClosed = false;
   private wake: () => void = () => undefined;
 
-  /** `waitMs`: the most that anything awaited may take. */
+  /** `waitMs` is the timeout for every wait. */
   static async open(port: number, waitMs = WAIT_MS): Promise<WireClient> {
     const socket = net.connect({ port, host: '127.0.0.1', noDelay: true });
     const client = new WireClient(socket, waitMs);
@@ -74,7 +73,7 @@ export class WireClient {
     return !this.isClosed;
   }
 
-  /** Sends a connect request; its answer, or null when the connection is closed instead. */
+  /** Sends a connect request. Returns the response, or null if the connection closes. */
   async hello(request: Partial<ConnectRequest> = {}): Promise<ConnectResponse | null> {
     this.sendRaw(
       encodeConnectRequest({
@@ -102,7 +101,7 @@ export class WireClient {
     this.socket.write(bytes);
   }
 
-  /** The next frame as a reply or an event; null when the connection is closed instead. */
+  /** The next response or event, or null if the connection closes. */
   async reply(): Promise<WireReply | null> {
     const frame = await this.frame();
     if (frame === null) return null;
@@ -115,7 +114,7 @@ export class WireClient {
     return await this.reply();
   }
 
-  /** The next whole frame, without its length; null when the connection is closed instead. */
+  /** The next frame without its length prefix, or null if the connection closes. */
   async frame(): Promise<Buffer | null> {
     await this.until('a frame', () => this.frames.length > 0 || this.isClosed);
     return this.frames.shift() ?? null;
@@ -126,7 +125,7 @@ export class WireClient {
     await this.until('the end of the connection', () => this.isClosed);
   }
 
-  /** Reads no more until `readAgain`: the kernel's buffers fill. */
+  /** Stops reading until `readAgain`, so that the kernel's buffers fill. */
   pause(): void {
     this.socket.pause();
   }
@@ -135,7 +134,7 @@ export class WireClient {
     this.socket.resume();
   }
 
-  /** Hangs up without a word, as a client that has died. */
+  /** Closes the connection but not the session, like a crashed client. */
   drop(): void {
     this.socket.destroy();
   }

@@ -1,11 +1,10 @@
 /**
- * A client that writes one thing after the other through whatever happens to its peers, and keeps
- * count of what was acknowledged. Where a connection was lost it asks what has become of the write
- * before it goes on, so that at the end every write is known to be done exactly once, or the
- * ensemble has broken its word.
+ * A client that writes sequentially through server failures and counts the acknowledged writes.
+ * After a lost connection it checks whether the last write was applied, so that each write must end
+ * up applied exactly once.
  *
- * Writer `w` creates /load/w/0, /load/w/1 ... and, every fourth time, sets /load/w instead, with
- * the version it must have by now.
+ * Writer `w` creates /load/w/0, /load/w/1 and so on. Every fourth write instead sets /load/w, with
+ * the expected version.
  */
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
@@ -18,18 +17,15 @@ import type { ClientTree } from './client-tree.ts';
 export const LOAD = '/load';
 const SET_EVERY = 4;
 
-/**
- * Pauses for `run`: a load that only has to be there, and one with writes under way all the time.
- */
+/** Pauses for `run`: a light background load, and one that always has a write in flight. */
 export const LIGHT_MS = 20;
 export const STEADY_MS = 1;
 
 export class Writer {
   readonly home: string;
   readonly client: ZooKeeperClient;
-  /** Writes whose success was answered to this client. */
   acknowledged = 0;
-  /** Writes whose answer was lost, and which turned out to be done. */
+  /** Writes that were applied although their response was lost. */
   found = 0;
   /** The longest time between two writes, milliseconds. */
   longestGapMs = 0;
@@ -47,17 +43,14 @@ export class Writer {
     this.client = new ZooKeeperClient({ connectString, sessionTimeoutMs, ...more });
   }
 
-  /** Makes the writer's own znode; /load must be there. */
+  /** Creates the writer's znode; /load must exist. */
   async start(): Promise<void> {
     await this.client.connect();
     await this.client.create(this.home, '');
     this.lastAtMs = performance.now();
   }
 
-  /**
-   * Writes for as long as `goOn` says so; it is asked before each write. With a pause between its
-   * writes it is a light load, and leaves the processors to others.
-   */
+  /** Writes while `goOn` returns true. A pause between writes reduces the CPU load. */
   async run(goOn: () => boolean, pauseMs = 0): Promise<void> {
     while (goOn()) {
       const isSet = (this.creates + this.sets) % SET_EVERY === SET_EVERY - 1;
@@ -74,7 +67,7 @@ export class Writer {
   /** Fails unless `tree` holds exactly what was written, each write once. */
   assertIn(tree: ClientTree): void {
     const home = tree.get(this.home);
-    assert.ok(home !== undefined, `${this.home} is there`);
+    assert.ok(home !== undefined, `${this.home} exists`);
     assert.equal(home.version, this.sets, `${this.home} was set once for each set`);
     const ours = [...tree.keys()].filter((path) => path.startsWith(`${this.home}/`));
     const wanted = Array.from({ length: this.creates }, (_, i) => `${this.home}/${i}`);
@@ -85,13 +78,10 @@ export class Writer {
     assert.equal(this.creates + this.sets, this.acknowledged + this.found);
   }
 
-  /**
-   * As `assertIn` for a writer that was cut off in the middle of a write: that one write may be
-   * there or not.
-   */
+  /** Like `assertIn`, for a writer that was interrupted: its last write may or may not exist. */
   assertAcknowledgedIn(tree: ClientTree): void {
     const home = tree.get(this.home);
-    assert.ok(home !== undefined, `${this.home} is there`);
+    assert.ok(home !== undefined, `${this.home} exists`);
     const extra = home.version - this.sets;
     assert.ok(extra === 0 || extra === 1, `${this.home}: ${home.version} for ${this.sets} sets`);
     for (let i = 0; i < this.creates; i += 1) {
@@ -117,7 +107,7 @@ export class Writer {
     }
   }
 
-  /** After the sync nothing that was sent before is still under way. */
+  /** After the sync, no earlier request is still in flight. */
   private async isDone(isSet: boolean): Promise<boolean> {
     await this.client.sync(this.home);
     if (!isSet) return (await this.client.exists(this.nextPath)) !== null;

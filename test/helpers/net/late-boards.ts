@@ -1,6 +1,6 @@
 /**
- * Boards that boot before their network: each is a network namespace with its own /etc/hosts, on a
- * bridge that has no way out. The namespaces have no names, so they end with their processes.
+ * Boards that boot before their network is up. Each is a network namespace with its own /etc/hosts,
+ * on an isolated bridge. The namespaces are anonymous, so they disappear with their processes.
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -9,7 +9,7 @@ import { assertNoPoweroff } from '../boards/no-poweroff.ts';
 import { MAIN, ServerHome } from '../servers/server-home.ts';
 import { Program } from '../system/processes.ts';
 
-/** Why such boards cannot be made here, or undefined. */
+/** Why network namespaces are unavailable, or undefined. */
 export function lateBoardsMissing(): string | undefined {
   const { status } = spawnSync('unshare', ['-nm', 'ip', 'link', 'add', 'br0', 'type', 'bridge']);
   return status === 0 ? undefined : 'needs root, iproute2 and network namespaces';
@@ -20,7 +20,7 @@ export class LateBoard {
   private readonly holder: Program;
   private readonly programs: Program[] = [];
 
-  /** The first board holds the bridge. */
+  /** The first board hosts the bridge. */
   static async make(first?: LateBoard): Promise<LateBoard> {
     const board = new LateBoard();
     await board.holder.waitFor(/ready/);
@@ -46,7 +46,7 @@ export class LateBoard {
     fs.writeFileSync(path.join(this.home.dir, 'hosts'), `${all.join('\n')}\n`);
   }
 
-  /** Gives the board the addresses of `hostLines` for this number, in place of any others. */
+  /** Replaces the board's addresses with those of `hostLines` for this number. */
   async plug(number: number): Promise<void> {
     await this.sh(`ip address flush eth0 scope global; ip link set eth0 up
       ip address add 10.99.0.${number}/24 dev eth0
@@ -76,20 +76,20 @@ export class LateBoard {
     return this.start(['bash', '-ec', script]).succeeded();
   }
 
-  /** The answer to a four-letter word; empty while nobody listens. */
+  /** The response to a four-letter word, or '' if the port is closed. */
   ask(word: string, host = '127.0.0.1'): Promise<string> {
     return this.sh(`exec 3<>/dev/tcp/${host}/2181; printf ${word} >&3; cat <&3`).catch(() => '');
   }
 
   async remove(): Promise<void> {
-    // A host has to end its peer, which is in a process group of its own.
+    // SIGTERM lets a host agent stop its server, which is in a separate process group.
     await Promise.all(this.programs.map((program) => program.stop('SIGTERM')));
     await this.holder.stop();
     this.home.remove();
   }
 }
 
-/** IPv6 stands first, where a plain look-up finds it. */
+/** IPv6 comes first, so that a naive lookup returns it. */
 export function hostLines(name: string, number: number): string[] {
   return [`fd99::${number} ${name}`, `10.99.0.${number} ${name}`];
 }

@@ -1,7 +1,4 @@
-/**
- * Socket pairs as a network, for the contract suite: one server at a time, which is reached by
- * whoever connects.
- */
+/** A Network of socket pairs for the contract tests. All connections go to its one server. */
 
 import { EventEmitter } from 'node:events';
 import { connectWithin } from '../../../node/net/local/socket-pair.ts';

@@ -1,11 +1,11 @@
-/** What the tests of the ports share: time that passes when told, a log that can be read. */
+/** Helpers for port tests: manual timers, a recording log and raw sockets. */
 
 import net from 'node:net';
 import type { Cancel, Timers } from '../../../node/core/clock.ts';
 import type { Log } from '../../../node/core/log-sink.ts';
 import { until } from '../system/processes.ts';
 
-/** What may wait for one client, for all of them, and be one reply: more than a test fills. */
+/** Outbound limits per client, in total and per response; higher than any test reaches. */
 export const CLIENT_BOUNDS = {
   outboundBytesMax: 8 * 1024 * 1024,
   outboundTotalBytesMax: 64 * 1024 * 1024,
@@ -14,12 +14,12 @@ export const CLIENT_BOUNDS = {
 
 const PATIENCE_MS = 10_000;
 
-/** Resolves when `condition` holds; rejects, naming it, after ten seconds. */
+/** Resolves when `condition` holds; rejects with `what` after ten seconds. */
 export async function eventually(what: string, condition: () => boolean): Promise<void> {
   await until(what, PATIENCE_MS, condition);
 }
 
-/** Lets the event loop turn often enough for anything under way on loopback to show. */
+/** Runs enough event-loop iterations for loopback traffic to arrive. */
 export async function turns(count = 50): Promise<void> {
   for (let turn = 0; turn < count; turn += 1) await new Promise((next) => setImmediate(next));
 }
@@ -81,7 +81,7 @@ export class RecordingLog implements Log {
   }
 }
 
-/** A socket under the test's control: what came in, and whether it has ended. */
+/** A socket that records the received data and its state. */
 export class RawSocket {
   readonly socket: net.Socket;
   received = Buffer.alloc(0);
@@ -121,7 +121,7 @@ export class RawSocket {
   }
 }
 
-/** A bare TCP server on a free port that keeps what connects to it. */
+/** A plain TCP server on a free port that records its connections. */
 export class RawServer {
   readonly accepted: RawSocket[] = [];
   private readonly server: net.Server;

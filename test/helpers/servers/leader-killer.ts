@@ -1,8 +1,8 @@
 /**
- * Kills the leader of an ensemble again and again while a test works on it. One round: wait until
- * somebody leads, SIGKILL, wait until another leads, start the killed one, wait until it follows.
- * Rounds begin `everyMs` apart, but never before the last one is over, so a majority is always up.
- * A round that does not come about in time fails `killed` and `stop`.
+ * Repeatedly kills an ensemble's leader during a test. Each round waits for a leader, kills it,
+ * waits for a new one, restarts the killed server and waits until it has rejoined. Rounds start
+ * `everyMs` apart but never overlap, so a majority is always up. If a round times out, `killed` and
+ * `stop` reject.
  */
 
 import { until, within } from '../system/processes.ts';
@@ -11,7 +11,7 @@ import { awaitLeader, type Ensemble } from './ensemble.ts';
 const FOLLOWS_TIMEOUT_MS = 60_000;
 
 export interface LeaderKillerOptions {
-  /** From one kill to the next, and from the start to the first one. */
+  /** Interval between kills, and delay before the first. */
   readonly everyMs: number;
   readonly signal?: NodeJS.Signals;
 }
@@ -32,17 +32,17 @@ export class LeaderKiller {
     });
   }
 
-  /** How many rounds are over: leaders killed and following again. */
+  /** Number of completed rounds. */
   get kills(): number {
     return this.victims.length;
   }
 
-  /** The sids of those leaders, in order. */
+  /** The sids of the killed leaders, in order. */
   get killedSids(): readonly number[] {
     return this.victims;
   }
 
-  /** Resolves when `count` rounds are over. */
+  /** Resolves when `count` rounds are complete. */
   async killed(count: number, timeoutMs: number): Promise<void> {
     await until(`${count} killed leaders to follow again`, timeoutMs, () => {
       if (this.failure !== undefined) throw this.failure;
@@ -50,7 +50,7 @@ export class LeaderKiller {
     });
   }
 
-  /** Ends after the round under way: every server runs and follows or leads. */
+  /** Stops after the current round, with every server serving. */
   async stop(): Promise<void> {
     this.stopping.abort();
     const timeoutMs = 3 * FOLLOWS_TIMEOUT_MS;

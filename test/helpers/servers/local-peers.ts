@@ -1,6 +1,6 @@
 /**
- * Picket peers within this process, on loopback and on real files: for what only shows from inside,
- * as the clients that act within a peer for somebody else.
+ * Picket servers in this process, on loopback and with real files, for tests that need access to
+ * internals such as in-process clients.
  */
 
 import fs from 'node:fs';
@@ -24,13 +24,13 @@ import { type ServerLine, serverLines } from './ensemble.ts';
 import { claimMembers, type Member } from './picket.ts';
 
 export interface LocalPeersOptions {
-  /** Further lines of every zoo.cfg. */
+  /** Extra lines for every zoo.cfg. */
   readonly config?: readonly string[];
-  /** False: nobody can connect from outside. */
+  /** If false, only in-process clients can connect. */
   readonly hasClientPort?: boolean;
-  /** How many of the peers, the last ones, are observers. */
+  /** Number of observers; they have the highest sids. */
   readonly observers?: number;
-  /** Where given, their own places in an ensemble with foreign members. */
+  /** Preassigned sids and ports, for an ensemble with foreign members. */
   readonly members?: readonly Member[];
   readonly foreign?: readonly ServerLine[];
 }
@@ -91,7 +91,7 @@ export class LocalPeer {
     this.opened = await this.runtime.openInner();
   }
 
-  /** Safe to repeat. */
+  /** Idempotent. */
   stop(): Promise<void> {
     this.stopping ??= this.runtime.stop().then(() => this.lock.release());
     return this.stopping;
@@ -102,7 +102,7 @@ export class LocalPeers {
   readonly peers: readonly LocalPeer[];
   private readonly dir: string;
 
-  /** One alone is standalone. Resolves when each serves. */
+  /** A single server is standalone. Resolves when all are serving. */
   static async start(count: number, options: LocalPeersOptions = {}): Promise<LocalPeers> {
     const members = options.members ?? (await claimMembers(count, 1, options.observers));
     const ports = await claimPorts(count);
@@ -143,7 +143,7 @@ export class LocalPeers {
 
   get leader(): LocalPeer {
     const leader = this.peers.find(({ runtime }) => runtime.role === 'leading');
-    if (leader === undefined) throw new Error('nobody leads');
+    if (leader === undefined) throw new Error('no leader');
     return leader;
   }
 

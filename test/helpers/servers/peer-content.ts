@@ -1,7 +1,7 @@
 /**
- * All that a peer holds for its clients, as JSON: each znode with data, ACL and every field of Stat
- * (the counts of quotas are znodes, too), the sessions with their timeouts, the last zxid. Asked of
- * a peer that runs, or read from the files of one that does not.
+ * A server's client-visible state as JSON: every znode with data, ACL and Stat (including quota
+ * znodes), the sessions with their timeouts, and the last zxid. Read from a running server or from
+ * the files of a stopped one.
  */
 import type { ZooKeeperClient } from '../../../node/client/zookeeper-client.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
@@ -17,19 +17,19 @@ export interface PeerContent {
   readonly znodes: Readonly<Record<string, PlainZnode>>;
 }
 
-/** The rest of Stat, data and ACL are compared and not looked at. */
+/** The remaining fields are compared but never accessed. */
 export interface PlainZnode {
   readonly ephemeralOwner: string;
   readonly data: string | null;
 }
 
-/** Each peer writes this one by itself at its start. */
+/** Each server writes this znode locally at startup. */
 const OWN = '/zookeeper/config';
 
-/** What a peer tells of a container and of a TTL znode; it keeps a mark in place of an owner. */
+/** The marker stored as the owner of container and TTL znodes. */
 const MARK = /^0x(?:8000000000000000|ff[0-9a-f]{14})$/;
 
-/** The znodes as a peer that keeps `znodes` tells its clients of them. */
+/** Converts stored znodes to the form that clients see. */
 export function asTold(znodes: PeerContent['znodes']): PeerContent['znodes'] {
   return Object.fromEntries(
     Object.entries(znodes).map(([path, { ephemeralOwner, ...rest }]) => {
@@ -41,7 +41,7 @@ export function asTold(znodes: PeerContent['znodes']): PeerContent['znodes'] {
   );
 }
 
-/** The znodes as `client` is told of them. */
+/** Reads all znodes through `client`. */
 export async function znodesBehind(client: ZooKeeperClient): Promise<PeerContent['znodes']> {
   return plainZnodes((await readTree(client)).values());
 }

@@ -14,7 +14,7 @@ import { FORGETS_FAULTS } from '../boards/forgets-faults.ts';
 import { claimPorts, endWithUs, SOURCE_MAPS, until } from '../system/processes.ts';
 import { type Ensemble, type EnsembleServer, type ServerLine, serverLines } from './ensemble.ts';
 
-/** The root of the repository, seen from dist/test/helpers. */
+/** The repository root, resolved from the compiled file in dist. */
 export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
@@ -64,12 +64,12 @@ export interface PicketOptions {
   readonly wait?: boolean;
 }
 
-/** Why Picket cannot be run here, or undefined when it can. */
+/** Why Picket cannot run, or undefined. */
 export function picketMissing(): string | undefined {
   return fs.existsSync(MAIN) ? undefined : `there is no ${MAIN}: npm run build`;
 }
 
-/** Quorum and election ports for `count` members from `firstSid` on. */
+/** Claims quorum and election ports for `count` members, starting at `firstSid`. */
 export async function claimMembers(
   count: number,
   firstSid = 1,

@@ -1,7 +1,6 @@
 /**
- * A directory for one `picket server` process that a test starts, sees end, and damages in between:
- * its zoo.cfg, its data, its exit code. And a small file system of its own, where this machine lets
- * tests mount one.
+ * The directory of one `picket server` process, for tests that start it, check its exit code and
+ * corrupt its data between runs. Also has helpers to mount a small tmpfs, where permitted.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -34,7 +33,7 @@ export class ServerHome {
     return path.join(this.dir, 'zoo.cfg');
   }
 
-  /** Segments or snapshots of the data directory, with their paths, sorted. */
+  /** The sorted paths of the segments or snapshots. */
   files(folder: 'journal' | 'snapshots'): string[] {
     const directory = path.join(this.dataDir, folder);
     return fs
@@ -44,7 +43,7 @@ export class ServerHome {
       .map((name) => path.join(directory, name));
   }
 
-  /** Three lines and `more`; without quorum members, a peer alone. */
+  /** Writes a minimal zoo.cfg plus `more`; without `server.N` lines the server is standalone. */
   configure(clientPort: number | string, more: readonly string[] = [], dataDir = this.dataDir) {
     const lines = ['tickTime=500', `dataDir=${dataDir}`, `clientPort=${clientPort}`];
     lines.push('clientPortAddress=127.0.0.1', ...more);
@@ -62,7 +61,7 @@ export class ServerHome {
     return program;
   }
 
-  /** Starts what is not to last, and sees it end. */
+  /** Starts a server that is expected to exit, and waits for that. */
   async end(
     file = this.configFile,
     env: Readonly<Record<string, string>> = {},
@@ -81,10 +80,10 @@ export class ServerHome {
   }
 }
 
-/** Waits for a process to end by itself. */
+/** Waits for a process to exit by itself. */
 export async function endOf(program: Program): Promise<ServerEnd> {
   try {
-    const { code } = await within(END_TIMEOUT_MS, `${program.name} to end`, program.ended, () => {
+    const { code } = await within(END_TIMEOUT_MS, `${program.name} to exit`, program.ended, () => {
       return program.output;
     });
     return { code, output: program.output };
@@ -100,7 +99,7 @@ export function flipByte(file: string, offset: number): void {
   fs.writeFileSync(file, bytes);
 }
 
-/** A file system in memory on `directory`; `options` are those of mount, like `size=1m`. */
+/** Mounts a tmpfs on `directory` with mount `options` such as `size=1m`. */
 export function mountTmpfs(directory: string, options: string): void {
   fs.mkdirSync(directory, { recursive: true });
   execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory], { stdio: 'pipe' });
@@ -114,7 +113,7 @@ export function unmount(directory: string): void {
   execFileSync('umount', ['-l', directory], { stdio: 'pipe' });
 }
 
-/** Why tests that need a file system of their own cannot run here; false when they can. */
+/** Why a file system cannot be mounted, or false. */
 export function mountMissing(): string | false {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-mount-'));
   try {

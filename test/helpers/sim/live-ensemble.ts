@@ -1,4 +1,6 @@
-/** Three simulated boards in a calm world with one client, for checkers that look at boards. */
+/**
+ * Three simulated boards and one client, without faults, for testing checkers that inspect boards.
+ */
 import assert from 'node:assert/strict';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
 import { ClientHistory } from '../../../node/lab/clients/history.ts';
@@ -66,7 +68,7 @@ export class LiveEnsemble {
     this.checkers = [this.agreement, this.primaryOrder, this.sessions, this.digests];
   }
 
-  /** Until the trees of all boards are like that. */
+  /** Runs until the predicate holds for every board's tree. */
   async untilTrees(areSo: (tree: DataTree) => boolean): Promise<void> {
     const { boards } = this.ensemble;
     await this.runUntil(() =>
@@ -81,11 +83,11 @@ export class LiveEnsemble {
       await null;
       for (const checker of this.checkers) checker.stepped?.();
     }
-    assert.ok(isOver(), 'it did not come to pass');
+    assert.ok(isOver(), 'the condition was never met');
   }
 }
 
-/** With a leader, and the client's session in every tree. */
+/** Resolves once there is a leader and every tree has the client's session. */
 export async function liveEnsemble(): Promise<LiveEnsemble> {
   const live = new LiveEnsemble();
   for (const board of live.ensemble.boards) board.start();

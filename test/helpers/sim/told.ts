@@ -1,6 +1,5 @@
 /**
- * A run of the simulator that never was: what clients asked and were told, and what was committed,
- * put together by hand, so that a checker can be shown what it must not let pass.
+ * Builds a synthetic history of requests, responses and commits, to test that a checker rejects it.
  */
 import type { Request } from '../../../node/core/request/requests.ts';
 import { SessionId } from '../../../node/core/session-id.ts';
@@ -31,7 +30,7 @@ export class Told {
   readonly history = new ClientHistory();
   private readonly xids = new Map<SessionRecord, number>();
 
-  /** The boards are there and have never been started. */
+  /** The boards exist but are never started. */
   constructor(plan: Partial<Plan> = {}) {
     const whole = { ...planOf(1), participants: 3, observers: 0, faults: [], ...plan };
     const ensemble = new SimEnsemble({
@@ -53,7 +52,7 @@ export class Told {
     return session;
   }
 
-  /** Commits the next transaction; it is the answer to `cxid` of the session. */
+  /** Commits the next transaction, for the session's request `cxid`. */
   commit(session: SessionRecord, cxid: number, txn: Txn): Zxid {
     const zxid = zxidOf(this.agreement.committed.length + 1);
     const header = { session: session.id, cxid, zxid, timeMs: 0 };
@@ -80,7 +79,7 @@ export class Told {
     return operation;
   }
 
-  /** The answer comes: a result, or an error code. */
+  /** Records the response: a result or an error code. */
   answer(operation: Operation, zxid: Zxid, result: ReplyBody | number, doneMs = 0): void {
     operation.doneMs = doneMs;
     operation.outcome =

@@ -1,10 +1,10 @@
 /**
- * Virtual time: events in the order of their time, and of equal times in the order in which they
- * were scheduled. Nothing else moves the clock, so one seed is one schedule.
+ * Virtual time. Events run in time order, and in scheduling order on ties. Nothing else advances
+ * the clock, so a seed determines the schedule.
  */
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 
-/** Time as those see it who only ask for it and let things happen later. */
+/** A view of virtual time that can read it and schedule events, but not advance it. */
 export interface Timeline {
   readonly nowMs: number;
   at(atMs: number, run: () => void): void;
@@ -20,11 +20,11 @@ export class VirtualTime implements Timeline {
   private readonly events: Event[] = [];
 
   at(atMs: number, run: () => void): void {
-    // The list is kept latest first, and of equal times the later scheduled first.
+    // Sorted latest first; on ties, the event scheduled last comes first.
     this.events.splice(this.firstNotLater(atMs), 0, { atMs, run });
   }
 
-  /** Runs the next event unless it comes after `endMs`; false when there is none. */
+  /** Runs the next event unless it is due after `endMs`. Returns whether one ran. */
   runNext(endMs: number): boolean {
     const event = this.events.at(-1);
     if (event === undefined || event.atMs > endMs) return false;
@@ -54,7 +54,7 @@ export class VirtualTime implements Timeline {
   }
 }
 
-/** A peer's clock on virtual time; its wall clock is `wallOffsetMs` ahead. */
+/** A server's clock on virtual time; its wall clock is `wallOffsetMs` ahead. */
 export class VirtualClock implements Clock {
   readonly time = new VirtualTime();
   private readonly wallOffsetMs: number;

@@ -1,17 +1,15 @@
-/** The date of real processes, set by a test while they run, by Debian's faketime. */
+/** Changes the wall clock of running processes with Debian's faketime. */
 import fs from 'node:fs';
 import path from 'node:path';
 
-/** Debian has it in a folder that is named for the machine's architecture. */
+/** Debian installs it in an architecture-specific directory. */
 const LIBRARIES = fs.existsSync('/usr/lib') ? fs.readdirSync('/usr/lib') : [];
-/** Undefined where it is not installed. */
+/** Undefined if it is not installed. */
 export const FAKETIME = LIBRARIES.map(
   (name) => `/usr/lib/${name}/faketime/libfaketimeMT.so.1`,
 ).find((file) => fs.existsSync(file));
 
-/**
- * The environment in which a process goes by the date of `directory`; its other clocks are real.
- */
+/** Environment that makes a process use the date set in `directory`. Other clocks stay real. */
 export function dateOf(directory: string): Readonly<Record<string, string>> {
   return {
     LD_PRELOAD: FAKETIME ?? '',
@@ -21,13 +19,13 @@ export function dateOf(directory: string): Readonly<Record<string, string>> {
   };
 }
 
-/** What starts a command with that environment. */
+/** A command prefix that sets that environment. */
 export function withDate(directory: string): readonly string[] {
   if (FAKETIME === undefined) return [];
   return ['env', ...Object.entries(dateOf(directory)).map(([name, value]) => `${name}=${value}`)];
 }
 
-/** `offset` from the real date: `+2h`. */
+/** `offset` is relative to the real date, for example `+2h`. */
 export function setDate(directory: string, offset: string): void {
   fs.writeFileSync(fileIn(directory), `${offset}\n`);
 }

@@ -1,11 +1,13 @@
-/** The socket at which systemd hears its services, with somebody who prints what they say. */
+/** A fake systemd notification socket that prints the messages it receives. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { Program } from './processes.ts';
 
-/** Node has no such sockets. The files that come with a message are closed, as systemd does. */
+/**
+ * Perl, because Node.js has no Unix datagram sockets. Passed descriptors are closed, as by systemd.
+ */
 const LISTENER = `use Socket;
 $| = 1;
 socket(S, AF_UNIX, SOCK_DGRAM, 0) or die;
@@ -13,7 +15,7 @@ bind(S, pack_sockaddr_un($ARGV[0])) or die;
 print "listening\\n";
 while (defined recv(S, $message, 4096, 0)) { print "$message\\n" }`;
 
-/** Why nothing can be heard here, or undefined. */
+/** Why the socket is unavailable, or undefined. */
 export function notifyMissing(): string | undefined {
   const isThere = ['systemd-notify', 'perl'].every((it) => {
     return spawnSync(it, ['--version'], { stdio: 'ignore' }).status === 0;
@@ -39,7 +41,7 @@ export class NotifySocket {
     return path.join(this.directory, 'notify');
   }
 
-  /** What systemd gives to a service with `WatchdogSec`. */
+  /** The environment that systemd sets for a service with `WatchdogSec`. */
   environment(watchdogMs: number): Record<string, string> {
     return { NOTIFY_SOCKET: this.address, WATCHDOG_USEC: String(watchdogMs * 1000) };
   }

@@ -1,8 +1,8 @@
 /**
- * Child processes for tests: what they print is kept, a test waits for a line or an end with a
- * limit and never sleeps, and whatever still runs when the test process ends is ended with it, by
- * process id. Ports come from below the kernel's ephemeral range, so that no client's own socket
- * can sit on the port of a server that is down for a moment.
+ * Child processes for tests. Their output is captured, tests wait for a line or an exit with a
+ * timeout instead of sleeping, and children still running at exit are killed by pid. Ports are
+ * allocated below the kernel's ephemeral range, so that a client socket cannot take the port of a
+ * server that is briefly down.
  */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -26,24 +26,21 @@ export interface ProcessOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/**
- * Node's arguments for Picket's own programs: their stack traces name the sources where those of
- * the test itself do.
- */
+/** Node.js flags for Picket's programs: source maps are enabled if the test itself uses them. */
 export const SOURCE_MAPS: readonly string[] = process.execArgv.filter(
   (argument) => argument === '--enable-source-maps',
 );
 
 const started = new Set<ChildProcess>();
-/** Files of the ports this process holds. */
+/** Claim files of the ports that this process holds. */
 const claims = new Set<string>();
 
-/** Ends every program still running that was started here, as after a failed test. */
+/** Kills every program started here that is still running, for example after a failed test. */
 export function endAll(): void {
   for (const child of started) signalGroup(child, 'SIGKILL');
 }
 
-/** A script's own children share its process group; one that leads none is signalled alone. */
+/** Signals the child's process group, or only the child if it is not a group leader. */
 function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
@@ -64,7 +61,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-/** Ends `child` with this process, should it still run then. */
+/** Kills `child` when this process exits. */
 export function endWithUs(child: ChildProcess): void {
   started.add(child);
   child.once('exit', () => started.delete(child));
@@ -73,11 +70,11 @@ export function endWithUs(child: ChildProcess): void {
 /** One running program, its output and its input. */
 export class Program {
   readonly name: string;
-  /** Resolves when the program has ended and all it printed has been read. */
+  /** Resolves when the program has exited and its output has been read. */
   readonly ended: Promise<ProcessEnd>;
   private readonly child: ChildProcessWithoutNullStreams;
   private text = '';
-  /** Output before this offset has been matched by waitFor already. */
+  /** `waitFor` has consumed the output before this offset. */
   private consumed = 0;
   private end: ProcessEnd | undefined;
   private readonly watchers = new Set<() => void>();
@@ -113,7 +110,7 @@ export class Program {
     return this.child.pid ?? -1;
   }
 
-  /** Everything printed so far, standard output and error as they came. */
+  /** Standard output and standard error so far, interleaved. */
   get output(): string {
     return this.text;
   }
@@ -127,8 +124,8 @@ export class Program {
   }
 
   /**
-   * Resolves with the first match in what was printed since the last match; rejects with all output
-   * when the program ends without printing it, or after `timeoutMs`.
+   * Resolves with the first match after the previous one. Rejects with the full output if the
+   * program exits first, or after `timeoutMs`.
    */
   waitFor(pattern: RegExp, timeoutMs = 60_000): Promise<RegExpExecArray> {
     return new Promise((resolve, reject) => {
@@ -144,7 +141,7 @@ export class Program {
           this.consumed += match.index + match[0].length;
           finish(match);
         } else if (this.end !== undefined) {
-          finish(`ended (${this.end.code ?? this.end.signal}) without printing`);
+          finish(`exited (${this.end.code ?? this.end.signal}) without printing`);
         }
       };
       const timer = setTimeout(() => finish(`did not print within ${timeoutMs} ms`), timeoutMs);
@@ -153,16 +150,18 @@ export class Program {
     });
   }
 
-  /** Waits for exit code 0; rejects with all output on any other end or after `timeoutMs`. */
+  /**
+   * Waits for exit code 0. Rejects with the full output on any other exit, or after `timeoutMs`.
+   */
   async succeeded(timeoutMs = 120_000): Promise<string> {
-    const end = await within(timeoutMs, `the end of ${this.name}`, this.ended, () => this.text);
+    const end = await within(timeoutMs, `${this.name} to exit`, this.ended, () => this.text);
     if (end.code !== 0) {
-      throw new Error(`${this.name} ended with ${end.code ?? end.signal}:\n${this.text}`);
+      throw new Error(`${this.name} exited with ${end.code ?? end.signal}:\n${this.text}`);
     }
     return this.text;
   }
 
-  /** Sends a signal to the program and its children, and waits for the end. */
+  /** Signals the program and its children, and waits for it to exit. */
   async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<ProcessEnd> {
     signalGroup(this.child, signal);
     return await this.ended;
@@ -173,7 +172,7 @@ export class Program {
   }
 }
 
-/** Runs a program to its end; its output when that was exit code 0. */
+/** Runs a program and returns its output; rejects unless it exits with code 0. */
 export function run(
   command: string,
   args: readonly string[],
@@ -203,7 +202,7 @@ export async function within<T>(
   }
 }
 
-/** Asks again and again until `condition` yields something other than undefined or false. */
+/** Polls until `condition` returns something other than undefined or false. */
 export async function until<T>(
   what: string,
   timeoutMs: number,
@@ -219,8 +218,8 @@ export async function until<T>(
 }
 
 /**
- * Ports nobody listens on and no other running test was given. A claim is a file named for the port
- * holding our process id; claims of processes that have ended are taken over.
+ * Returns free ports that no other running test has claimed. A claim is a file named after the port
+ * that contains the owner's pid; claims of exited processes are reused.
  */
 export async function claimPorts(count: number): Promise<number[]> {
   fs.mkdirSync(CLAIMS_DIR, { recursive: true });

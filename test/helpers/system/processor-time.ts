@@ -1,7 +1,7 @@
-/** Time for tests that bound what something costs: other processes take none of it. */
+/** CPU time, for tests that limit a cost: unlike wall time, other processes do not affect it. */
 import process from 'node:process';
 
-/** Milliseconds of processor time that this process has taken so far. */
+/** CPU milliseconds used by this process so far. */
 export function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

@@ -1,4 +1,4 @@
-/** The system's own tools, run to their end. */
+/** Runs system tools synchronously. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 
@@ -14,7 +14,7 @@ export function command(program: string, ...args: readonly string[]): string {
   throw new Error(`${program} ${args.join(' ')}: ${text}`);
 }
 
-/** For what may be gone already. */
+/** Ignores failures; for cleanup. */
 export function attempt(program: string, ...args: readonly string[]): string {
   return spawnSync(program, args, { encoding: 'utf8', timeout: TIMEOUT_MS }).stdout ?? '';
 }

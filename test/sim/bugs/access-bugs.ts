@@ -1,11 +1,11 @@
-/** Bugs in who may do what, and in quotas. */
+/** Bugs in access control and quotas. */
 import type { Bug } from './bug.ts';
 import { busy, calm, changing } from './narrow.ts';
 
 export const ACCESS_BUGS: readonly Bug[] = [
   {
     name: 'list-guards-only-after-its-commit',
-    what: 'a write right behind a setACL is judged by the list before',
+    what: 'a write pipelined after a setACL is checked against the old ACL',
     file: 'core/request/prepare',
     from: '{ ...viewOf(node), acl, aversion }',
     to: '{ ...viewOf(node), aversion }',
@@ -14,7 +14,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'delete-asks-the-wrong-znode',
-    what: 'whoever may delete below a znode may delete the znode itself',
+    what: 'delete checks the ACL of the znode instead of its parent',
     file: 'core/request/prepare',
     from: `if (!scope.may(parent.acl, Perms.delete))
         return errorTxn(ErrorCode.noAuth);
@@ -26,7 +26,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'ids-lost-when-resent',
-    what: 'a write that is sent to the next leader comes from nobody in particular',
+    what: 'a write that is resent to the next leader loses its credentials',
     file: 'sessions/resend',
     from: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids);',
     to: 'upstream.request(session.id, item.xid, item.opCode, item.body, item.ids.slice(0, 1));',
@@ -35,7 +35,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'event-for-who-may-not-read',
-    what: 'a watch tells of a znode that its owner may not read any more',
+    what: 'a watch fires for a znode that its session may no longer read',
     file: 'sessions/client-session',
     from: 'if (isHidden)',
     to: 'if (false)',
@@ -44,7 +44,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'hashes-shown-to-all',
-    what: 'whoever may read a znode sees the password hashes in its list',
+    what: 'any client that may read a znode sees the password hashes in its ACL',
     file: 'sessions/reads/read-request',
     from: 'isAdmin ? node.acl : maskDigest(node.acl)',
     to: 'node.acl',
@@ -53,7 +53,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'quota-forgotten-by-snapshots',
-    what: 'a tree that comes with a snapshot has no quotas',
+    what: 'a tree loaded from a snapshot has no quotas',
     file: 'core/tree/tree-image',
     from: 'this.tree.quotas.rebuild();',
     to: '',
@@ -62,7 +62,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'deleted-znodes-use-up-a-quota',
-    what: 'a deletion gives the bytes back and not the znode',
+    what: 'a deletion reduces the byte count of a quota but not the znode count',
     file: 'core/tree/quota',
     from: 'this.count(path, -node.dataLength, -1);',
     to: 'this.count(path, -node.dataLength, 0);',
@@ -71,7 +71,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
   },
   {
     name: 'quota-without-its-own-znode',
-    what: 'a recount leaves out the znode that has the quota',
+    what: 'a recount omits the znode that has the quota',
     file: 'core/tree/quota',
     from: 'top.descendants + 1',
     to: 'top.descendants',

@@ -1,4 +1,4 @@
-/** Bugs in what becomes of a peer that has forgotten: see node/core/zab/amnesia.ts. */
+/** Bugs in handling a server that has lost its data: see node/core/zab/amnesia.ts. */
 import { type Plan, relapsePlanOf } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
@@ -16,7 +16,7 @@ function earlierCard({ seed }: Plan): Plan {
 export const AMNESIA_BUGS: readonly Bug[] = [
   {
     name: 'amnesiac-votes',
-    what: 'a peer with an empty card believes that it has a vote',
+    what: 'a server with an empty SD card considers itself entitled to vote',
     file: 'log/journal/fold',
     from: 'snapshots: [],\n    hasVote: false,',
     to: 'snapshots: [],\n    hasVote: true,',
@@ -26,7 +26,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
   },
   {
     name: 'amnesiac-elects-and-promises',
-    what: 'who has no vote takes part in elections, and its promises are counted',
+    what: 'a server without a vote takes part in elections and epoch quorums',
     file: 'core/zab/context',
     from: 'return this.history.hasVote || this.believesNew;',
     to: 'return true;',
@@ -36,7 +36,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
   },
   {
     name: 'amnesiac-acknowledges',
-    what: 'a peer without a vote acknowledges proposals, and is counted',
+    what: 'a server without a vote acknowledges proposals, and is counted',
     file: 'core/zab/learner/learner-acks',
     from: 'if (!this.ctx.history.hasVote)\n            return;',
     to: '',
@@ -45,7 +45,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
   },
   {
     name: 'vote-regained-by-what-was-under-way',
-    what: 'any COMMIT gives the vote back, also of what was proposed before UPTODATE',
+    what: 'any COMMIT restores the vote, even for a proposal from before UPTODATE',
     file: 'core/zab/learner/learner-acks',
     from: ' || zxid < this.firstNew',
     to: '',
@@ -54,7 +54,7 @@ export const AMNESIA_BUGS: readonly Bug[] = [
   },
   {
     name: 'earlier-card-believed',
-    what: 'a peer that lacks what it had acknowledged goes on as if nothing had happened',
+    what: 'a server that has lost acknowledged writes keeps its vote',
     file: 'core/zab/amnesia',
     from: 'if (!history.hasVote)\n        return false;',
     to: 'return false;',

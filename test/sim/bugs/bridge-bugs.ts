@@ -5,7 +5,7 @@ import { publishing } from './narrow.ts';
 export const BRIDGE_BUGS: readonly Bug[] = [
   {
     name: 'cursor-inside-a-multi',
-    what: 'the cursor moves with each change of a transaction, and a successor leaves the rest out',
+    what: 'the cursor advances in the middle of a transaction, so a successor skips the rest',
     file: 'mqtt/publish-items',
     from: 'ring.at(this.next)?.zxid !== change.zxid',
     to: 'true',
@@ -14,7 +14,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'followers-do-not-listen',
-    what: 'only the leader keeps the last changes, so its successor has none',
+    what: 'only the leader buffers recent changes, so its successor has none',
     file: 'mqtt/bridge',
     from: 'this.ring.push(this.kept(change));',
     to: 'if (this.leadership !== undefined) this.ring.push(this.kept(change));',
@@ -23,7 +23,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'cursor-ahead-of-the-broker',
-    what: 'the cursor says what was sent, not what the broker has acknowledged',
+    what: 'the cursor records what was sent, not what the broker has acknowledged',
     file: 'mqtt/publisher',
     from: 'return this.items.cursor({ zxid: this.ackedTo,',
     to: 'return this.items.cursor({ zxid: this.options.ring.lastZxid ?? this.ackedTo,',
@@ -41,7 +41,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'leader-snapshot-not-noticed',
-    what: 'after a snapshot from the leader the bridge believes that it has heard every change',
+    what: 'the bridge does not notice the changes that a snapshot from the leader skips',
     file: 'mqtt/bridge',
     from: 'restart(zxid) {\n        this.ring.reset(zxid);',
     to: 'restart(zxid) {\n        if (this.ring.lastZxid === undefined) this.ring.reset(zxid);',
@@ -50,7 +50,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'private-data-published',
-    what: 'the bridge takes every znode for one that anybody may read',
+    what: 'the bridge treats every znode as world-readable',
     file: 'mqtt/peer-bridge',
     from: '!checkAcl(node.acl, Perms.read, ANYONE)',
     to: 'false',
@@ -59,7 +59,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'acl-checked-at-commit-only',
-    what: 'data that waited for publication goes out although its ACL has been closed since',
+    what: 'queued data is published although its ACL has since been closed',
     file: 'mqtt/publish-items',
     from: ' || ring.wasPrivateSince(at)',
     to: '',
@@ -68,7 +68,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'acl-change-not-published',
-    what: 'the retained state stays as it is when an ACL is closed or opened',
+    what: 'the retained state is not updated when an ACL is closed or opened',
     file: 'mqtt/bridge',
     from: "change.kind === 'acl' && !this.appliesAcls",
     to: "change.kind === 'acl'",
@@ -77,7 +77,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'hung-leader-overwrites-state',
-    what: 'what a former leader sends too late stays retained in place of newer state',
+    what: 'a late message from a former leader overwrites newer retained state',
     file: 'mqtt/publisher',
     from: 'if (this.unanswered === 0 || this.hasWarned)',
     to: 'if (true)',
@@ -86,7 +86,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'half-a-transaction-kept',
-    what: 'the ring gives up changes one by one, and says that it has the transaction',
+    what: 'the ring evicts part of a transaction and reports it as complete',
     file: 'mqtt/change-ring',
     from: 'while (this.firstSeq < this.endSeq && this.at(this.firstSeq)?.zxid === zxid)\n',
     to: '',
@@ -95,7 +95,7 @@ export const BRIDGE_BUGS: readonly Bug[] = [
   },
   {
     name: 'reborn-znode-cleared',
-    what: 'the sweep clears the state of a znode that was made again since it heard of it',
+    what: 'the sweep clears the state of a znode that has been re-created',
     file: 'mqtt/orphan-sweep',
     from: '!this.exists(orphan)',
     to: 'true',

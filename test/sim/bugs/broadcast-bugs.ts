@@ -1,4 +1,4 @@
-/** Bugs in broadcast: what counts as acknowledged, and when it is committed. */
+/** Bugs in broadcast: acknowledgments and commits. */
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 import { withBoards } from './narrow.ts';
@@ -9,7 +9,7 @@ const smallWithObservers = (plan: Plan): Plan => withBoards(plan, 3, 3);
 export const BROADCAST_BUGS: readonly Bug[] = [
   {
     name: 'acknowledged-on-arrival',
-    what: 'a follower acknowledges a proposal when it appends it, not when it is on the medium',
+    what: 'a follower acknowledges a proposal before it is on disk',
     file: 'core/zab/learner/learner',
     from: 'return this.acks.append(entries);',
     to:
@@ -19,7 +19,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
   },
   {
     name: 'applied-when-proposed',
-    what: 'the leader applies what it proposes without waiting for a quorum',
+    what: 'the leader applies its proposals without waiting for a quorum',
     file: 'core/zab/leader/leader',
     from: 'const held = this.acks.heldAbove(history.committed);',
     to: 'const held = history.last;',
@@ -27,7 +27,7 @@ export const BROADCAST_BUGS: readonly Bug[] = [
   },
   {
     name: 'observers-counted',
-    what: 'whoever follows counts towards a quorum, observers too',
+    what: 'observers count toward a quorum',
     file: 'core/zab/quorum-verifier',
     from: 'if (this.participants.has(sid))\n                votes++;',
     to: 'votes++;',

@@ -1,28 +1,27 @@
 /**
- * A bug to be put into the product: one place of one compiled file, as it is and as it is not to
- * be. What a checker says of it is the proof that the checker can fail.
+ * A seeded bug: a text replacement in one compiled file. Finding it proves that a checker can fail.
  */
 import type { Plan } from '../plan.ts';
 
 export interface Patch {
-  /** As seen from dist/node, without `.js`. */
+  /** Relative to dist/node, without `.js`. */
   readonly file: string;
-  /** Text of the compiled file. It occurs once, or the bug has to be brought up to date. */
+  /** Must occur exactly once in the compiled file. */
   readonly from: string;
   readonly to: string;
 }
 
 export interface Bug extends Patch {
   readonly name: string;
-  /** What the product does wrong with it, in one line. */
+  /** The resulting misbehavior, in one line. */
   readonly what: string;
-  /** The second line of defence, where there is one: without it nobody would get hurt. */
+  /** Disables a second safeguard that would otherwise mask the bug. */
   readonly also?: Patch;
-  /** So many seeds must be enough to see it; none where only `test` does. */
+  /** The bug must be found within this many seeds; 0 if only `test` finds it. */
   readonly seedsMax: number;
-  /** The test that finds it, below dist/test and without `.test.js`. */
+  /** The test that finds it, relative to dist/test and without `.test.js`. */
   readonly test?: string;
-  /** Narrows a seed's plan to what it takes; a plan is random otherwise. */
+  /** Narrows a seed's random plan to the conditions that trigger the bug. */
   readonly narrow?: (plan: Plan) => Plan;
   /** Quick enough for `npm test`. */
   readonly isQuick?: true;

@@ -1,13 +1,13 @@
-/** Bugs between the protocol and the medium: what is called durable, and what is recovered. */
+/** Bugs in durability and recovery. */
 import type { Plan, TimedFault } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
 const WRITE = 'this.segments.write(bodies, committed, (error, bytes) => {';
 
-/** The end of the pool's way to take a file back. */
+/** The last step of recycling a segment file. */
 const RECYCLED = 'this.inSeries(steps, (error) => {\n            if (error === null && isKept)';
 
-/** Instead of what has nothing to do with disks, media that rot. */
+/** Replaces faults that are unrelated to disks with bit rot. */
 function withMoreRot(plan: Plan): Plan {
   const faults = plan.faults.map((fault): TimedFault => {
     const { kind, atMs, forMs } = fault;
@@ -23,7 +23,7 @@ function withMoreRot(plan: Plan): Plan {
 export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'durable-before-the-flush',
-    what: 'the journal tells of a batch when it hands it to the medium',
+    what: 'the journal reports a batch as durable when it submits the write',
     file: 'log/journal/journal',
     from: WRITE,
     to: `for (const append of appends.splice(0)) append.onDurable(); ${WRITE}`,
@@ -39,7 +39,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-write-ignored',
-    what: 'a write that failed counts as one that succeeded',
+    what: 'a failed write counts as successful',
     file: 'log/journal/segment-writer',
     from: 'return done(error, 0);',
     to: 'error = null;',
@@ -47,7 +47,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-write-tried-again',
-    what: 'a write that failed is tried again, which says nothing about what was lost',
+    what: 'a failed write is retried, although the retry does not report lost pages',
     file: 'log/journal/segment-writer',
     from: 'return done(error, 0);',
     to:
@@ -58,7 +58,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'read-means-durable',
-    what: 'what recovery has read counts as durable: it may be in the page cache only',
+    what: 'recovery treats data as durable that may be only in the page cache',
     file: 'log/journal/journal-reader',
     from: 'const scan = scanSegment(last, null);',
     to:
@@ -68,7 +68,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'one-seed-for-all-segments',
-    what: 'what a file held in a former life validates in this one',
+    what: 'stale records in a recycled segment have valid checksums',
     file: 'replica/store',
     from: 'newSeed: options.newSeed ??',
     to: 'newSeed: (() => 7) ??',
@@ -76,7 +76,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'spare-used-too-early',
-    what: 'a file is written to while it still has the name of a segment on the medium',
+    what: 'a segment is recycled before its rename is durable',
     file: 'log/journal/segment-pool',
     from: `(next) => disk.syncDirectory(directory, next),\n        ];\n        ${RECYCLED}`,
     to: `];\n        ${RECYCLED}`,
@@ -84,7 +84,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'uncommitted-tail-recovered',
-    what: 'recovery applies the whole log, also what was never committed',
+    what: 'recovery applies the whole log, including uncommitted transactions',
     file: 'log/journal/replay',
     from: 'zxid > this.fold.committed',
     to: 'false',
@@ -92,7 +92,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'checksums-not-checked',
-    what: 'recovery takes records whose checksum is wrong',
+    what: 'recovery accepts records with a bad checksum',
     file: 'log/journal/record',
     from:
       'if (crc32(bytes.subarray(offset + 4, payloadEnd), key.seed) !== crc)\n' +
@@ -103,7 +103,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'damage-taken-for-a-torn-tail',
-    what: 'recovery cuts the journal at the first bad record, whatever stands behind it',
+    what: 'recovery truncates the journal at the first bad record, even if valid ones follow',
     file: 'log/journal/segment-reader',
     from: 'if (found.batch !== holeBatch || found.type === RecordType.mark) {',
     to: 'if (false) {',
@@ -112,7 +112,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'new-segment-not-flushed',
-    what: 'recovery does not flush the segment that it makes',
+    what: 'recovery does not flush the segment that it creates',
     file: 'log/journal/segment-pool',
     from: "disk.open(spare, 'durable',",
     to: "disk.open(spare, 'update',",

@@ -1,8 +1,8 @@
-/** Bugs of the tree that only one peer has, and of what is to find and stop such a peer. */
+/** Bugs that corrupt one server's tree, and bugs in detecting and halting such a server. */
 import { corruptedPlanOf, type Plan, type Target } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-/** Long enough for some comparisons after the fault. */
+/** Long enough for a few digest comparisons after the fault. */
 const DURATION_MS = 8000;
 
 function corrupted({ seed }: Plan, target: Target, how: 'memory' | 'apply'): Plan {
@@ -12,7 +12,7 @@ function corrupted({ seed }: Plan, target: Target, how: 'memory' | 'apply'): Pla
 export const DIVERGENCE_BUGS: readonly Bug[] = [
   {
     name: 'applied-wrongly-on-one-peer',
-    what: 'peer 2 changes a znode that one transaction in 256 does not speak of',
+    what: 'server 2 modifies an unrelated znode in one transaction out of 256',
     file: 'runtime/peer-runtime',
     from: 'const applied = this.replica.apply(entry);',
     to:
@@ -25,7 +25,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'digests-not-compared',
-    what: 'the leader takes reports of digests and judges nobody',
+    what: 'the leader receives digests but never acts on a mismatch',
     file: 'replica/divergence-guard',
     from: 'for (const ruling of rulings) {',
     to: 'for (const ruling of []) {',
@@ -34,7 +34,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'one-report-is-a-quorum',
-    what: "the first digest that is reported of a zxid counts as a quorum's",
+    what: 'the first digest reported for a zxid counts as a quorum',
     file: 'core/zab/digest-jury',
     from: 'if (this.verifier.containsQuorum(counted)) {',
     to: 'if (counted.size > 0) {',
@@ -43,7 +43,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'leader-above-the-law',
-    what: "a leader whose own digest differs from the quorum's goes on",
+    what: "a leader keeps serving although its digest differs from the quorum's",
     file: 'replica/divergence-guard',
     from: 'if (sid === this.options.sid) {',
     to: 'if (sid === this.options.sid) { return;',
@@ -52,7 +52,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'memory-not-looked-over',
-    what: 'a znode that has changed in memory without a transaction is not found',
+    what: 'the scrub misses a znode that changed in memory without a transaction',
     file: 'core/tree/digest/tree-scrub',
     from: 'return step.value;',
     to: 'continue;',
@@ -61,7 +61,7 @@ export const DIVERGENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'rejoins-by-a-difference',
-    what: 'a peer that has diverged comes back with the tree that it has on its disk',
+    what: 'a diverged server rejoins with the tree from its own disk',
     file: 'runtime/peer-runtime',
     from: 'mustResync: isSuspect,',
     to: '',

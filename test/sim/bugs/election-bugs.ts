@@ -1,4 +1,4 @@
-/** Bugs in election and discovery: who leads, in which epoch, with whose promise. */
+/** Bugs in election and discovery. */
 import type { Bug } from './bug.ts';
 
 export const ELECTION_BUGS: readonly Bug[] = [
@@ -12,7 +12,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'votes-ignore-the-history',
-    what: 'the largest sid is elected, whatever its history (and epoch) is',
+    what: 'the election ignores zxids, so the highest sid wins',
     file: 'core/zab/election/vote',
     from: 'if (a.zxid !== b.zxid)\n        return a.zxid > b.zxid;',
     to: '',
@@ -20,7 +20,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'promise-forgotten',
-    what: 'ACKEPOCH leaves and acceptedEpoch is not changed at all',
+    what: 'a learner sends ACKEPOCH without updating acceptedEpoch',
     file: 'core/zab/learner/learner',
     from: 'this.ctx.promise(epoch, () => {',
     to: 'this.ackEpoch(this.ctx.history.currentEpoch); void (() => {',
@@ -28,7 +28,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'epoch-reused',
-    what: 'a leader founds the epoch that it has promised last, and not a new one',
+    what: 'a leader reuses its last accepted epoch',
     file: 'core/zab/leader/epoch-choice',
     from: 'let epoch = ctx.history.acceptedEpoch + 1;',
     to: 'let epoch = ctx.history.acceptedEpoch;',
@@ -36,7 +36,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'leader-without-touch-goes-on',
-    what: 'a leader that hears no quorum of its followers goes on leading',
+    what: 'a leader keeps leading without heartbeats from a quorum',
     file: 'core/zab/leader/leader-pulse',
     from: 'if (this.ctx.nowMs < this.graceEndMs)\n            return true;',
     to: 'return true;',
@@ -44,7 +44,7 @@ export const ELECTION_BUGS: readonly Bug[] = [
   },
   {
     name: 'silent-leader-followed-for-ever',
-    what: 'a learner does not leave a leader that has fallen silent',
+    what: 'a learner never times out on an unresponsive leader',
     file: 'core/zab/learner/leader-watch',
     from: 'const overdueMs = nowMs - this.sinceMs - limitMs;',
     to: 'const overdueMs = 0; this.sinceMs = nowMs;',

@@ -1,8 +1,8 @@
-/** Bugs in handing leadership over: see node/core/zab/leader/hand-over.ts. */
+/** Bugs in leadership transfer: see node/core/zab/leader/hand-over.ts. */
 import { leaderPlanOf, type Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-/** Leaders are asked to stop, one after the other. */
+/** Stops one leader after another gracefully. */
 function onRequest({ seed, durationMs }: Plan): Plan {
   const plan = leaderPlanOf(seed, durationMs);
   const faults = plan.faults.map((fault) =>
@@ -14,7 +14,7 @@ function onRequest({ seed, durationMs }: Plan): Plan {
 export const HAND_OVER_BUGS: readonly Bug[] = [
   {
     name: 'successor-lacks-something',
-    what: 'who is named leads, and who connected to it follows, whatever they have',
+    what: 'a leadership transfer does not check that the histories are complete',
     file: 'core/zab/learner/succession',
     from: 'return isWhole ? this.named : null;',
     to: 'return this.named;',

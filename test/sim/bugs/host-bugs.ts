@@ -1,4 +1,4 @@
-/** Bugs in what hosts take for a dead peer, and for one that has to be killed. */
+/** Bugs in how host agents detect dead and hung servers. */
 import { hostPlanOf } from '../host-plans.ts';
 import type { Plan, TimedFault } from '../plan.ts';
 import type { Bug } from './bug.ts';
@@ -6,10 +6,10 @@ import type { Bug } from './bug.ts';
 const watched = ({ seed }: Plan): Plan => hostPlanOf(seed);
 
 const SHORT_MS = 30_000;
-/** Between two cycles: a serial port is opened again within 10 s. */
+/** Pause between cycles; a serial port is reopened within 10 s. */
 const PAUSE_MS = 5000;
 
-/** The same few faults again and again; of each, the time is counted from the cycle's begin. */
+/** Repeats a cycle of faults, whose times are relative to the start of the cycle. */
 function cycles({ seed }: Plan, cycle: readonly TimedFault[]): Plan {
   const faults: TimedFault[] = [];
   const lastsMs = PAUSE_MS + Math.max(...cycle.map(({ atMs, forMs }) => atMs + forMs));
@@ -19,7 +19,7 @@ function cycles({ seed }: Plan, cycle: readonly TimedFault[]): Plan {
   return { ...hostPlanOf(seed, SHORT_MS), participants: 3, observers: 0, faults };
 }
 
-/** A board falls while the cables are out, and works again long before they are back. */
+/** A board loses power while the cables are unplugged, and recovers long before they are back. */
 const unplugged = (plan: Plan): Plan =>
   cycles(plan, [
     { kind: 'cable', index: 0, how: 'pulled out', atMs: 0, forMs: 5000 },
@@ -27,7 +27,7 @@ const unplugged = (plan: Plan): Plan =>
     { kind: 'powerCut', target: 1 + (plan.seed % 3), atMs: 2000, forMs: 100 },
   ]);
 
-/** A peer is busy for a moment, and its host hangs before it has read the answer. */
+/** A server is briefly busy, and its host agent hangs before it reads the response. */
 const heldUp = (plan: Plan): Plan =>
   cycles(plan, [
     { kind: 'busy', target: 1, atMs: 0, forMs: 1500 },
@@ -37,7 +37,7 @@ const heldUp = (plan: Plan): Plan =>
 export const HOST_BUGS: readonly Bug[] = [
   {
     name: 'next-run-announced-for-a-late-fall',
-    what: 'a board that fell is announced by its present run, which may have begun since',
+    what: 'a late power-loss report causes a dying gasp for the next incarnation',
     file: '../firmware-host/host/last-words',
     from: 'nowMs - run.sinceMs <= FALL_AGE_MS_MAX',
     to: 'false',
@@ -46,7 +46,7 @@ export const HOST_BUGS: readonly Bug[] = [
   },
   {
     name: 'old-data-set-the-clock',
-    what: 'what waited in the line while the cable was out is taken for news of the supervisor',
+    what: 'stale bytes from an unplugged cable are treated as current supervisor data',
     file: '../firmware-host/serial/fall-watch',
     from: 'if (!isFresh)\n                return [];',
     to: '',
@@ -55,7 +55,7 @@ export const HOST_BUGS: readonly Bug[] = [
   },
   {
     name: 'busy-peer-killed',
-    what: 'a peer that has not answered for a second is killed',
+    what: 'a server is killed after one second without a response',
     file: '../firmware-host/host/peer-judge',
     from: 'const SILENT_MS = 10_000;',
     to: 'const SILENT_MS = 1000;',
@@ -64,7 +64,7 @@ export const HOST_BUGS: readonly Bug[] = [
   },
   {
     name: 'held-up-host-judges',
-    what: 'a host that was held up itself takes the answers that it has not read for silence',
+    what: 'a host agent that was stalled treats unread responses as a timeout',
     file: '../firmware-host/host/peer-judge',
     from: 'if (wasHeldUp || EXCUSES',
     to: 'if (EXCUSES',

@@ -1,6 +1,6 @@
 /**
- * Looks for a bug with seed after seed, or with the test that the bug names, and shows that it is
- * the bug that was found.
+ * Searches for a seeded bug, seed by seed or with the bug's named test, and verifies that the
+ * failure is caused by the bug.
  */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -13,12 +13,12 @@ import { makeMutant } from './mutant.ts';
 const DURATION_MS = 20_000;
 
 export interface Find {
-  /** How many seeds it took; 0 where a test has found it. */
+  /** Number of seeds needed; 0 if a test found it. */
   readonly seeds: number;
   readonly text: string;
 }
 
-/** Null when no seed up to the bug's limit shows it. */
+/** Returns null if no seed up to the bug's limit finds it. */
 export async function hunt(bug: Bug): Promise<Find | null> {
   if (bug.test !== undefined) return await findByTest(bug, bug.test);
   const mutant = makeMutant(bug);
@@ -41,7 +41,7 @@ export async function hunt(bug: Bug): Promise<Find | null> {
   return find;
 }
 
-/** The test has to fail with the bug, and to pass without it. */
+/** The test must fail with the bug and pass without it. */
 async function findByTest(bug: Bug, test: string): Promise<Find | null> {
   const own = fileURLToPath(new URL(`../../${test}.test.js`, import.meta.url));
   if (!(await passes(own))) throw new Error(`${test} fails without the bug "${bug.name}", too`);
@@ -68,7 +68,7 @@ function planFor(bug: Bug, seed: number): Plan {
   return bug.narrow === undefined ? plan : bug.narrow(plan);
 }
 
-/** Without the bug the same plan shows nothing. */
+/** The same plan must pass without the bug. */
 async function expectInnocence(bug: Bug, seed: number): Promise<void> {
   const { violation } = await verdictOf(planFor(bug, seed), 0);
   if (violation !== null) {

@@ -1,4 +1,4 @@
-/** Bugs in how servers tell their ensemble's data from foreign or outdated data. */
+/** Bugs in how servers distinguish their ensemble's data from foreign or stale data. */
 import { identityPlanOf } from '../foreign-data.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
@@ -18,7 +18,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'id-settled-without-quorum',
-    what: 'a leader settles the ensemble id as soon as it has stored it itself',
+    what: 'a leader settles the ensemble id before a quorum has stored it',
     file: 'core/zab/leader/id-agreement',
     from: ' || !this.isQuorum(this.storedBy)',
     to: '',
@@ -45,7 +45,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'rolled-back-server-counts-for-the-id',
-    what: 'a leader takes a server that cannot report an id for one that has none',
+    what: 'a leader assumes that a server that cannot report an id has none',
     file: 'core/zab/leader/id-agreement',
     from: 'isVoter && handler.ensemble !== undefined',
     to: 'isVoter',
@@ -72,7 +72,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
   },
   {
     name: 'lost-writes-overwritten',
-    what: 'a snapshot replaces acknowledged writes that a quorum with a stale card has lost',
+    what: 'a snapshot overwrites acknowledged writes that a quorum with a stale card has lost',
     file: 'core/zab/leader/leader',
     from: '!this.refuseLostWrites(handler)',
     to: 'true',

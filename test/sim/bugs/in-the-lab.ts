@@ -1,7 +1,7 @@
 /**
- * `npm run test:lab:bugs`: seeded bugs are put into real peers, and `picket lab` has to report a
- * named promise as broken within a stated number of runs. Without the bug, the same scenario and
- * seed must hold it. Names on the command line choose.
+ * `npm run suite -- lab-bugs [BUG...]`: injects seeded bugs into real servers. `picket lab` must
+ * report a given guarantee as broken within a given number of runs, and the same scenario and seed
+ * must pass without the bug.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -39,7 +39,7 @@ const HUNTS: readonly Hunt[] = [
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-bugs-'));
 process.once('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
-// The patches are written against modules, and in `dist` a peer is one bundled file.
+// The patches apply to modules, but the server in `dist` is bundled.
 const modules = path.join(scratch, 'dist');
 execFileSync(process.execPath, ['node_modules/typescript/lib/tsc.js', '--outDir', modules], {
   cwd: REPO_DIR,
@@ -53,9 +53,9 @@ for (const hunt of HUNTS.filter(([name]) => names.length === 0 || names.includes
 
 function outcomeOf(hunt: Hunt): string[] {
   const [name, , promise, runsMax, boards] = hunt;
-  if (boards === 'virtual' && process.getuid?.() !== 0) return ['left out: it needs root'];
+  if (boards === 'virtual' && process.getuid?.() !== 0) return ['skipped: needs root'];
   const bug = BUGS.find((known) => known.name === name);
-  if (bug === undefined) throw new Error(`there is no seeded bug ${name}`);
+  if (bug === undefined) throw new Error(`unknown seeded bug ${name}`);
   const mutant = makeMutant(bug, modules);
   const missed: string[] = [];
   try {

@@ -1,17 +1,17 @@
-/** Bugs in what follows from the announcement that a peer stops: it must never touch a quorum. */
+/** Bugs in handling a dying gasp, which must never affect quorums. */
 import { lastWordsPlanOf } from '../host-plans.ts';
 import type { Plan } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-/** Among all other faults, as the plans of even seeds are. */
+/** Even seeds combine false dying gasps with all other faults. */
 const lying = ({ seed, durationMs }: Plan): Plan => lastWordsPlanOf(2 * seed, durationMs);
-/** Nothing but last words. */
+/** Odd seeds have only false dying gasps and fail-stops. */
 const onlyLying = ({ seed, durationMs }: Plan): Plan => lastWordsPlanOf(2 * seed + 1, durationMs);
 
 export const LAST_WORDS_BUGS: readonly Bug[] = [
   {
     name: 'announced-peer-leaves-the-quorum',
-    what: 'whoever was announced is not counted in a majority until it is heard again',
+    what: 'a dying gasp shrinks the quorum size until the server is seen again',
     file: 'core/zab/peer',
     from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
@@ -27,7 +27,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
   },
   {
     name: 'announced-leader-agrees-with-its-successor',
-    what: 'a new leader begins without a quorum, because the one before it was announced',
+    what: "after a dying gasp, the old leader counts toward the new leader's quorum",
     file: 'core/zab/peer',
     from: 'if (this.learner?.leader === sid)',
     to:
@@ -41,7 +41,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
   },
   {
     name: 'announced-peer-never-heard-again',
-    what: 'what a peer says after the announcement of its end is ignored, although it lives',
+    what: "a live server's votes are ignored after a false dying gasp",
     file: 'core/zab/peer',
     from: 'this.lose(sid);\n        if (this.learner?.leader === sid)',
     to:
@@ -53,7 +53,7 @@ export const LAST_WORDS_BUGS: readonly Bug[] = [
   },
   {
     name: 'recorded-last-words-believed',
-    what: 'an announcement counts for whichever run of the peer is on',
+    what: 'a dying gasp applies to any incarnation of the server',
     file: 'core/zab/runs',
     from: 'return this.bySid.get(sid) === boot && this.bySid.delete(sid);',
     to: 'return this.bySid.delete(sid);',

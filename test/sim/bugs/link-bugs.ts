@@ -1,4 +1,4 @@
-/** Bugs in failure detection between servers, and in telling a server from its copy. */
+/** Bugs in failure detection between servers, and in detecting duplicate servers. */
 import type { LinkFault } from '../link-faults.ts';
 import { linkPlanOf } from '../link-plans.ts';
 import type { Plan } from '../plan.ts';
@@ -20,7 +20,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'elected-leader-gets-init-limit',
-    what: 'a leader that freezes before it serves is waited for until initLimit',
+    what: 'followers wait until initLimit for a leader that freezes before it serves',
     file: 'core/zab/heartbeats',
     from: 'if (intervalMs === 0 || this.config.heartbeatMs === 0)',
     to: 'if (true)',
@@ -38,7 +38,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'copy-is-elected',
-    what: 'a server that does not answer at its configured address is elected again and again',
+    what: 'a server that is unreachable at its configured address is elected repeatedly',
     file: 'net/peer/election-port',
     from: 'lane.cancelRecheck !== null && vote.leader === lane.sid',
     to: 'false',
@@ -47,7 +47,7 @@ export const LINK_BUGS: readonly Bug[] = [
   },
   {
     name: 'any-address-is-believed',
-    what: 'a copy of a server is taken for the original',
+    what: 'a copy of a server is accepted as the original',
     file: 'net/peer/election-identity',
     from: 'return source === host || source === this.reached.get(sid);',
     to: 'return true;',

@@ -1,4 +1,4 @@
-/** `npm run test:bugs`: every bug is put in, and has to be found. Names on the command line choose. */
+/** `npm run suite -- bugs [BUG...]`: injects each seeded bug and checks that it is found. */
 import type { Bug } from './bug.ts';
 import { BUGS } from './bugs.ts';
 import { hunt } from './hunt.ts';

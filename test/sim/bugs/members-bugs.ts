@@ -1,8 +1,8 @@
-/** Bugs in what peers remember of the list of voters: see node/core/zab/membership-memory.ts. */
+/** Bugs in how servers remember past voter lists: see node/core/zab/membership-memory.ts. */
 import type { Plan, TimedFault } from '../plan.ts';
 import type { Bug } from './bug.ts';
 
-/** Three voters become five, and then two boards come back with the list of three. */
+/** Grows three voters to five, then restarts two boards with the original list. */
 function twoOldFiles(plan: Plan): Plan {
   const old = [1, 2].map((target): TimedFault => {
     return { kind: 'oldFile', target, back: 2, atMs: 18_000 + target, forMs: 6000 };
@@ -28,7 +28,7 @@ function twoOldFiles(plan: Plan): Plan {
 export const MEMBERS_BUGS: readonly Bug[] = [
   {
     name: 'list-of-voters-forgotten',
-    what: 'a peer forgets with whom it has served',
+    what: 'a server does not remember its previous voter lists',
     file: 'replica/voters-file',
     from: 'if (lists === null)',
     to: '',
@@ -37,7 +37,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
   },
   {
     name: 'old-list-forgotten-too-early',
-    what: 'a peer forgets the list before as soon as it hears of a new one',
+    what: 'a server drops the previous voter list as soon as it sees a new one',
     file: 'core/zab/membership-memory',
     from: 'this.lists = [...this.lists, list];',
     to: 'this.lists = [list];',
@@ -46,7 +46,7 @@ export const MEMBERS_BUGS: readonly Bug[] = [
   },
   {
     name: 'memory-of-followers-ignored',
-    what: 'a leader does not ask which lists those remember who follow it',
+    what: 'a leader ignores the voter lists that its followers remember',
     file: 'core/zab/membership-memory',
     from: '(others.get(sid) ?? [])',
     to: '[]',

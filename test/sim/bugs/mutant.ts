@@ -1,27 +1,27 @@
-/** A build of product and simulator, in a directory of its own, with one bug in it. */
+/** A temporary copy of the built product and simulator, with one bug applied. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Bug, Patch } from './bug.ts';
 
-/** The compiled root: what holds node/ and test/. */
+/** The build directory, which contains node/ and test/. */
 const DIST = fileURLToPath(new URL('../../../', import.meta.url));
 const PARTS = ['node', 'firmware-host', 'test/sim', 'test/helpers'];
-/** Of bugs that a test finds. */
+/** Also copied for bugs that a test finds. */
 const TEST_PARTS = ['test/unit', 'test/scenario'];
 
 export interface Mutant {
   /** Its `picket` command, which has the bug only if the build was not bundled. */
   readonly main: string;
-  /** Its worker process's program. */
+  /** Its simulator worker. */
   readonly worker: string;
-  /** Where a compiled test of it is, by its name in `Bug`. */
+  /** The path of a compiled test, given its name in `Bug`. */
   readonly testFile: (name: string) => string;
   readonly remove: () => void;
 }
 
-/** `built` is the compiled root to copy. Throws when the bug no longer fits the product. */
+/** `built` is the build directory to copy. Throws if the bug no longer applies. */
 export function makeMutant(bug: Bug, built = DIST): Mutant {
   const patches = bug.also === undefined ? [bug] : [bug, bug.also];
   const texts = patches.map((patch) => {
@@ -39,7 +39,7 @@ export function makeMutant(bug: Bug, built = DIST): Mutant {
   }
   fs.copyFileSync(path.join(DIST, '..', 'package.json'), path.join(root, 'package.json'));
   fs.symlinkSync(path.join(DIST, '..', 'node_modules'), path.join(root, 'node_modules'));
-  // What tests read stands beside the compiled root.
+  // Tests read files next to the build directory.
   for (const part of ['test', 'deploy'])
     fs.symlinkSync(path.join(DIST, '..', part), path.join(root, part));
   for (const { file, text } of texts) fs.writeFileSync(path.join(dist, file), text);
@@ -55,7 +55,7 @@ export function patched(name: string, { file, from, to }: Patch, text: string): 
   const count = text.split(from).length - 1;
   if (count !== 1) {
     throw new Error(
-      `bug "${name}" has to be brought up to date: its text occurs ${count} times in ${file}.js`,
+      `bug "${name}" must be updated: its text occurs ${count} times in ${file}.js`,
     );
   }
   return text.replace(from, () => to);

@@ -1,7 +1,7 @@
-/** Plans narrowed to what a bug needs, so that few and short runs show it. */
+/** Plans narrowed to a bug's trigger, so that a few short runs find it. */
 import { type Plan, planOf, type Target, type TimedFault } from '../plan.ts';
 
-/** The faults for boards that there are. */
+/** Resizes the ensemble and drops faults for boards that no longer exist. */
 export function withBoards(plan: Plan, participants: number, observers: number): Plan {
   const isThere = (sid: Target): boolean => sid === 'leader' || sid <= participants + observers;
   const faults = plan.faults.filter(
@@ -14,7 +14,7 @@ export function withBoards(plan: Plan, participants: number, observers: number):
 
 const SHORT_MS = 8000;
 
-/** Three boards, clients that hurry, and all that they can ask for. */
+/** Three boards, fast clients and the full workload. */
 export function busy({ seed }: Plan): Plan {
   const plan = withBoards(planOf(seed, SHORT_MS), 3, 0);
   const clients = { clients: 4, window: 4, thinkMaxMs: 40, dataBytesMax: 8 };
@@ -22,12 +22,12 @@ export function busy({ seed }: Plan): Plan {
   return { ...plan, ...clients, ...calm, workload: 'wide' };
 }
 
-/** Nothing fails. */
+/** No faults. */
 export function calm(plan: Plan): Plan {
   return { ...busy(plan), faults: [], vanishes: true };
 }
 
-/** Leaders change while all others are well: asked to, or killed. */
+/** The only faults are leadership transfers and leader kills. */
 export function changing(plan: Plan): Plan {
   const { seed } = plan;
   const faults: TimedFault[] = [];
@@ -40,7 +40,7 @@ export function changing(plan: Plan): Plan {
   return { ...busy(plan), faults };
 }
 
-/** Clients go from server to server. */
+/** Clients keep moving between servers. */
 export function moving(plan: Plan): Plan {
   const count = Math.floor((SHORT_MS - 1000) / 150);
   const faults = Array.from({ length: count }, (_, index): TimedFault => {

@@ -4,7 +4,7 @@ import type { Bug } from './bug.ts';
 export const REQUEST_BUGS: readonly Bug[] = [
   {
     name: 'requests-prepared-against-the-past',
-    what: 'requests are validated against the tree without what is proposed and not yet applied',
+    what: 'requests are validated without the proposed but unapplied changes',
     file: 'core/request/overlay',
     from: 'if (pending !== undefined)\n            return pending.view;',
     to: '',
@@ -12,7 +12,7 @@ export const REQUEST_BUGS: readonly Bug[] = [
   },
   {
     name: 'failed-multi-leaves-traces',
-    what: 'the operations before the one that fails stay in what later requests are judged by',
+    what: 'a failed multi is not rolled back, which affects later requests',
     file: 'core/request/multi',
     from: 'overlay.rollback(mark);\n            return failedMulti(',
     to: 'return failedMulti(',

@@ -1,11 +1,11 @@
-/** Bugs in what a client finds when it comes back: its watches, and answers to its own requests. */
+/** Bugs that affect a reconnecting client: restored watches and in-flight requests. */
 import type { Bug } from './bug.ts';
 import { changing, moving } from './narrow.ts';
 
 export const RETURN_BUGS: readonly Bug[] = [
   {
     name: 'change-while-away-not-told',
-    what: 'a watch that is set again waits for the next change, whatever its client has missed',
+    what: 'a restored watch does not fire for a change that the client missed',
     file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'false',
@@ -14,7 +14,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   },
   {
     name: 'children-while-away-not-told',
-    what: 'watches on children that are set again go by the znode and not by its children',
+    what: 'a restored child watch compares mzxid instead of pzxid',
     file: 'core/tree/watches/watches',
     from: 'node.pzxid > relativeZxid',
     to: 'node.mzxid > relativeZxid',
@@ -23,7 +23,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   },
   {
     name: 'watch-set-again-told-twice',
-    what: 'what a client has seen already is told once more',
+    what: 'a restored watch fires for a change that the client has already seen',
     file: 'core/tree/watches/watches',
     from: 'node.mzxid > relativeZxid',
     to: 'node.mzxid >= relativeZxid',
@@ -32,7 +32,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   },
   {
     name: 'answer-of-the-last-connection',
-    what: 'the first write on a new connection is answered with what one of the last has done',
+    what: 'a write on a new connection gets the result of one from the old connection',
     file: 'sessions/limits/admission',
     from: 'this.inFlight.orphan(session.id, writes);',
     to: 'for (const { bytes } of writes) this.inFlight.done(bytes);',
@@ -41,7 +41,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   },
   {
     name: 'doubtful-xids-believed',
-    what: 'after a change of leader a write counts as done because one of the same number was',
+    what: 'after a failover, a write is mistaken for an earlier one with the same xid',
     file: 'sessions/limits/admission',
     from: 'if (this.inFlight.isOrphan(session.id, cxid))',
     to: 'if (false)',
@@ -50,7 +50,7 @@ export const RETURN_BUGS: readonly Bug[] = [
   },
   {
     name: 'write-found-and-asked-for-again',
-    what: 'writes that the new leader has committed are sent to it all the same',
+    what: 'writes that the new leader has already committed are resent to it',
     file: 'sessions/client-service',
     from: 'if (isAwaited)\n            session.complete(header.cxid, header.zxid, result);',
     to:

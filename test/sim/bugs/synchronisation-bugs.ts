@@ -1,10 +1,10 @@
-/** Bugs between ACKEPOCH and UPTODATE: how a learner comes to its leader's history. */
+/** Bugs in learner synchronization, between ACKEPOCH and UPTODATE. */
 import type { Bug } from './bug.ts';
 
 export const SYNCHRONISATION_BUGS: readonly Bug[] = [
   {
     name: 'difference-by-numbers',
-    what: 'a learner whose zxid lies in the range of the log gets a DIFF (ZOOKEEPER-1154)',
+    what: "a learner gets a DIFF if its zxid is merely in the log's range (ZOOKEEPER-1154)",
     file: 'core/zab/leader/sync-plan',
     from: 'if (history.contains(lastZxid))',
     to: 'if (lastZxid >= history.windowBase && lastZxid <= history.last)',
@@ -12,7 +12,7 @@ export const SYNCHRONISATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'truncation-omitted',
-    what: 'on TRUNC the learner keeps its tail and says that it has cut it',
+    what: 'a learner acknowledges TRUNC without truncating its log',
     file: 'core/zab/learner/synchronization',
     from: "records.push({ type: 'truncate', zxid: sync.base });",
     to: '',
@@ -20,7 +20,7 @@ export const SYNCHRONISATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'uptodate-before-quorum',
-    what: 'UPTODATE follows the ACK of NEWLEADER at once, without a quorum',
+    what: 'the leader sends UPTODATE before a quorum has acknowledged NEWLEADER',
     file: 'core/zab/leader/leader',
     from: "if (this.phase === 'broadcast')\n                this.upToDate(handler);",
     to: 'this.upToDate(handler); if (false) {}',
@@ -29,7 +29,7 @@ export const SYNCHRONISATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'difference-compared-by-numbers',
-    what: 'a learner whose history ends behind what the DIFF named is taken to hold it',
+    what: "a learner assumes that it has the DIFF's zxid if its history ends later",
     file: 'core/zab/learner/synchronization',
     from: 'return entries.some((entry) => entry.zxid === zxid);',
     to: 'return this.last >= zxid;',
@@ -38,11 +38,11 @@ export const SYNCHRONISATION_BUGS: readonly Bug[] = [
   },
   {
     name: 'taken-along-with-a-gap',
-    what: 'a follower goes along with a successor although it lacks the last transactions',
+    what: 'a follower joins a successor although it lacks the last transactions',
     file: 'core/zab/learner/succession',
     from: 'return isWhole ? this.named : null;',
     to: 'return this.named;',
-    // Its leader says that it has gone behind the last COMMIT, so it takes a faulty leader to see it.
+    // A correct leader announces the transfer after the last COMMIT, so this needs a faulty one.
     test: 'unit/core/zab/succession',
     seedsMax: 0,
   },

@@ -1,11 +1,11 @@
-/** Bugs around znodes that the leader deletes by itself, and what meets them on its way. */
+/** Bugs in deleting containers and TTL znodes, including races with in-flight requests. */
 import type { Bug } from './bug.ts';
 import { calm } from './narrow.ts';
 
 export const TRANSIENT_BUGS: readonly Bug[] = [
   {
     name: 'container-deleted-over-a-create',
-    what: 'a container is deleted although a create below it is on its way',
+    what: 'a container is deleted although a create under it is in flight',
     file: 'core/request/prepare',
     from: 'return errorTxn(ErrorCode.notEmpty);\n    const kind = ownerKind(',
     to: 'if (false) {}\n    const kind = ownerKind(',
@@ -19,17 +19,17 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'ttl-znode-deleted-over-a-write',
-    what: 'a TTL znode is deleted although a write on its way prolongs its life',
+    what: 'a TTL znode is deleted although an in-flight write extends its life',
     file: 'core/request/overlay',
     from: 'return this.byPath.has(path);',
     to: 'return false;',
-    // A seed shows it, too, but one in a hundred.
+    // The simulator finds it too, but only with one seed in a hundred.
     test: 'unit/core/request/prepare-overlay',
     seedsMax: 0,
   },
   {
     name: 'create-below-a-deleted-container',
-    what: 'requests do not see that a container is about to go',
+    what: 'requests do not see the pending deletion of a container',
     file: 'core/request/prepare',
     from: 'overlay.set(context.zxid, path, null);\n    return { type: OpCode.deleteContainer',
     to: 'return { type: OpCode.deleteContainer',
@@ -38,7 +38,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'transients-forgotten-by-snapshots',
-    what: 'containers and TTL znodes that come with a snapshot stay for ever',
+    what: 'containers and TTL znodes loaded from a snapshot are never deleted',
     file: 'core/tree/data-tree',
     from: 'this.owned.add(row, record.ephemeralOwner);',
     to: 'if (this.zxid > 0 || node.isEphemeral) this.owned.add(row, record.ephemeralOwner);',
@@ -51,7 +51,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'unused-container-deleted',
-    what: 'a container goes before anything was ever made in it',
+    what: 'a container is deleted before it has ever had a child',
     file: 'core/tree/transient-nodes',
     from: 'node.cversion > 0',
     to: 'true',
@@ -60,7 +60,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'ttl-counts-from-the-creation',
-    what: 'a write does not prolong the life of a TTL znode',
+    what: 'a write does not extend the life of a TTL znode',
     file: 'core/tree/transient-nodes',
     from: 'ageOf(node.mzxid)',
     to: 'ageOf(node.czxid)',
@@ -69,7 +69,7 @@ export const TRANSIENT_BUGS: readonly Bug[] = [
   },
   {
     name: 'last-child-not-counted-down',
-    what: 'the deletion of a container leaves its parent with a child too many for later requests',
+    what: "a pending container deletion does not decrement the parent's child count",
     file: 'core/request/prepare',
     from:
       'overlay.set(context.zxid, parentPath, { ...viewOf(parent), numChildren: ' +

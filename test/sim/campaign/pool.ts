@@ -1,4 +1,4 @@
-/** Runs plans in worker processes, and hands each verdict over as it comes. */
+/** Runs plans in worker processes and reports each verdict as it arrives. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Plan } from '../plan.ts';
@@ -7,14 +7,14 @@ import type { Job } from './worker.ts';
 
 const OWN_WORKER = fileURLToPath(new URL('worker.js', import.meta.url));
 
-/** A run of half a minute takes a fraction of a second; one that takes this long goes in circles. */
+/** A 30-second plan runs in under a second; one that takes this long is in a livelock. */
 const RUN_MS_MAX = 120_000;
 
 export interface PoolOptions {
   readonly workers: number;
-  /** The compiled worker; of another build of the product, say. */
+  /** Path of the compiled worker, for example from another build. */
   readonly worker?: string;
-  /** Lines of trace to keep of each run. */
+  /** Trace lines to keep per run. */
   readonly linesMax: number;
 }
 
@@ -26,7 +26,7 @@ export class WorkerPool {
     this.options = options;
   }
 
-  /** Takes plans from `next` until it says null; then `done` has been told of all of them. */
+  /** Runs plans until `next` returns null; resolves after the last call to `done`. */
   async run(next: () => Plan | null, done: (plan: Plan, verdict: Verdict) => void): Promise<void> {
     const { workers } = this.options;
     await Promise.all(Array.from({ length: workers }, () => this.work(next, done)));
@@ -66,7 +66,7 @@ function ask(child: ChildProcess, job: Job): Promise<Verdict> {
       reject(new Error(`the worker ${what} in seed ${job.plan.seed}`));
     };
     const onExit = (code: number | null, signal: string | null): void => {
-      fail(`ended with ${code ?? signal}`);
+      fail(`exited with ${code ?? signal}`);
     };
     const onMessage = (verdict: Verdict): void => {
       stop();

@@ -1,4 +1,4 @@
-/** What a campaign has done so far, for the progress line, the last line and `--json`. */
+/** A campaign's totals, for the progress line, the summary and `--json`. */
 import { SIGHTINGS } from '../checkers/sightings.ts';
 import type { Plan } from '../plan.ts';
 import type { Verdict } from './verdict.ts';
@@ -15,7 +15,7 @@ export class CampaignReport {
   operations = 0;
   committed = 0;
   readonly faults = new Map<string, number>();
-  /** Those that have stayed at 0, too: they say what was not tested. */
+  /** Includes zero counts, which show what was not tested. */
   readonly sightings = new Map<string, number>(SIGHTINGS.map((name) => [name, 0]));
   readonly failures: Failure[] = [];
   private readonly startMs: number;
@@ -34,12 +34,12 @@ export class CampaignReport {
     if (verdict.violation !== null) this.failures.push({ seed: plan.seed, ...verdict.violation });
   }
 
-  /** In one line. */
+  /** The one-line progress report. */
   line(nowMs: number): string {
     const { seconds, simulatedMinutes, rate } = this.figures(nowMs);
     return (
       `${this.seeds} seeds, ${simulatedMinutes.toFixed(1)} cluster-minutes in ` +
-      `${seconds.toFixed(0)} s (${rate.toFixed(0)} a minute), ${this.faultCount} faults, ` +
+      `${seconds.toFixed(0)} s (${rate.toFixed(0)} per minute), ${this.faultCount} faults, ` +
       `${this.failures.length} failures`
     );
   }

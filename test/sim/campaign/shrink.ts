@@ -1,13 +1,13 @@
 /**
- * Makes a plan that fails smaller, as long as it fails by the same rule: what comes after the end
- * goes, then as many faults as can go (delta debugging, Zeller), then clients, boards and the
- * world's roughness. Every try is a run, so there is a limit to how long it goes on.
+ * Shrinks a failing plan while the same rule still fails. It removes the time after the failure,
+ * then as many faults as possible (Zeller's delta debugging), then boards, clients and delays. Each
+ * attempt is a full run, so there is a time budget.
  */
 import type { Plan } from '../plan.ts';
 import type { Verdict } from './verdict.ts';
 
 export interface ShrinkOptions {
-  /** How one run of a plan ends. */
+  /** Runs a plan and returns its verdict. */
   readonly judge: (plan: Plan) => Promise<Verdict>;
   readonly budgetMs: number;
   readonly nowMs: () => number;
@@ -40,7 +40,7 @@ class Shrinker {
     return this.best;
   }
 
-  /** Nothing after the moment at which it failed. */
+  /** Truncates the plan at the time of the failure. */
   private async endAt(endMs: number): Promise<void> {
     const { best } = this;
     if (endMs >= best.durationMs) return;
@@ -48,7 +48,7 @@ class Shrinker {
     await this.accept({ ...best, durationMs: endMs, faults });
   }
 
-  /** Leaves parts of the list out, halves first, until not one of them can go. */
+  /** Removes chunks of faults, halves first, until no single fault can be removed. */
   private async fewerFaults(): Promise<void> {
     let length = Math.ceil(this.best.faults.length / 2);
     while (length >= 1) {
@@ -91,7 +91,7 @@ class Shrinker {
     return this.options.nowMs() >= this.endMs;
   }
 
-  /** Takes the smaller plan if it fails as the first one did. */
+  /** Keeps the smaller plan if it violates the same rule. */
   private async accept(smaller: Plan): Promise<boolean> {
     if (this.isOver || !facesItsBoards(smaller)) return false;
     const { violation } = await this.options.judge(smaller);
@@ -101,7 +101,7 @@ class Shrinker {
   }
 }
 
-/** Every fault is for boards that the plan has. */
+/** Whether every fault targets a board that exists in the plan. */
 function facesItsBoards({ participants, observers, faults }: Plan): boolean {
   const boards = participants + observers;
   return faults.every((fault) => {

@@ -1,16 +1,16 @@
 /**
- * What ought to have happened in a campaign and never did. Nothing wrong was seen then because
- * nothing was tried, so such a campaign fails.
+ * Finds expected events that never occurred in a campaign. That is a coverage gap, so the campaign
+ * fails.
  */
 import { HOST_SIGHTINGS, SIGHTINGS, type Sighting } from '../checkers/sightings.ts';
 
-/** What only a longer campaign is sure to see. */
+/** Expected only in long campaigns. */
 const RARE: ReadonlySet<Sighting> = new Set([
   'torn tail',
   'start refused',
-  'damaged snapshot passed over',
+  'damaged snapshot skipped',
   'write of a session that has moved',
-  'write of a session that is over',
+  'write of a closed session',
 ]);
 const SEEDS_FOR_FREQUENT = 100;
 const SEEDS_FOR_HOSTS = 20;
@@ -18,7 +18,7 @@ const SEEDS_FOR_ALL = 1000;
 
 const OF_HOSTS: ReadonlySet<Sighting> = new Set(HOST_SIGHTINGS);
 
-/** Empty while there were too few seeds to tell, in a campaign with all faults or with hosts. */
+/** For campaigns with all faults or with host agents. Empty if there were too few seeds. */
 export function unseen(
   counts: ReadonlyMap<string, number>,
   seeds: number,

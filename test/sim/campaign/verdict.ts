@@ -1,19 +1,19 @@
-/** What came of one run, in a form that crosses from a worker process to its parent. */
+/** The result of one run, in a form that a worker process can send to its parent. */
 import type { Plan } from '../plan.ts';
 import { type RunResult, run } from '../run.ts';
 
 export interface Verdict {
-  /** Null: nothing wrong was seen. */
+  /** Null if the run passed. */
   readonly violation: { readonly rule: string; readonly text: string } | null;
   readonly hash: number;
   readonly simulatedMs: number;
   readonly operations: number;
   readonly committed: number;
-  /** How often each kind of fault was carried out. */
+  /** Number of injected faults, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** How often what ought to happen sometimes did happen. */
+  /** Coverage counts: see checkers/sightings.ts. */
   readonly sightings: Readonly<Record<string, number>>;
-  /** The last lines before the end. */
+  /** The last lines of the trace. */
   readonly trace: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** A process that runs plans for its parent, one after the other, until the parent hangs up. */
+/** A worker process that runs plans one at a time until its parent disconnects. */
 import type { Plan } from '../plan.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -8,6 +8,6 @@ export interface Job {
 }
 
 process.on('message', ({ plan, linesMax }: Job) => {
-  // What `run` does not catch is a fault of the simulator: the process ends, and the parent says so.
+  // An error that escapes `run` is a simulator bug: the worker exits and the parent reports it.
   void verdictOf(plan, linesMax).then((verdict) => process.send?.(verdict));
 });

@@ -1,7 +1,7 @@
 /**
- * At the moment in which a client is told of a write, a quorum has it on the medium: if the power
- * of all boards went now, and with it all that no flush has covered, that many would still recover
- * it. It is looked up with the product's own reader, so only for some of the acknowledgements.
+ * When a write is acknowledged, a quorum has it on disk: if all boards lost power and all unflushed
+ * data at that moment, a quorum would still recover it. The check runs the product's journal
+ * reader, so it samples only some acknowledgments.
  */
 import path from 'node:path';
 import { quorumVerifierOf } from '../../../node/config/config-text.ts';
@@ -17,7 +17,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'durable when acknowledged';
-/** From one look to the next, at the least. */
+/** Minimum interval between samples. */
 const PAUSE_MS = 2500;
 
 export class AckedDurable implements Checker {
@@ -53,11 +53,11 @@ export class AckedDurable implements Checker {
       if (!lists.some((list) => list.includes(board.sid))) continue;
       if (!hasHeld(board, outcome.zxid)) continue;
       holders.push(board);
-      // What the others have makes no difference.
+      // The remaining boards need not be checked.
       if (lists.some((list) => isMajority(holders, list))) return;
     }
     const sids = holders.map(({ sid }) => sid).join(', ') || 'none';
-    const text = `${formatZxid(outcome.zxid)} is acknowledged and on the media of ${sids} only`;
+    const text = `${formatZxid(outcome.zxid)} is acknowledged, but durable only on boards: ${sids}`;
     throw new Violation(RULE, text);
   }
 }
@@ -66,12 +66,12 @@ function isMajority(holders: readonly SimBoard[], list: readonly number[]): bool
   return holders.filter(({ sid }) => list.includes(sid)).length * 2 > list.length;
 }
 
-/** A card that has been taken out since did hold it. */
+/** Includes SD cards that have since been removed. */
 function hasHeld({ config, medium, lostMedia }: SimBoard, zxid: Zxid): boolean {
   return [medium, ...lostMedia].some((one) => holdsOnMedium({ config, medium: one }, zxid));
 }
 
-/** Whether the board would still have the transaction without what no flush has covered. */
+/** Whether the board would recover the transaction from flushed data alone. */
 export function holdsOnMedium(board: Pick<SimBoard, 'config' | 'medium'>, zxid: Zxid): boolean {
   const { config, medium } = board;
   const disk = medium.disk.durable();
@@ -86,7 +86,7 @@ export function holdsOnMedium(board: Pick<SimBoard, 'config' | 'medium'>, zxid: 
     const { snapshotZxid, txns } = reading.history;
     return zxid <= snapshotZxid || txns.some((txn) => txn.zxid === zxid);
   } catch (error) {
-    // What is left cannot be read, so it holds nothing.
+    // An unreadable journal holds nothing.
     if (error instanceof InvariantError) throw error;
     return false;
   }

@@ -1,10 +1,11 @@
 /**
- * Zab's integrity, total order and agreement: the first peer to apply a transaction fixes it and
- * its place for all. Every other peer applies the same bytes in the same place, or takes over a
- * tree that has them; in the end all have all.
+ * Zab's integrity, total order and agreement. The first server to apply a transaction fixes its
+ * content and position. Every other server applies the same bytes at the same position, or adopts a
+ * snapshot that contains them. In the end every server has every transaction.
  *
- * A leader's snapshot is adopted before that leader is established, and may hold what is never
- * committed. It is judged when the board serves, which says that its tree is committed.
+ * A learner adopts a snapshot before its leader is established, so the snapshot may contain
+ * transactions that are never committed. It is checked when the board starts serving, which implies
+ * that its tree is committed.
  */
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
@@ -17,12 +18,12 @@ import type { Checker, Scene } from './checker.ts';
 const RULE = 'agreement';
 
 export class Agreement implements Checker {
-  /** What was applied somewhere, in order. */
+  /** Transactions that any server has applied, in order. */
   readonly committed: HistoryEntry[] = [];
   private readonly places = new Map<Zxid, number>();
-  /** How many of them each board's present process has applied or recovered. */
+  /** How many of them each board's current process has applied or recovered. */
   private readonly positions = new Map<number, number>();
-  /** Boards whose tree ends with a transaction that nobody has applied yet. */
+  /** Boards whose tree ends with a transaction that no server has applied yet. */
   private readonly ahead = new Map<number, Zxid>();
   private readonly proposed = new Map<Zxid, Uint8Array>();
   private readonly scene: Scene;
@@ -31,7 +32,7 @@ export class Agreement implements Checker {
     this.scene = scene;
   }
 
-  /** The place of a transaction among the committed ones; -1 when it is not among them. */
+  /** The index of a transaction in `committed`, or -1. */
   placeOf(zxid: Zxid): number {
     return this.places.get(zxid) ?? -1;
   }
@@ -58,11 +59,11 @@ export class Agreement implements Checker {
     const agreed = this.committed[position];
     if (agreed === undefined) this.commit(board, entry);
     else if (agreed.zxid !== entry.zxid) {
-      const both = `${formatZxid(entry.zxid)} where ${formatZxid(agreed.zxid)} is due`;
+      const both = `${formatZxid(entry.zxid)} instead of ${formatZxid(agreed.zxid)}`;
       throw new Violation(RULE, `board ${board.sid} applies ${both}`);
     } else if (Buffer.compare(agreed.txn, entry.txn) !== 0) {
       const zxid = formatZxid(entry.zxid);
-      throw new Violation(RULE, `board ${board.sid} applies another ${zxid} than was applied`);
+      throw new Violation(RULE, `board ${board.sid} applies ${zxid} with different content`);
     }
     this.positions.set(board.sid, position + 1);
   }
@@ -94,25 +95,25 @@ export class Agreement implements Checker {
     else this.ahead.delete(sid);
   }
 
-  /** The board's tree is committed; what of it nobody has applied follows all that somebody has. */
+  /** Marks the board's tree as committed, appending transactions that no server has applied. */
   private catchUp(board: SimBoard): void {
     const { sid } = board;
     const zxid = this.ahead.get(sid);
     if (zxid === undefined) return;
     this.ahead.delete(sid);
     const last = this.committed.at(-1)?.zxid ?? 0;
-    // A leader has applied all that comes before its epoch.
+    // A leader has applied everything before its epoch.
     const first = epochOf(last) === epochOf(zxid) ? last + 1 : makeZxid(epochOf(zxid), 1);
     for (let next = first; next <= zxid && this.placeOf(zxid) === -1; next += 1) {
       const txn = this.proposed.get(next);
       if (txn === undefined) {
-        const text = `serves a tree at ${formatZxid(zxid)}; nobody proposed ${formatZxid(next)}`;
+        const text = `serves a tree at ${formatZxid(zxid)}; no leader proposed ${formatZxid(next)}`;
         throw new Violation(RULE, `board ${sid} ${text}`);
       }
       this.commit(board, { zxid: next, txn });
     }
     if (this.placeOf(zxid) === -1) {
-      const text = `serves a tree at ${formatZxid(zxid)}, which nobody has committed`;
+      const text = `serves a tree at ${formatZxid(zxid)}, which was never committed`;
       throw new Violation(RULE, `board ${sid} ${text}`);
     }
     this.positions.set(sid, this.placeOf(zxid) + 1);

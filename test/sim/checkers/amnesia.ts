@@ -1,7 +1,7 @@
 /**
- * A voter with an empty card acknowledges nothing before a transaction that was proposed after its
- * UPTODATE has been committed, which others have done without it. It is told by what the peer hears
- * and says, whatever it thinks of itself.
+ * A voter with an empty SD card acknowledges nothing until the others have committed a transaction
+ * that was proposed after its UPTODATE. The check uses only the server's messages, not its internal
+ * state.
  */
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -13,7 +13,7 @@ import type { Checker } from './checker.ts';
 const RULE = 'amnesia';
 
 export class Amnesia implements Checker {
-  /** The first zxid proposed after UPTODATE to each board that has forgotten, or null before. */
+  /** For each board that lost its data: the first zxid proposed after UPTODATE, or null. */
   private readonly forgetful = new Map<SimBoard, Zxid | null>();
   private readonly cards = new Map<SimBoard, unknown>();
 
@@ -32,7 +32,7 @@ export class Amnesia implements Checker {
       if (output.type !== 'send' || output.message.type !== 'ack') continue;
       const { zxid } = output.message;
       if (counterOf(zxid) === 0) continue;
-      const text = `board ${board.sid} acknowledges ${formatZxid(zxid)} and remembers nothing`;
+      const text = `board ${board.sid} acknowledges ${formatZxid(zxid)} after losing its data`;
       throw new Violation(RULE, text);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * What a host says and does of peers: it announces only runs that have ended, and kills no peer
- * that works or is merely busy.
+ * A host agent sends dying gasps only for incarnations that have exited, and never kills a server
+ * that is healthy or merely busy.
  */
 import type { Run } from '../../../firmware-host/host/last-words.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
@@ -8,7 +8,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker } from './checker.ts';
 
 const RULE = 'announced';
-/** A peer that has answered nothing for so long hangs. A crystal may be a little fast. */
+/** A server that is unresponsive for this long is hung. Allows for a slightly fast clock. */
 const HUNG_MS = 9950;
 
 interface KnownRun {
@@ -17,7 +17,7 @@ interface KnownRun {
 }
 
 export class Announced implements Checker {
-  /** Every run so far, by its name. */
+  /** Every incarnation so far, by boot id. */
   private readonly runs = new Map<string, KnownRun>();
 
   started(board: SimBoard): void {
@@ -27,16 +27,16 @@ export class Announced implements Checker {
 
   announced(by: SimBoard, { sid, boot }: Run): void {
     const run = this.runs.get(boot);
-    const what = `the host of board ${by.sid} announces the end of peer ${sid}`;
-    if (run?.board.sid !== sid) throw new Violation(RULE, `${what}, which had no run ${boot}`);
+    const what = `the host agent of board ${by.sid} sends a dying gasp for server ${sid}`;
+    if (run?.board.sid !== sid) throw new Violation(RULE, `${what}, which had no incarnation ${boot}`);
     if (run.board.host.stateOf(run.process) === null) return;
-    throw new Violation(RULE, `${what}, whose process ${run.process} lives`);
+    throw new Violation(RULE, `${what}, whose process ${run.process} is alive`);
   }
 
   killedByHost({ sid, host }: SimBoard, reason: string): void {
     const state = host.stateOf(host.processNumber);
     if (state === 'T' || host.heldUpMs >= HUNG_MS) return;
-    const text = `peer ${sid} is killed by its host (${reason}), and has state ${state}`;
+    const text = `server ${sid} is killed by its host agent (${reason}) in state ${state}`;
     throw new Violation(RULE, `${text} for ${host.heldUpMs.toFixed(1)} ms`);
   }
 }

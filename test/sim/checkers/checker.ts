@@ -1,6 +1,6 @@
 /**
- * What a checker is: it is told what happens and says what must not. Each rule has its own file.
- * A checker never changes what it looks at.
+ * The checker interface. A checker observes a run without changing it, and throws a Violation if
+ * its rule is broken. Each rule has its own file.
  */
 
 import type { Run } from '../../../firmware-host/host/last-words.ts';
@@ -23,29 +23,29 @@ export interface Scene {
 }
 
 export interface Checker {
-  /** A process has recovered; its peer is there and has not begun to talk. */
+  /** A process has recovered, but has not sent anything yet. */
   started?(board: SimBoard): void;
-  /** The Zab core of a board has taken an input; the outputs are not carried out yet. */
+  /** A board's Zab core has processed an input; the outputs have not been executed yet. */
   zabStepped?(board: SimBoard, input: Input, outputs: readonly Output[]): void;
   /** The board is about to apply a committed transaction. */
   applying?(board: SimBoard, entry: HistoryEntry): void;
   applied?(board: SimBoard, applied: Applied): void;
   /** The board's tree was replaced by a leader's snapshot. */
   replaced?(board: SimBoard): void;
-  /** A process has said that it halts. */
+  /** A process has reported that it is halting. */
   halted?(board: SimBoard): void;
-  /** A process says something to another one. */
+  /** A process sends data to another one. */
   sent?(host: SimHost, process: number): void;
-  /** The host of a board is about to announce that this run has ended. */
+  /** A host agent is about to send a dying gasp for this incarnation. */
   announced?(by: SimBoard, run: Run): void;
-  /** The host of a board is about to kill its peer. */
+  /** A host agent is about to kill its server. */
   killedByHost?(board: SimBoard, reason: string): void;
-  /** A client has its answer. */
+  /** A client has received a response. */
   replied?(operation: Operation): void;
-  /** Something has happened, at whichever board. Called after every event: keep it cheap. */
+  /** Called after every event, so it must be cheap. */
   stepped?(): void;
-  /** Everything was healed and works; from now on nothing happens but pings and expiries. */
+  /** All faults are healed; only pings and session expiries follow. */
   resting?(): void;
-  /** All is over and has come to rest. */
+  /** The run is over and the ensemble is quiescent. */
   finished?(): void;
 }

@@ -1,7 +1,7 @@
 /**
- * Equal trees at equal zxids. Each board's tree is looked at where it begins (recovered, or taken
- * over from a leader), at every so many transactions and in the end; the committed transactions,
- * replayed once from an empty tree, say what it should be there, sessions included.
+ * Trees are equal at equal zxids. Each board's tree is sampled after recovery, after a snapshot
+ * from the leader, periodically and at the end. The reference, including sessions, is a replay of
+ * the committed transactions on an empty tree.
  */
 import { crc32 } from 'node:zlib';
 import { DataTree } from '../../../node/core/tree/data-tree.ts';
@@ -57,7 +57,7 @@ export class Digests implements Checker {
   private look(board: SimBoard): void {
     const tree = board.peer?.replica.tree;
     if (tree === undefined || tree.lastZxid === 0) return;
-    // Whether the product finds that out is the business of the divergence checker.
+    // The divergence checker covers deliberately corrupted trees.
     if (board.isTreeFalse) return;
     const fingerprint = fingerprintOf(tree);
     const sample = this.samples.get(tree.lastZxid);
@@ -72,16 +72,16 @@ function expectEqual(zxid: Zxid, { sid, fingerprint }: Sample, other: string, wh
   throw new Violation(RULE, `at ${formatZxid(zxid)} ${text}`);
 }
 
-/** Of all that a digest covers, and of the sessions; made by the machine's own CRC, for speed. */
+/** Covers the same fields as a digest, plus the sessions. Uses the native CRC for speed. */
 function fingerprintOf(tree: DataTree): string {
   let sum = 0;
   for (const node of tree.all()) {
-    // What the members are called each board knows for itself.
+    // Each board writes the config znode locally.
     if (node.path.startsWith('/zookeeper/')) continue;
     const { path, czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion } = node;
     const values = [czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion];
     const crc = crc32(`${path} ${values.join()} ${node.ephemeralOwner}`);
-    // zlib takes no bytes at some addresses for the wish to begin again.
+    // zlib may treat an empty buffer as a request to reset the CRC.
     sum += node.data === null || node.data.length === 0 ? crc : crc32(node.data, crc);
   }
   const sessions = Array.from(tree.sessions.entries(), ([id, timeoutMs]) => `${id}:${timeoutMs}`);

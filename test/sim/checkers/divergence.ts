@@ -1,6 +1,7 @@
 /**
- * A board halts for divergence exactly when its memory has lied, comes back with a leader's tree
- * only, and in the end all trees are equal: by the digests that they keep and by ones made anew.
+ * A board halts for divergence exactly when its memory was corrupted, and rejoins only with a
+ * snapshot from the leader. In the end all trees have equal digests, both incremental and
+ * recomputed.
  */
 import { treeDigest } from '../../../node/core/tree/digest/digest.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
@@ -14,7 +15,7 @@ const RULE = 'divergence';
 
 export class Divergence implements Checker {
   private readonly scene: Scene;
-  /** Those that owe the ensemble a tree that is not their own. */
+  /** Boards that have diverged and have not yet received a snapshot. */
   private readonly expelled = new Set<number>();
 
   constructor(scene: Scene) {
@@ -47,7 +48,7 @@ export class Divergence implements Checker {
       if (peer === null) continue;
       const digest = treeDigest(peer.replica.tree);
       if (digest !== BigInt(`0x${peer.replica.tree.digest.text}`)) {
-        throw new Violation(RULE, `board ${sid} keeps another digest than its tree has`);
+        throw new Violation(RULE, `board ${sid} has a digest that does not match its tree`);
       }
       digests.set(sid, digest);
     }

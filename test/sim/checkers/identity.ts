@@ -1,6 +1,6 @@
 /**
- * All members settle on one ensemble id, and none is ever told that its writes are lost. A server
- * with a foreign card neither leads, follows nor changes its data.
+ * All members settle on one ensemble id, and none ever halts for lost writes. A server with a
+ * foreign SD card never leads, follows or changes its data.
  */
 import type { Input } from '../../../node/core/zab/inputs.ts';
 import type { Output } from '../../../node/core/zab/outputs.ts';
@@ -22,7 +22,7 @@ export class Identity implements Checker {
     for (const output of outputs) {
       if (board.hasForeignCard) checkForeign(board, output);
       else if (output.type === 'halt' && output.cause === 'lostWrites') {
-        throw new Violation(RULE, `board ${board.sid} is told that its writes are lost`);
+        throw new Violation(RULE, `board ${board.sid} halts for lost writes`);
       } else if (output.type === 'storeId' && output.ensemble.isSettled) {
         this.settled ??= output.ensemble.id;
         if (output.ensemble.id === this.settled) continue;
@@ -44,6 +44,6 @@ export class Identity implements Checker {
 function checkForeign({ sid, peer }: SimBoard, output: Output): void {
   const hasLeader = peer !== null && peer.peer.leaderSid !== -1;
   if (hasLeader || ['append', 'installSnapshot', 'storeId'].includes(output.type)) {
-    throw new Violation(RULE, `board ${sid} takes part with a foreign card: ${output.type}`);
+    throw new Violation(RULE, `board ${sid} participates with a foreign SD card: ${output.type}`);
   }
 }

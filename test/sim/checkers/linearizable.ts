@@ -1,8 +1,8 @@
 /**
- * Writes are linearizable, shown without the help of zxids: for each key a search over what the
- * clients asked and heard of creates, conditional and unconditional sets and deletes. The keys are
- * leaves below the root, so they are independent of one another. Reads may be stale, and are left
- * to other checkers. Only for the workload that is made for it, which never asks too much of a key.
+ * Checks that writes are linearizable without using zxids: for each key, it searches the clients'
+ * history of creates, conditional and unconditional sets, and deletes. Keys are leaves under the
+ * root, so they are independent. Reads may be stale and are left to other checkers. It applies only
+ * to the `registers` workload, which keeps each key's history short.
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -13,21 +13,21 @@ import { type Interval, linearize, type Spec } from './wing-gong.ts';
 
 const RULE = 'linearizable writes';
 const STATES_MAX = 50_000;
-/** Each of them doubles what there is to search. */
+/** Each operation with an unknown outcome doubles the search space. */
 const UNKNOWN_MAX = 12;
 
-/** A request for one key and what came of it, as far as that is known. */
+/** A request for one key, with its outcome if known. */
 export interface RegisterOp {
   readonly type: 'create' | 'set' | 'delete';
-  /** -1 matches any; of a create 0. */
+  /** -1 matches any version; 0 for a create. */
   readonly version: number;
-  /** The error, or null when nobody knows. */
+  /** The error code, or null if the outcome is unknown. */
   readonly err: number | null;
   /** The version after a set that succeeded. */
   readonly newVersion: number | null;
 }
 
-/** -1: there is no znode; otherwise its version. */
+/** The state is the znode's version, or -1 if it does not exist. */
 export const REGISTER: Spec<number, RegisterOp> = {
   initial: -1,
   step(state, op) {
@@ -46,7 +46,7 @@ function carryOut(state: number, { type, version }: RegisterOp): readonly [numbe
 }
 
 export class Linearizable implements Checker {
-  /** Keys whose history was accepted, and that were too much to search. */
+  /** Keys whose history was accepted, and keys whose search was too large. */
   readonly counts = { ok: 0, undecided: 0 };
   private readonly scene: Pick<Scene, 'plan' | 'history'>;
 
@@ -75,7 +75,7 @@ export class Linearizable implements Checker {
     const unknown = history.filter(({ op }) => op.err === null).length;
     const verdict = unknown > UNKNOWN_MAX ? 'undecided' : linearize(history, REGISTER, STATES_MAX);
     if (verdict === 'violated') {
-      const text = `the ${history.length} writes of ${path} have no order that explains them`;
+      const text = `the ${history.length} writes of ${path} are not linearizable`;
       throw new Violation(RULE, text);
     }
     this.counts[verdict] += 1;

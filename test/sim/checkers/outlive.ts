@@ -1,7 +1,7 @@
 /**
- * Clients outlive the leader. The writes of one connection are in the order of their xids, however
- * many leaders they went through. And where nothing but leaders fails, and others are there to be
- * elected, no client loses a connection to a server that lives.
+ * Clients survive a failover. The writes of one connection commit in xid order, across any number
+ * of leaders. If only leaders fail and a successor is available, no client loses its connection to
+ * a live server.
  */
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
 import { attributionOf } from '../../../node/lab/checkers/attribution.ts';
@@ -14,7 +14,7 @@ import type { Agreement } from './agreement.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'outlive';
-/** A process that ends takes its connections with it; its clients may hear of that first. */
+/** Clients may see their connections close this long before the process exits. */
 const ENDING_MS = 1000;
 
 interface Suspicion {
@@ -27,7 +27,7 @@ export class Outlive implements Checker {
   private readonly scene: Scene;
   private readonly agreement: Agreement;
   private readonly expectsNoLoss: boolean;
-  /** When each board's present process began. */
+  /** Start time of each board's current process. */
   private readonly startedMs = new Map<number, number>();
   private seen = 0;
   private suspicions: Suspicion[] = [];
@@ -48,7 +48,7 @@ export class Outlive implements Checker {
     for (const loss of history.losses.slice(this.seen)) {
       const board = ensemble.boards.find(({ sid }) => addressOf(sid) === loss.server);
       if (board === undefined || board.peer === null) continue;
-      // What the process before has left behind is reset by the next.
+      // Connections to the previous process are expected to be reset.
       if (loss.sinceMs > (this.startedMs.get(board.sid) ?? 0)) {
         this.suspicions.push({ loss, board, process: board.host.processNumber });
       }
@@ -68,7 +68,7 @@ export class Outlive implements Checker {
   private isOpen({ loss, board, process }: Suspicion): boolean {
     if (board.peer === null || board.host.processNumber !== process) return false;
     if (this.scene.ensemble.time.nowMs < loss.atMs + ENDING_MS) return true;
-    const text = `${loss.client} lost its connection to board ${board.sid}, which lives`;
+    const text = `${loss.client} lost its connection to live board ${board.sid}`;
     throw new Violation(RULE, `${text}, at ${loss.atMs.toFixed(1)}`);
   }
 }
@@ -84,5 +84,5 @@ function checkOrder(
   last.set(key, { xid, zxid });
   if (before === undefined || before.zxid < zxid) return;
   const [first, second] = [formatZxid(before.zxid), formatZxid(zxid)];
-  throw new Violation(RULE, `of ${key}, ${before.xid} is ${first} and ${xid} is ${second}`);
+  throw new Violation(RULE, `${key}: xid ${before.xid} is ${first}, xid ${xid} is ${second}`);
 }

@@ -1,8 +1,8 @@
 /**
- * Zab's orders: inside an epoch counters are contiguous from 1, epochs never go down, an epoch has
- * one established leader, and that leader has proposed whatever is applied of it, byte for byte,
- * after it had all that anybody had applied before (local and global primary order, integrity,
- * primary integrity).
+ * Zab's local and global primary order, integrity and primary integrity. Counters within an epoch
+ * are contiguous from 1, epochs never decrease, and each epoch has one established leader. Every
+ * applied transaction was proposed byte for byte by that leader, after it had everything that any
+ * server had applied before.
  */
 import type { HistoryEntry } from '../../../node/core/zab/history.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
@@ -17,7 +17,7 @@ const RULE = 'primary order';
 
 interface Reign {
   readonly sid: number;
-  /** A board that leads again is another leader. */
+  /** A board that leads again has a new `Leader` object. */
   readonly leader: Leader;
 }
 
@@ -53,7 +53,7 @@ export class PrimaryOrder implements Checker {
 
   private proposes(board: SimBoard, { zxid, txn }: HistoryEntry): void {
     const leader = board.peer?.peer.leading ?? null;
-    // It may have given up; then nobody has heard of this.
+    // If the leader has stepped down, the proposal was never sent.
     if (leader === null || !leader.isServing) return;
     this.look(board);
     const epoch = epochOf(zxid);
@@ -61,7 +61,7 @@ export class PrimaryOrder implements Checker {
       this.fail(board, `proposes ${formatZxid(zxid)} in epoch ${leader.establishedEpoch}`);
     }
     const earlier = this.proposed.get(zxid);
-    if (earlier !== undefined) this.fail(board, `proposes another ${formatZxid(zxid)}`);
+    if (earlier !== undefined) this.fail(board, `proposes ${formatZxid(zxid)} twice`);
     if (counterOf(zxid) === 1) this.expectAllBefore(board, epoch);
     this.proposed.set(zxid, new Uint8Array(txn));
   }
@@ -72,13 +72,13 @@ export class PrimaryOrder implements Checker {
       epochOf(zxid) === epochOf(last)
         ? zxid === last + 1
         : epochOf(zxid) > epochOf(last) && counterOf(zxid) === 1;
-    if (!isNext) this.fail(board, `applies ${formatZxid(zxid)} behind ${formatZxid(last)}`);
+    if (!isNext) this.fail(board, `applies ${formatZxid(zxid)} after ${formatZxid(last)}`);
     this.lasts.set(board.sid, zxid);
     const proposed = this.proposed.get(zxid);
     if (proposed === undefined) {
       this.fail(board, `applies ${formatZxid(zxid)}, which no leader has proposed`);
     } else if (Buffer.compare(proposed, txn) !== 0) {
-      this.fail(board, `applies another ${formatZxid(zxid)} than its leader proposed`);
+      this.fail(board, `applies ${formatZxid(zxid)}, which differs from the proposal`);
     }
   }
 
@@ -93,7 +93,7 @@ export class PrimaryOrder implements Checker {
     }
   }
 
-  /** A leader that has hung may not know that others have gone on: only earlier epochs count. */
+  /** Checks only earlier epochs: a leader that was frozen may be unaware of later ones. */
   private expectAllBefore(board: SimBoard, epoch: number): void {
     const { committed } = this.agreement;
     let count = committed.length;
@@ -101,7 +101,7 @@ export class PrimaryOrder implements Checker {
     const last = committed[count - 1]?.zxid ?? 0;
     const own = board.peer?.replica.tree.lastZxid ?? 0;
     if (own >= last) return;
-    const text = `begins its epoch with ${formatZxid(own)}; ${formatZxid(last)} was applied before`;
+    const text = `starts its epoch at ${formatZxid(own)}; ${formatZxid(last)} was applied before`;
     this.fail(board, text);
   }
 

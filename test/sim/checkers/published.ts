@@ -1,10 +1,10 @@
 /**
- * The MQTT bridge: whoever leads, every committed change is published at least once, and no
- * transaction before those that come before it are published whole. Only a resync, which says so,
- * may leave events out. In the end the broker retains the state of the tree.
+ * The MQTT bridge publishes every committed change at least once, across leader changes, and starts
+ * a transaction only after all earlier ones are completely published. Only an announced resync may
+ * skip events. In the end the broker's retained state matches the tree.
  *
- * Data is published only if anybody may read its znode, both at the commit and in the tree of the
- * server that sends it. In the end the broker retains the data of exactly those znodes.
+ * Data is published only if its znode is world-readable, both at the commit and in the sender's
+ * tree. In the end the broker retains the data of exactly those znodes.
  */
 import type { AclList } from '../../../node/core/tree/acl/acl.ts';
 import { formatZxid, type Zxid } from '../../../node/core/zxid.ts';
@@ -27,11 +27,11 @@ interface Message {
 /** A message with the data of a znode. */
 interface Disclosure {
   readonly path: string;
-  /** Of the change that wrote the data. */
+  /** The transaction that wrote the data. */
   readonly zxid: Zxid;
   readonly isEvent: boolean;
   readonly by: number;
-  /** The sender's tree when it sent the message: how far it was, and the ACL of the path. */
+  /** The sender's last zxid and the path's ACL when it sent the message. */
   readonly lastZxid: Zxid;
   readonly acl: AclList | undefined;
 }
@@ -44,7 +44,7 @@ interface Group {
 }
 
 export class Published implements Checker {
-  /** How often another leader went on in the middle of a transaction. */
+  /** How often a new leader resumed in the middle of a transaction. */
   interrupted = 0;
   resyncs = 0;
   private readonly scene: Pick<Scene, 'ensemble'>;
@@ -97,7 +97,7 @@ export class Published implements Checker {
       if (place < next || group === undefined) continue;
       if (place > next) {
         const missing = `${group.left[0]} of ${formatZxid(group.zxid)}`;
-        throw new Violation(RULE, `board ${by} publishes ${what} and nobody has ${missing}`);
+        throw new Violation(RULE, `board ${by} publishes ${what} before ${missing}`);
       }
       if (before !== by && group.isBegun) this.interrupted += 1;
       before = by;
@@ -109,7 +109,7 @@ export class Published implements Checker {
     const rest = groups[next];
     if (rest === undefined) return;
     const text = `${rest.left[0]} of ${formatZxid(rest.zxid)} is not published`;
-    throw new Violation(RULE, `${text}, nor what comes behind it`);
+    throw new Violation(RULE, `${text}, nor anything after it`);
   }
 
   private checkDisclosures(): void {
@@ -121,7 +121,7 @@ export class Published implements Checker {
     for (const { path, zxid, isEvent, by, lastZxid, acl } of this.disclosures) {
       const changes = changesOf.get(path) ?? [];
       const what = `board ${by} publishes the data of ${path} from ${formatZxid(zxid)}`;
-      // State may also follow the opening of an ACL.
+      // Only events are checked: state is also published when an ACL is opened.
       if (isEvent && !changes.some((it) => it.zxid === zxid && isPublic(it.acl))) {
         throw new Violation(RULE, `${what}, which was private at the commit`);
       }
@@ -146,12 +146,12 @@ export class Published implements Checker {
         const how = isPublic(acl) ? 'public, without' : 'private, with';
         throw new Violation(RULE, `the broker retains ${path}, which is ${how} its data`);
       }
-      // The root is nobody's change until somebody sets its data.
+      // The root is not published until a client sets its data.
       if (Number(zxid) === mzxid || (path === '/' && mzxid === 0)) continue;
       const text = `${zxid} of ${path}, which was changed by ${formatZxid(mzxid)}`;
       throw new Violation(RULE, `the broker retains ${text}`);
     }
-    for (const topic of topics) throw new Violation(RULE, `the broker retains ${topic}, long gone`);
+    for (const topic of topics) throw new Violation(RULE, `the broker retains ${topic}, which was deleted`);
   }
 }
 

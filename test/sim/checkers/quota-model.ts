@@ -1,6 +1,7 @@
 /**
- * Hard limits on the number of znodes, as the model's tree has them. A leader judges by the tree
- * that it has applied, so a refusal, or none, is right if it was so for one of those since then.
+ * Models hard quotas on the number of znodes. A leader checks quotas against its applied tree,
+ * which may lag, so a decision is correct if it was correct for any tree since the request was
+ * prepared.
  */
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
@@ -12,11 +13,11 @@ const ROOT = '/zookeeper/quota';
 
 export class QuotaModel {
   private readonly model: ZnodeModel;
-  /** What a board had applied, at the latest, when it prepared what it proposed last. */
+  /** A lower bound on the zxid that each board had applied when it prepares its next proposal. */
   private readonly applied = new Map<SimBoard, Zxid>();
-  /** The same for each transaction. */
+  /** That lower bound for each transaction. */
   private readonly preparedAt = new Map<Zxid, Zxid>();
-  /** By limited path: the last tree in which another znode was too many, and in which it was not. */
+  /** By quota path: the last zxid at which the quota was full, and at which it was not. */
   private readonly lastFull = new Map<string, Zxid>();
   private readonly lastFree = new Map<string, Zxid>();
 
@@ -24,7 +25,7 @@ export class QuotaModel {
     this.model = model;
   }
 
-  /** A leader prepares requests as they come, and proposes at the end of the turn. */
+  /** A leader prepares requests on arrival, and proposes at the end of the event-loop iteration. */
   zabStepped(board: SimBoard, input: Input): void {
     if (input.type !== 'propose') return;
     const zxid = board.peer?.replica.tree.lastZxid ?? 0;
@@ -33,10 +34,10 @@ export class QuotaModel {
     this.applied.set(board, zxid);
   }
 
-  /** A transaction has been carried out. */
+  /** Called after the model has applied a transaction. */
   stepped(zxid: Zxid): void {
     for (const name of this.model.children.get(ROOT) ?? []) {
-      // Without a quota there was room.
+      // Before the quota existed, there was no limit.
       if (!this.lastFree.has(`/${name}`)) this.lastFree.set(`/${name}`, zxid - 1);
     }
     for (const path of this.lastFree.keys()) {
@@ -44,16 +45,16 @@ export class QuotaModel {
     }
   }
 
-  /** What is wrong with the answer to a create there, if anything. */
+  /** Describes what is wrong with the result of a create, or returns null. */
   problemOf(created: string, err: number, zxid: Zxid): string | null {
     const path = parentOf(created);
     const since = this.preparedAt.get(zxid) ?? 0;
     const isRecent = (last = Number.NEGATIVE_INFINITY): boolean => last >= since;
     if (err === ErrorCode.quotaExceeded) {
-      return isRecent(this.lastFull.get(path)) ? null : 'was refused for a quota that has room';
+      return isRecent(this.lastFull.get(path)) ? null : 'was rejected by a quota that is not full';
     }
     if (err !== ErrorCode.ok || !this.model.nodes.has(`${ROOT}${path}`)) return null;
-    return isRecent(this.lastFree.get(path)) ? null : 'went beyond a quota';
+    return isRecent(this.lastFree.get(path)) ? null : 'exceeded a quota';
   }
 
   private isFull(path: string): boolean {

@@ -1,7 +1,6 @@
 /**
- * Each board counts for itself what stands below a path with a quota. Where it begins (recovered,
- * or with a leader's tree), now and then, and in the end it has counted what a look at the tree
- * finds.
+ * Each board maintains its quota statistics locally. They must match a recount of the tree after
+ * recovery, after a snapshot from the leader, periodically and at the end.
  */
 import type { Znode } from '../../../node/core/tree/table/znode.ts';
 import { Violation } from '../../../node/lab/checkers/violation.ts';
@@ -46,7 +45,7 @@ function look({ sid, peer }: SimBoard): void {
     const { count, bytes } = sumOf(tree.get(limited));
     const [is, due] = [textOf(stats), `count=${count},bytes=${bytes}`];
     if (is === due) continue;
-    throw new Violation(RULE, `board ${sid} counts ${is} at ${limited}, where there is ${due}`);
+    throw new Violation(RULE, `board ${sid} counts ${is} at ${limited}, but the tree has ${due}`);
   }
 }
 

@@ -1,7 +1,6 @@
 /**
- * Where the faults of link-faults.ts come one at a time and nothing else goes wrong, a leader and
- * all voters that can run serve again by each deadline. A copy of a server is reported, and does
- * not disturb the original.
+ * If the only faults are those of link-faults.ts, one at a time, then a leader and all live voters
+ * serve again by each deadline. A duplicate server is reported and does not disturb the original.
  */
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Deadline } from '../link-faults.ts';
@@ -28,7 +27,7 @@ export class Recovery implements Checker {
     const deadline = linkFaults.deadlines[this.checked];
     if (!this.isAlone || deadline === undefined || time.nowMs < deadline.atMs) return;
     this.checked += 1;
-    // When the faults end, every board is started and thawed at once.
+    // When the fault phase ends, every board is started and thawed anyway.
     if (time.nowMs >= this.scene.plan.durationMs) return;
     const problem = this.problemAt(deadline);
     if (problem !== null) throw new Violation(RULE, `${problem} ${deadline.what}`);

@@ -1,19 +1,19 @@
 /**
- * Last words that lie may cost elections while they come, and nothing after that: where nothing
- * else goes wrong, all boards serve soon after the last of them.
+ * False dying gasps may cause elections, but have no lasting effect: without other faults, all
+ * boards serve soon after the last one.
  */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'relief';
-/** For an election and a synchronisation. */
+/** Time allowed for an election and synchronization. */
 const TICKS = 5;
 
 export class Relief implements Checker {
   private readonly scene: Scene;
   private readonly isAlone: boolean;
-  /** When all served last, a process began, or a false word may have come. */
+  /** The last time that all boards served, a process started or a board was down. */
   private excusedMs = 0;
 
   constructor(scene: Scene) {
@@ -38,6 +38,6 @@ export class Relief implements Checker {
     const waitedMs = nowMs - Math.max(this.excusedMs, ensemble.falseWords.quietFromMs);
     if (waitedMs < TICKS * plan.tickTimeMs) return;
     const who = idle.map(({ sid }) => sid).join(', ');
-    throw new Violation(RULE, `${who} serve nobody ${waitedMs} ms after the last false word`);
+    throw new Violation(RULE, `${who} not serving ${waitedMs} ms after the last false dying gasp`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The lab's checks of every answer against a model and of the clients' order, with what only the
- * simulator can see: by which tree a leader judged a quota, and each board's tree in the end.
+ * The lab's checks of responses and client order against a model, plus two that need the
+ * simulator's view: the tree that a leader checked a quota against, and each board's final tree.
  */
 import { statOf } from '../../../node/core/tree/table/znode.ts';
 import type { Input } from '../../../node/core/zab/inputs.ts';
@@ -41,7 +41,7 @@ export class Results extends Answers implements Checker {
     const paths = new Set(this.model.nodes.keys());
     for (const node of tree.all()) {
       if (!paths.delete(node.path)) throw new Violation(RULE, `board ${sid} has ${node.path}`);
-      // What the members are called is no transaction's doing.
+      // The config znode is not written by transactions.
       if (node.path.startsWith('/zookeeper')) continue;
       const difference = differenceOf(statOf(node), this.model.statOf(node.path));
       const isEqual = isSame(node.data, this.model.nodes.get(node.path)?.data ?? null);

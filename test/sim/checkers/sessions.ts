@@ -1,9 +1,9 @@
 /**
- * Sessions and ephemerals: an ephemeral belongs to a live session; the transaction that closes a
- * session takes all of them, and only that ends a session: a client that is told so earlier has
- * been told a lie. After it the session is answered nothing. A session whose client is gone is gone
- * within its timeout and two ticks of one leader, and nobody's is who pings a server while all is
- * well.
+ * Rules for sessions and ephemerals:
+ * - Every ephemeral belongs to a live session, and closeSession deletes all of the session's.
+ * - No client sees an expiry before the closeSession commits, or gets a response after it.
+ * - An abandoned session expires within its timeout plus two ticks under one leader.
+ * - A session whose client pings never expires in a fault-free period.
  */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import type { DataTree } from '../../../node/core/tree/data-tree.ts';
@@ -18,20 +18,20 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'sessions';
-/** Trees are searched for ephemerals without an owner once in so many transactions. */
+/** Trees are scanned for orphaned ephemerals at this interval, in transactions. */
 const EVERY = 128;
-/** The longest timeout that a client asks for. */
+/** The longest timeout that a client requests. */
 export const TIMEOUT_TICKS_MAX = 20;
 
-/** In ticks: deadlines are rounded up to one, and looked at each half. */
+/** Deadlines are rounded up to a tick, and checked every half tick. */
 const SLACK_TICKS = 2;
 
-/** How long the rest has to be for every session whose client has gone to run out. */
+/** How long the idle phase must last for every abandoned session to expire. */
 export function restMs(plan: Plan): number {
   return (TIMEOUT_TICKS_MAX + SLACK_TICKS) * plan.tickTimeMs + commitMs(plan);
 }
 
-/** What a transaction takes at the most when nothing is broken. */
+/** The maximum commit latency without faults. */
 function commitMs({ lateMaxMs, lateOneIn, delayMaxMs, diskLatencyMaxMs }: Plan): number {
   return 4 * (lateOneIn > 0 ? lateMaxMs : delayMaxMs) + 20 * diskLatencyMaxMs;
 }
@@ -41,7 +41,7 @@ export class Sessions implements Checker {
   /** By session. */
   private readonly created = new Map<string, Zxid>();
   private readonly closed = new Map<string, { readonly zxid: Zxid; readonly atMs: number }>();
-  /** When the present leader began: it gives every session its whole time again. */
+  /** When the current leader took over, which resets all session timeouts. */
   private leadingSinceMs = 0;
   private atRest: { readonly atMs: number; readonly sessions: readonly SessionRecord[] } | null =
     null;
@@ -71,7 +71,7 @@ export class Sessions implements Checker {
     if (txn.type === OpCode.closeSession) {
       const [left] = tree.ephemeralsOf(session);
       if (left !== undefined || tree.sessions.has(session)) {
-        const text = `${left ?? 'the session'} is there after its closeSession`;
+        const text = `${left ?? 'the session'} exists after its closeSession`;
         throw new Violation(RULE, `board ${sid} at ${formatZxid(zxid)}: ${text}`);
       }
       this.close(`${session}`, zxid);
@@ -105,15 +105,15 @@ export class Sessions implements Checker {
     this.closed.set(session, { zxid, atMs: this.scene.ensemble.time.nowMs });
   }
 
-  /** Whoever was told that a session is over was told the truth. */
+  /** Every expiry that a client saw had already been committed. */
   private checkEnds(): void {
     for (const { id, client, end } of this.scene.history.sessions) {
       if (end?.how !== 'expired') continue;
       const closed = this.closed.get(`${id}`);
       if (closed !== undefined && closed.atMs <= end.atMs) continue;
-      const when = closed === undefined ? 'never' : `at ${closed.atMs.toFixed(1)} only`;
-      const text = `${client} was told at ${end.atMs.toFixed(1)} that ${id} has expired`;
-      throw new Violation(RULE, `${text}; that was committed ${when}`);
+      const when = closed === undefined ? 'never committed' : `committed only at ${closed.atMs.toFixed(1)}`;
+      const text = `${client} saw ${id} expire at ${end.atMs.toFixed(1)}`;
+      throw new Violation(RULE, `${text}; that was ${when}`);
     }
   }
 
@@ -126,7 +126,7 @@ export class Sessions implements Checker {
     }
   }
 
-  /** Of the time in which all was well. */
+  /** Checks the fault-free idle phase. */
   private checkRest(): void {
     const { plan, ensemble, clients } = this.scene;
     const own = new Set(clients.map((client) => (client.hasLeft ? '' : `${client.sessionId}`)));
@@ -144,20 +144,20 @@ export class Sessions implements Checker {
   }
 }
 
-/** Whether a ping each third of the timeout reaches the leader in time, however late pieces are. */
+/** Whether a ping every third of the timeout reaches the leader in time, at the maximum delay. */
 function isSafe(plan: Plan, timeoutMs: number): boolean {
   // To the server, to the leader's next ping and back.
   return (timeoutMs * 2) / 3 > 2 * plan.tickTimeMs + 2 * commitMs(plan);
 }
 
-/** Every ephemeral has a live session, which knows of it. */
+/** Every ephemeral has a live session, and is included in the tree's count. */
 function expectOwners(sid: number, tree: DataTree): void {
   let count = 0;
   for (const { path, isEphemeral, ephemeralOwner } of tree.all()) {
     if (!isEphemeral) continue;
     count += 1;
     if (tree.sessions.has(ephemeralOwner)) continue;
-    throw new Violation(RULE, `board ${sid} has ${path} of ${ephemeralOwner}, which is no session`);
+    throw new Violation(RULE, `board ${sid} has ${path} of unknown session ${ephemeralOwner}`);
   }
   if (count === tree.ephemeralsCount) return;
   throw new Violation(RULE, `board ${sid} counts ${tree.ephemeralsCount} ephemerals of ${count}`);

@@ -1,6 +1,6 @@
 /**
- * Checks nothing: counts what ought to happen sometimes, or a campaign in which nothing goes wrong
- * may only have been one in which nothing happened. A name that stays at 0 says what is not tested.
+ * Coverage counters. They check nothing themselves, but show that a passing campaign exercised the
+ * interesting cases. A counter that stays at 0 is a gap in coverage.
  */
 import type { Run } from '../../../firmware-host/host/last-words.ts';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -15,12 +15,12 @@ import type { Agreement } from './agreement.ts';
 import type { Checker, Scene } from './checker.ts';
 import type { Published } from './published.ts';
 
-/** What only boards with hosts have. */
+/** These occur only with host agents. */
 export const HOST_SIGHTINGS = [
-  'stopped peer killed by its host',
-  'silent peer killed by its host',
-  'peer announced by its own host',
-  'peer announced by another host',
+  'stopped server killed by its host agent',
+  'silent server killed by its host agent',
+  'dying gasp from its own host agent',
+  'dying gasp from another host agent',
 ] as const;
 
 export const SIGHTINGS = [
@@ -44,17 +44,17 @@ export const SIGHTINGS = [
   'halt',
   'start refused',
   'damaged journal refused',
-  'damaged snapshot passed over',
+  'damaged snapshot skipped',
   'halt on a full disk',
   'halt on a failed flush',
   'connections broken by a storm',
-  'observer begins empty',
+  'observer starts empty',
   'session closed',
   'session expired',
   'session moved',
   'session outlives a leader',
   'write of a session that has moved',
-  'write of a session that is over',
+  'write of a closed session',
   'unknown write took place',
   'unknown write did not',
   'multi',
@@ -63,18 +63,18 @@ export const SIGHTINGS = [
   'event 2',
   'event 3',
   'event 4',
-  'hand-over',
+  'leadership transfer',
   'container deleted',
   'TTL znode deleted',
   'deletion by the leader refused',
-  'create below what was about to be deleted',
-  'write right behind setACL',
-  'quota recovered or taken over',
-  'watches set again',
-  'event for watches set again',
-  'xid used again',
-  'xid used again under another leader',
-  'MQTT cursor taken up',
+  'create under a znode being deleted',
+  'write right after setACL',
+  'quota recovered or received',
+  'watches restored',
+  'event for restored watches',
+  'xid reused',
+  'xid reused under another leader',
+  'MQTT cursor resumed',
   'multi published by two leaders',
   'error -101',
   'error -102',
@@ -86,20 +86,20 @@ export const SIGHTINGS = [
 ] as const;
 export type Sighting = (typeof SIGHTINGS)[number];
 
-/** What is known only from what a board says of itself. */
+/** Events that are detected by the prefix of a log line. */
 const LINES: readonly (readonly [string, Sighting])[] = [
   ['warning: cut a torn tail', 'torn tail'],
   ['wrote a snapshot', 'snapshot'],
-  ['needs a segment no longer', 'segment purged'],
-  ['writes into a segment of before', 'segment recycled'],
+  ['purges a segment', 'segment purged'],
+  ['recycles a segment', 'segment recycled'],
   ['does not start', 'start refused'],
   ['does not start: the journal is damaged', 'damaged journal refused'],
-  ['warning: the snapshot is damaged', 'damaged snapshot passed over'],
+  ['warning: the snapshot is damaged', 'damaged snapshot skipped'],
   ['halts with 21: storage failed: no room left', 'halt on a full disk'],
   ['halts with 21: storage failed: EIO: /data/', 'halt on a failed flush'],
   ['a reconnect storm breaks', 'connections broken by a storm'],
-  ['gets an empty card', 'observer begins empty'],
-  ['MQTT bridge: publishing goes on after the cursor', 'MQTT cursor taken up'],
+  ['gets an empty card', 'observer starts empty'],
+  ['MQTT bridge: publishing goes on after the cursor', 'MQTT cursor resumed'],
 ];
 
 const FROM_SNAPSHOT = /^recovered snapshot=0x[1-9a-f]/;
@@ -126,7 +126,7 @@ export class Sightings implements Checker {
 
   started({ peer }: SimBoard): void {
     const quotas = peer?.replica.tree.get('/zookeeper/quota');
-    if (quotas !== undefined && quotas.numChildren > 0) this.note('quota recovered or taken over');
+    if (quotas !== undefined && quotas.numChildren > 0) this.note('quota recovered or received');
   }
 
   replaced(board: SimBoard): void {
@@ -144,7 +144,7 @@ export class Sightings implements Checker {
   zabStepped(board: SimBoard, _input: unknown, outputs: readonly Output[]): void {
     const goes = outputs.some(({ type }) => type === 'role');
     if (goes && outputs.some((it) => it.type === 'send' && it.message.type === 'succeed')) {
-      this.note('hand-over');
+      this.note('leadership transfer');
     }
     for (const output of outputs) {
       if (output.type === 'role') this.role(board, output.role);
@@ -164,12 +164,12 @@ export class Sightings implements Checker {
 
   announced({ sid }: SimBoard, run: Run): void {
     const by = sid === run.sid ? 'its own' : 'another';
-    this.note(`peer announced by ${by} host`);
+    this.note(`dying gasp from ${by} host agent`);
   }
 
   killedByHost({ host }: SimBoard): void {
     const isStopped = host.stateOf(host.processNumber) === 'T';
-    this.note(`${isStopped ? 'stopped' : 'silent'} peer killed by its host`);
+    this.note(`${isStopped ? 'stopped' : 'silent'} server killed by its host agent`);
   }
 
   halted(): void {
@@ -193,14 +193,14 @@ export class Sightings implements Checker {
     this.countMeetings(history.operations);
     this.note('multi published by two leaders', this.published.interrupted);
     const restored = history.events.filter(({ zxid }) => zxid === -1);
-    this.note('event for watches set again', restored.length);
+    this.note('event for restored watches', restored.length);
   }
 
   private note(name: Sighting, times = 1): void {
     if (times > 0) this.counts.set(name, (this.counts.get(name) ?? 0) + times);
   }
 
-  /** Requests that met something else on its way. */
+  /** Counts requests that raced with another operation. */
   private countMeetings(operations: readonly Operation[]): void {
     const epochs = new Map<string, number>();
     const deletions = [...this.deletedMs].map(([key, atMs]) => {
@@ -210,17 +210,17 @@ export class Sightings implements Checker {
     let before: Operation | undefined;
     for (const operation of operations) {
       const { request, session, xid, outcome, invokedMs } = operation;
-      if (request.type === OpCode.setWatches) this.note('watches set again');
+      if (request.type === OpCode.setWatches) this.note('watches restored');
       else if (before?.request.type === OpCode.setAcl && before.session === session) {
-        if (before.invokedMs === invokedMs) this.note('write right behind setACL');
+        if (before.invokedMs === invokedMs) this.note('write right after setACL');
       }
       before = operation;
       if (!('zxid' in outcome) || xid < 0) continue;
       const key = `${session.id.hi} ${session.id.lo} ${xid}`;
       const epoch = epochs.get(key);
-      if (epoch !== undefined) this.note('xid used again');
+      if (epoch !== undefined) this.note('xid reused');
       if (epoch !== undefined && epoch !== epochOf(outcome.zxid)) {
-        this.note('xid used again under another leader');
+        this.note('xid reused under another leader');
       }
       epochs.set(key, epochOf(outcome.zxid));
       if (outcome.type !== 'error' || outcome.err !== -101 || !('flags' in request)) continue;
@@ -228,7 +228,7 @@ export class Sightings implements Checker {
       const isMeeting = deletions.some(
         ({ path, atMs, zxid }) => path === above && invokedMs < atMs && zxid < outcome.zxid,
       );
-      if (isMeeting) this.note('create below what was about to be deleted');
+      if (isMeeting) this.note('create under a znode being deleted');
     }
   }
 
@@ -260,7 +260,7 @@ export class Sightings implements Checker {
         this.note('write of a session that has moved');
       }
       if (txn.type === OpCode.error && txn.err === -112) {
-        this.note('write of a session that is over');
+        this.note('write of a closed session');
       }
     }
     for (const { session, xid, request, outcome } of this.scene.history.operations) {

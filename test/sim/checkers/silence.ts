@@ -1,6 +1,6 @@
 /**
- * After the word that it halts nothing leaves a process: whatever it says then may rest on what is
- * not on its medium. Closing its connections is all that it may do.
+ * A process sends nothing after it halts, because its messages might depend on state that is not on
+ * disk. It may only close its connections.
  */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
@@ -11,7 +11,7 @@ import type { Checker } from './checker.ts';
 const RULE = 'silence';
 
 export class Silence implements Checker {
-  /** The number of the process that has halted last, by the address of its host. */
+  /** The number of the last halted process, by host address. */
   private readonly halts = new Map<string, number>();
 
   halted({ host }: Pick<SimBoard, 'host'>): void {
@@ -20,6 +20,6 @@ export class Silence implements Checker {
 
   sent({ address }: SimHost, process: number): void {
     if (this.halts.get(address) !== process) return;
-    throw new Violation(RULE, `process ${process} of ${address} says something after its halt`);
+    throw new Violation(RULE, `process ${process} of ${address} sends data after its halt`);
   }
 }

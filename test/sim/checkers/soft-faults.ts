@@ -1,7 +1,4 @@
-/**
- * A board that stops because it is hot, or because its voltage sags, leaves the others a majority
- * that could still lose one more.
- */
+/** A board halts for heat or low voltage only if the others can tolerate one more failure. */
 
 import { Violation } from '../../../node/lab/checkers/violation.ts';
 import { ExitCode } from '../../../node/runtime/exit-codes.ts';
@@ -9,7 +6,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'soft-faults';
-/** Words of the policy for faults after which a board has to ask. */
+/** Matches the policy's reasons for faults that need the leader's permission to halt. */
 const SOFT = /was over .* for long|again and again/;
 
 export class SoftFaults implements Checker {
@@ -28,6 +25,6 @@ export class SoftFaults implements Checker {
     const majority = Math.floor(plan.participants / 2) + 1;
     if (left > majority) return;
     const rest = `${left} of ${voters.length}`;
-    throw new Violation(RULE, `board ${board.sid} stops for a soft fault, and leaves ${rest}`);
+    throw new Violation(RULE, `board ${board.sid} halts for a soft fault, leaving ${rest}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A TTL znode lives for its time after its last change, and both it and a container that has had
- * children are gone soon after they may go.
+ * A TTL znode lives for at least its TTL after its last change. Expired TTL znodes, and emptied
+ * containers, are deleted promptly.
  */
 import { OpCode } from '../../../node/core/request/op-code.ts';
 import { ownerKind } from '../../../node/core/tree/owner.ts';
@@ -12,7 +12,7 @@ import type { SimBoard } from '../world/sim-board.ts';
 import type { Checker, Scene } from './checker.ts';
 
 const RULE = 'transients';
-/** What a clock may be ahead after a second: of a crystal, and of one that is made to run fast. */
+/** Minimum real time per second of clock time: with a normal crystal, and with injected drift. */
 const CRYSTAL = 0.999;
 const DRIFTING = 0.49;
 const ROUNDING_MS = 1;
@@ -27,7 +27,7 @@ export class Transients implements Checker {
   private readonly proposedMs = new Map<Zxid, number>();
   private readonly leases = new Map<string, Lease>();
   private lastZxid: Zxid = 0;
-  /** Of a time to live, so much has to pass by the true time. */
+  /** The fraction of a TTL that must pass in real time. */
   private readonly part: number;
 
   constructor(scene: Pick<Scene, 'plan' | 'ensemble'>) {
@@ -69,17 +69,17 @@ export class Transients implements Checker {
     }
   }
 
-  /** Nothing has happened for longer than any znode here lives. */
+  /** The ensemble has been idle for longer than any TTL. */
   finished(): void {
     const { plan, ensemble } = this.scene;
     if (!plan.vanishes) return;
-    // Not by the leader's own list of them: it may have lost some.
+    // Scan the tree, because the leader's own index of these znodes may be incomplete.
     for (const node of ensemble.leader?.peer?.replica.tree.all() ?? []) {
       const { path, numChildren, cversion, ephemeralOwner } = node;
       const kind = ownerKind(ephemeralOwner);
       const mayGo = kind === 'ttl' || (kind === 'container' && cversion > 0);
       if (!mayGo || numChildren > 0) continue;
-      throw new Violation(RULE, `${path} is there for too long`);
+      throw new Violation(RULE, `${path} was not deleted in time`);
     }
   }
 }

@@ -1,19 +1,19 @@
 /**
- * A search for a linearization, after Wing and Gong with Lowe's memoisation, as in Porcupine: an
- * order of the operations that a sequential object could have carried out and in which none comes
- * before another that had returned when it was invoked. It knows nothing of zxids.
+ * Searches for a linearization with Wing and Gong's algorithm and Lowe's memoization, as in
+ * Porcupine. A linearization is a valid sequential order in which no operation precedes another
+ * that returned before it was invoked. The search does not use zxids.
  *
- * The problem is NP-complete, so the search has a limit and then says that it does not know.
+ * The problem is NP-complete, so the search is bounded and may return `undecided`.
  */
 
 export interface Interval<Op> {
   readonly invokedMs: number;
-  /** Infinity for one whose outcome nobody knows: it may happen at any time, or never. */
+  /** Infinity if the outcome is unknown: the operation may take effect at any time, or never. */
   readonly doneMs: number;
   readonly op: Op;
 }
 
-/** The sequential object. States must be such that equal ones have equal texts. */
+/** The sequential specification. Equal states must have equal string forms. */
 export interface Spec<State extends string | number, Op> {
   readonly initial: State;
   /** The state after `op`, or null when `op` cannot have that outcome in this state. */
@@ -22,10 +22,10 @@ export interface Spec<State extends string | number, Op> {
 
 export type Verdict = 'ok' | 'violated' | 'undecided';
 
-/** One end of an operation, in a list in order of time. */
+/** The call or return of an operation, in a time-ordered linked list. */
 interface Event {
   readonly index: number;
-  /** Of a call: its return. */
+  /** For a call, its return. */
   readonly match: Event | null;
   previous: Event | null;
   next: Event | null;
@@ -46,7 +46,7 @@ export function linearize<State extends string | number, Op>(
   while (unfinished.count > 0) {
     const interval = event === null ? undefined : history[event.index];
     if (event === null || interval === undefined || event.match === null) {
-      // A return whose call has not been placed: the last choice was wrong.
+      // A return whose call is not linearized yet: backtrack.
       const last = calls.pop();
       if (last === undefined) return 'violated';
       state = last.state;
@@ -76,7 +76,7 @@ function isFinished<Op>(history: readonly Interval<Op>[], { index }: Event): boo
   return history[index]?.doneMs !== Infinity;
 }
 
-/** Whether these operations have not led to that state before, by another order. */
+/** Whether this set of operations has not reached this state before, in another order. */
 function isNew(
   seen: Set<string>,
   done: ReadonlySet<number>,
@@ -89,7 +89,7 @@ function isNew(
   return true;
 }
 
-/** The calls and returns in order of time; at equal times calls first, which excuses more. */
+/** Sorts calls and returns by time. On ties calls come first, which is more permissive. */
 function eventsOf<Op>(history: readonly Interval<Op>[]): Event {
   const ends: { readonly atMs: number; readonly isReturn: boolean; readonly event: Event }[] = [];
   for (const [index, { invokedMs, doneMs }] of history.entries()) {
@@ -121,7 +121,7 @@ function lift(call: Event): void {
   }
 }
 
-/** Puts them back where they were. */
+/** Undoes `lift`. */
 function unlift(call: Event): void {
   for (const event of [call.match, call]) {
     if (event === null) continue;

@@ -1,7 +1,7 @@
 /**
- * Bits that change on a medium by themselves. They may only be such as recovery can tell from what
- * a power cut does: what was flushed last has nothing behind it that proves it, and looks like a
- * torn tail when it goes. No journal of one medium can help that, so it is never drawn.
+ * Bit rot. It is injected only where recovery can distinguish it from a power cut. No later record
+ * vouches for the last flushed batch, so damage there looks like a torn tail; no single-disk
+ * journal can detect that, and it is never injected.
  */
 import path from 'node:path';
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
@@ -12,14 +12,14 @@ import type { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import { SECTOR_BYTES } from '../../helpers/storage/sim-inode.ts';
 
 export interface RotOptions {
-  /** Where: 0 for the first of all places, up to 1. */
+  /** Position among all eligible bytes, from 0 to 1. */
   readonly place: number;
   readonly how: 'bit' | 'zeroed sector';
-  /** The files are in the page cache, so that nobody sees it before the power is cut. */
+  /** The files are in the page cache, so the damage is invisible until a power cut. */
   readonly isCached: boolean;
 }
 
-/** Bytes of a file that recovery must miss when they are gone. */
+/** A byte range whose loss recovery must detect. */
 interface Part {
   readonly from: number;
   readonly to: number;
@@ -30,7 +30,7 @@ interface Place {
   readonly parts: readonly Part[];
 }
 
-/** What has changed where; null when there is nothing on the medium that may. */
+/** Corrupts the disk and describes the damage; returns null if no data is eligible. */
 export function rot(
   disk: SimDisk,
   config: PeerConfig,
@@ -40,7 +40,7 @@ export function rot(
   const found = places[Math.floor(place * 997) % places.length];
   if (found === undefined) return null;
   const { file, parts } = found;
-  // Given up, and not yet so on the medium: nobody will read it there again.
+  // The file is removed, although not yet durably, and will not be read again.
   if (!disk.listSync(path.dirname(file)).includes(path.basename(file))) return null;
   const offset = offsetAt(parts, place);
   const content = disk.durable().readFileSync(file);
@@ -55,7 +55,7 @@ export function rot(
   return `bytes ${start} to ${end} of ${file} read as zeros`;
 }
 
-/** So far into the bytes of all parts: 0 for the first one, up to 1. */
+/** The file offset at fraction `place` of all parts. */
 function offsetAt(parts: readonly Part[], place: number): number {
   let left = Math.floor(place * parts.reduce((sum, { from, to }) => sum + to - from, 0));
   for (const { from, to } of parts) {
@@ -81,7 +81,7 @@ function placesOf(disk: SimDisk, { dataLogDir, dataDir, sid }: PeerConfig): Plac
     const parts = [headerRecord, ...proven].map(({ offset, end }) => ({ from: offset, to: end }));
     return { file, parts };
   });
-  // Of the snapshots recovery looks at the newest. It is as likely as all of the journal.
+  // Recovery reads only the newest snapshot. It gets the same weight as the whole journal.
   const snapshots = path.join(dataDir, 'snapshots');
   const newest = copy
     .listSync(snapshots)

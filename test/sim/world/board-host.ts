@@ -1,6 +1,6 @@
 /**
- * The host of a simulated board: the second process beside the peer. It decides with the product's
- * own judge, last words and supervisor's link; simulated is only what these see and do.
+ * The host agent of a simulated board. It uses the product's hang detection, dying gasp logic and
+ * supervisor link; only their inputs and actions are simulated.
  */
 import { LastWords, type Run } from '../../../firmware-host/host/last-words.ts';
 import { LOOK_MS, PeerJudge } from '../../../firmware-host/host/peer-judge.ts';
@@ -22,11 +22,11 @@ export const HOST_TROUBLES = [
 export type HostTrouble = (typeof HOST_TROUBLES)[number];
 
 const PING_MS = 1000;
-/** Of a word between two processes of one board. */
+/** Maximum latency between two processes on one board. */
 const LOCAL_MS_MAX = 1;
-/** A process that was killed needs a moment to go. */
+/** Maximum time for a killed process to exit. */
 const DYING_MS_MAX = 5;
-/** From the end of a peer to its next start, by the host. */
+/** Delays before the host agent restarts its server. */
 const RESTARTS_MS = [0, 10, 300, 1000] as const;
 const SLOW_MS_MAX = 500;
 
@@ -34,25 +34,25 @@ export interface BoardHostOptions {
   readonly board: SimBoard;
   readonly prng: Prng;
   readonly log: SimLog;
-  /** Null where the supervisor's line does not reach. */
+  /** Null if the board is not connected to the supervisor. */
   readonly ports: PortSource | null;
-  /** Tells all peers but its own that the run has ended. */
+  /** Sends a dying gasp for the incarnation to all other servers. */
   readonly announce: (run: Run, reason: string) => void;
-  /** The peer of this board is about to be killed. */
+  /** Called before this board's server is killed. */
   readonly onKill: (reason: string) => void;
 }
 
 export class BoardHost {
-  /** The machine as this process has it. */
+  /** The host agent's own process. */
   private readonly own: SimHost;
   private readonly options: BoardHostOptions;
   private readonly crystal: Crystal;
   private clock: SimClock;
   private judge = new PeerJudge();
   private words = new LastWords();
-  /** The process of the peer that it watches; 0 while there is none. */
+  /** The number of the watched server process, or 0. */
   private watched = 0;
-  /** Which fault makes it slow now. */
+  /** Identifies the active slowdown fault. */
   private slowness: symbol | null = null;
 
   constructor(options: BoardHostOptions) {
@@ -66,7 +66,7 @@ export class BoardHost {
   start(): void {
     const { board, ports, log } = this.options;
     if (this.own.isRunning || !board.host.isOn) return;
-    log.note(board.sid, 'starts its host');
+    log.note(board.sid, 'starts its host agent');
     this.own.startProcess();
     this.clock = new SimClock(this.own, this.crystal, 0);
     this.judge = new PeerJudge();
@@ -91,14 +91,14 @@ export class BoardHost {
     this.own.endProcess();
   }
 
-  /** From here on it works. */
+  /** Heals all faults. */
   mend(): void {
     this.slowness = null;
     this.own.thaw();
     this.start();
   }
 
-  /** Returns what ends the trouble. */
+  /** Returns the function that heals the fault. */
   begin(trouble: HostTrouble): () => void {
     const { board } = this.options;
     switch (trouble) {
@@ -121,13 +121,13 @@ export class BoardHost {
     }
   }
 
-  /** Reads after the timers that are due, as Node.js does when a process was held up. */
+  /** Reads after the due timers have run, as Node.js does when a process resumes. */
   read(action: () => void): void {
     const { own } = this;
     own.run(own.processNumber, () => own.later(0, action));
   }
 
-  /** The peer speaks by itself when something has changed. */
+  /** The server pushes its state when it changes. */
   refresh(): void {
     if (this.watched === this.options.board.host.processNumber) this.hearPeer();
   }
@@ -183,12 +183,12 @@ export class BoardHost {
     });
   }
 
-  /** The process that it has watched is gone, if any: the next one has another number. */
+  /** Handles the exit of the watched process, if any, and watches its successor. */
   private gone(): void {
     const { board, announce } = this.options;
     if (board.host.stateOf(this.watched) !== null) return;
     const run = this.words.gone(`${this.watched}`);
-    if (run !== null) announce(run, 'its process has ended');
+    if (run !== null) announce(run, 'its process has exited');
     this.judge.excuse();
     this.watched = board.isRunning ? board.host.processNumber : 0;
     if (this.watched !== 0) this.hearPeer();
@@ -206,7 +206,7 @@ export class BoardHost {
     this.hearPeer();
   }
 
-  /** The peer says how it is as soon as it gets to it. */
+  /** The server sends its state as soon as it is scheduled. */
   private hearPeer(): void {
     const { board, prng } = this.options;
     const { host, sid } = board;

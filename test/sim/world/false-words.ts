@@ -1,6 +1,6 @@
 /**
- * Last words that lie. All of them are under the cluster's key, as from somebody who holds it: some
- * are forged, and true ones come late, more than once, again in a later run, or not at all.
+ * False dying gasps, all authenticated with the cluster key. Some are forged; real ones are
+ * delayed, repeated, replayed in a later incarnation, or lost.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { decodeGasp, encodeGasp, type Gasp } from '../../../node/net/peer/gasp-port.ts';
@@ -13,19 +13,19 @@ export type Lie = (typeof LIES)[number];
 
 const LATE_MAX_MS = 5000;
 const REPETITIONS = 6;
-/** Between two salvos of forged or recorded words. */
+/** Maximum pause between bursts of forged or replayed gasps. */
 const PAUSE_MAX_MS = 300;
 const RECORDED_MAX = 200;
 
 export class FalseWords {
-  /** From here on no false word arrives any more, as far as is known now. */
+  /** The time after which no false gasp sent so far can arrive. */
   quietFromMs = 0;
   private readonly time: VirtualTime;
   private readonly network: SimNetwork;
   private readonly prng: Prng;
   private readonly boards: readonly SimBoard[];
   private readonly recorded: { readonly gasp: Gasp; readonly datagram: Datagram }[] = [];
-  /** Those that are told now, each from its `begin` on. */
+  /** The active faults. */
   private readonly lies = new Map<symbol, Lie>();
 
   constructor(
@@ -40,7 +40,7 @@ export class FalseWords {
     network.delaysOf = (datagram) => this.delaysOf(datagram);
   }
 
-  /** Null when there is nobody, or nothing, to lie about; otherwise what ends it. */
+  /** Returns the function that heals the fault, or null if there is nothing to forge or replay. */
   begin(lie: Lie, about: SimBoard): (() => void) | null {
     if (lie === 'forged' && runOf(about) === undefined) return null;
     if (lie === 'recorded' && this.ofEarlierRuns.length === 0) return null;
@@ -56,12 +56,12 @@ export class FalseWords {
     return () => this.lies.delete(key);
   }
 
-  /** The truth, and nothing but the truth. */
+  /** Heals all faults. */
   end(): void {
     this.lies.clear();
   }
 
-  /** For each copy that gets through, by how much it is late. */
+  /** The delay of each copy that is delivered. */
   private delaysOf(datagram: Datagram): readonly number[] {
     const gasp = decodeGasp(datagram.bytes, CLUSTER_KEY);
     if (gasp !== null) this.record({ gasp, datagram });
@@ -82,7 +82,7 @@ export class FalseWords {
       .map(({ datagram }) => datagram);
   }
 
-  /** Some of the others hear that the present run of a peer ends. */
+  /** Sends some of the other servers a forged gasp for a server's current incarnation. */
   private forge(about: SimBoard): void {
     const boot = runOf(about);
     if (boot === undefined) return;
@@ -114,7 +114,7 @@ export class FalseWords {
   }
 }
 
-/** The name of the run that is on now; undefined while the peer is down. */
+/** The boot id of the current incarnation; undefined while the server is down. */
 function runOf({ peer, sid }: SimBoard): string | undefined {
   return peer?.board.runs.get(sid);
 }

@@ -1,7 +1,7 @@
 /**
- * A machine of the simulation as the network and the clock see it: it has power or not, and it runs
- * one process at a time, which can be frozen. Whatever happens to a process reaches it through
- * `run`, so a frozen process gets it all, in order, when it goes on, and a dead one never.
+ * A simulated machine, as the network and the clock see it. It may be on or off, and runs one
+ * process at a time, which can be frozen. All events reach a process through `run`: a frozen
+ * process receives them in order when it resumes, and a dead one never does.
  */
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 
@@ -9,7 +9,7 @@ export class SimHost {
   readonly address: string;
   readonly time: Timeline;
   isOn = true;
-  /** Counts processes: what was meant for one does not reach the next. */
+  /** Numbers the processes, so that events for one do not reach the next. */
   private process = 0;
   private isAlive = false;
   private isFrozen = false;
@@ -30,7 +30,7 @@ export class SimHost {
     return this.isFrozen;
   }
 
-  /** The number of the process that runs, or ran last. */
+  /** The number of the current or last process. */
   get processNumber(): number {
     return this.process;
   }
@@ -48,7 +48,7 @@ export class SimHost {
     this.held = [];
   }
 
-  /** By SIGSTOP, or busy with something that takes all its time. */
+  /** Simulates SIGSTOP, or a busy event loop. */
   freeze(isBusy = false): void {
     if (!this.isAlive) return;
     if (!this.isFrozen) this.frozenAtMs = this.time.nowMs;
@@ -56,14 +56,16 @@ export class SimHost {
     this.isFrozen = true;
   }
 
-  /** As `/proc/PID/stat` has it: sleeping, running or stopped. Null when the process is gone. */
+  /**
+   * The state in `/proc/PID/stat`: sleeping, running or stopped. Null if the process has exited.
+   */
   stateOf(process: number): 'S' | 'R' | 'T' | null {
     if (!this.isAlive || process !== this.process) return null;
     if (!this.isFrozen) return 'S';
     return this.isBusy ? 'R' : 'T';
   }
 
-  /** For how long the process has done nothing that others see. */
+  /** How long the process has been unresponsive. */
   get heldUpMs(): number {
     return this.isFrozen ? this.time.nowMs - this.frozenAtMs : 0;
   }
@@ -76,14 +78,14 @@ export class SimHost {
     for (const { process, action } of held) this.run(process, action);
   }
 
-  /** Runs the action in that process: now, when it is thawed, or never if it is gone. */
+  /** Runs the action in that process: now, when it is thawed, or never if it has exited. */
   run(process: number, action: () => void): void {
     if (!this.isAlive || process !== this.process) return;
     if (this.isFrozen) this.held.push({ process, action });
     else action();
   }
 
-  /** Runs the action in the process of now after `delayMs` of simulated time. */
+  /** Runs the action in the current process after `delayMs` of simulated time. */
   later(delayMs: number, action: () => void): void {
     const { process, time } = this;
     time.at(time.nowMs + delayMs, () => this.run(process, action));

@@ -1,4 +1,4 @@
-/** The hosts of all boards, and the supervisor whose line reaches two of them. */
+/** The host agents of all boards, and the supervisor, which is connected to two of them. */
 import type { Run } from '../../../firmware-host/host/last-words.ts';
 import type { Prng } from '../../../node/core/prng.ts';
 import { encodeGasp } from '../../../node/net/peer/gasp-port.ts';
@@ -11,7 +11,7 @@ import { SimSupervisor, type SupervisorTrouble } from './sim-supervisor.ts';
 
 /** A datagram may get lost. */
 const COPIES = 3;
-/** So long after its power a board may have its host. */
+/** Maximum delay from power-on until the host agent starts. */
 const START_MS_MAX = 800;
 
 export interface HostsOptions {
@@ -22,9 +22,9 @@ export interface HostsOptions {
 }
 
 export class Hosts {
-  /** Hears of each run that a host is about to announce. */
+  /** Called before a host agent sends a dying gasp. */
   onAnnounced: ((by: SimBoard, run: Run) => void) | null = null;
-  /** Hears of each peer that its host is about to kill. */
+  /** Called before a host agent kills its server. */
   onKill: ((board: SimBoard, reason: string) => void) | null = null;
   private readonly options: HostsOptions;
   private readonly hosts: readonly BoardHost[];
@@ -69,19 +69,19 @@ export class Hosts {
     for (const host of this.hosts) host.start();
   }
 
-  /** From here on they all work. */
+  /** Heals all faults. */
   mend(): void {
     this.supervisor.mend();
     for (const cable of this.cables) cable.mend();
     for (const host of this.hosts) host.mend();
   }
 
-  /** The board has news for its host. */
+  /** Notifies the board's host agent of a state change. */
   refresh({ sid }: SimBoard): void {
     this.hosts[sid - 1]?.refresh();
   }
 
-  /** Each returns what ends the trouble. */
+  /** These return the function that heals the fault. */
   troubleHost({ sid }: SimBoard, trouble: HostTrouble): () => void {
     return this.hosts[sid - 1]?.begin(trouble) ?? (() => undefined);
   }
@@ -103,7 +103,7 @@ export class Hosts {
       ports: cable?.ports ?? null,
       announce: (run, reason) => this.announce(board, run, reason),
       onKill: (reason) => {
-        log.note(board.sid, `is killed by its host: ${reason}`);
+        log.note(board.sid, `is killed by its host agent: ${reason}`);
         this.onKill?.(board, reason);
       },
     });
@@ -111,7 +111,7 @@ export class Hosts {
 
   private announce(by: SimBoard, run: Run, reason: string): void {
     const { boards, network, log } = this.options;
-    log.note(by.sid, `has a host that announces the end of peer ${run.sid}: ${reason}`);
+    log.note(by.sid, `host agent sends a dying gasp for server ${run.sid}: ${reason}`);
     this.onAnnounced?.(by, run);
     const { host } = by;
     for (let count = 0; count < COPIES; count += 1) {

@@ -1,6 +1,7 @@
 /**
- * The cable between the supervisor and one host: bytes take their time, and may arrive as garbage,
- * by halves, not at all, or long after they were sent, when the cable was out and is back.
+ * The serial cable between the supervisor and one host agent. Bytes take time to transmit, and may
+ * be garbled, truncated, lost, or delivered long after they were sent, when the cable is plugged in
+ * again.
  */
 import type { Port, PortSource } from '../../../firmware-host/serial/serial-line.ts';
 import type { Prng } from '../../../node/core/prng.ts';
@@ -9,18 +10,18 @@ import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 export const CABLE_TROUBLES = ['garbage', 'half frames', 'silence', 'pulled out'] as const;
 export type CableTrouble = (typeof CABLE_TROUBLES)[number];
 
-/** 115200 baud, ten bits a byte. */
+/** 115200 baud, ten bits per byte. */
 const BYTE_MS = 10 / 115.2;
 const GARBAGE_BYTES_MAX = 40;
-/** Pieces that an adapter holds while nobody reads. */
+/** Number of chunks that an adapter buffers while unplugged. */
 const KEPT_MAX = 20;
 
 export interface CableEnds {
   readonly time: Timeline;
   readonly prng: Prng;
-  /** Runs in the host's present process when that gets to read. */
+  /** Runs `action` when the host agent's current process next reads. */
   readonly read: (action: () => void) => void;
-  /** The supervisor reads. */
+  /** Delivers bytes to the supervisor. */
   readonly hear: (bytes: Uint8Array) => void;
 }
 
@@ -35,7 +36,7 @@ export class SerialCable {
     this.ends = ends;
   }
 
-  /** For the host's process: the device is there while the cable is in. */
+  /** The host agent's serial device, which exists while the cable is plugged in. */
   get ports(): PortSource {
     const { prng, read } = this.ends;
     return {
@@ -46,7 +47,7 @@ export class SerialCable {
         this.port = port;
         const { kept } = this;
         this.kept = [];
-        // Some adapters do not drop what they hold.
+        // Some adapters deliver their stale buffer.
         if (prng.oneIn(2)) for (const bytes of kept) read(() => events.onData(bytes));
         return {
           send: (bytes) => this.port === port && this.toSupervisor(bytes),
@@ -58,7 +59,7 @@ export class SerialCable {
     };
   }
 
-  /** Returns what ends the trouble. */
+  /** Returns the function that heals the fault. */
   begin(trouble: CableTrouble): () => void {
     this.troubles.push(trouble);
     if (trouble === 'pulled out') {
@@ -101,7 +102,7 @@ export class SerialCable {
     return this.troubles.includes('pulled out');
   }
 
-  /** As it arrives at the other end. */
+  /** Applies the active faults to `bytes`. */
   private worn(bytes: Uint8Array): Uint8Array {
     const { prng } = this.ends;
     if (this.troubles.includes('silence')) return new Uint8Array(0);

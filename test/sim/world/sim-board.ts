@@ -1,6 +1,6 @@
 /**
- * One board of a simulated ensemble: its disk, its clock, and the product's own peer running on
- * them. It can be started, killed, deprived of power, frozen, and given another disk.
+ * One simulated board: its disk, its clock and the real server running on them. It can be started,
+ * killed, powered off, frozen and given another disk.
  */
 
 import type { PeerConfig } from '../../../node/config/peer-config.ts';
@@ -23,28 +23,28 @@ export interface BoardOptions {
   readonly address: string;
   readonly time: VirtualTime;
   readonly network: SimNetwork;
-  /** The board's own randomness: a draw here moves nothing elsewhere. */
+  /** The board's own random stream. */
   readonly prng: Prng;
   readonly config: PeerConfig;
   readonly limits: Pick<PeerRuntimeOptions, 'snapshotLogBytesMin' | 'historyWindow'>;
   readonly medium: MediumTemper;
   readonly clockRate: number;
-  /** Its last words go over the links alone. */
+  /** Without a cluster key, dying gasps are sent only over the TCP links. */
   readonly isWithoutKey?: boolean;
-  /** A peer that had to stop waits at its next start. */
+  /** A server that halted for a board fault applies the rejoin backoff at its next start. */
   readonly remembersFaults?: boolean;
   readonly log: SimLog;
-  /** A process runs; what it recovered can be looked at. */
+  /** Called when a process has started and recovered. */
   readonly onStarted: (board: SimBoard) => void;
-  /** The process has said that it halts, and is about to end. */
+  /** Called when the process has halted, before it exits. */
   readonly onHalted: (board: SimBoard) => void;
   readonly hooks: (board: SimBoard) => Omit<PeerHooks, 'onFourLetterWord' | 'onHalt'>;
 }
 
-/** Of every simulated ensemble. */
+/** Shared by all simulated ensembles. */
 export const CLUSTER_KEY = Buffer.from('the key of a simulated cluster');
 
-/** Short, so that a board comes back within a run. */
+/** Short, so that a board rejoins within a run. */
 const WAY_BACK: WayBackTimes = {
   calmMs: 2000,
   blindMs: 10_000,
@@ -52,9 +52,9 @@ const WAY_BACK: WayBackTimes = {
   soundMs: 60_000,
 };
 
-/** What a service manager waits before it starts a process again. */
+/** The service manager's restart delay. */
 const RESTART_MS = 1000;
-/** From the word that a process halts to its end: time enough to say what it must not. */
+/** Delay from halt to exit, which gives a buggy process time to send something. */
 const HALT_MS = 20;
 
 export interface Halted {
@@ -66,28 +66,27 @@ export class SimBoard {
   readonly sid: number;
   readonly host: SimHost;
   config: PeerConfig;
-  /** The voters in its zoo.cfg; null: as the plan says. */
+  /** The voters in its zoo.cfg; null means those of the plan. */
   voters: readonly number[] | null = null;
   medium: SimMedium;
-  /** The present card was empty when it was put in, after another one. */
+  /** The current SD card is a replacement that was empty when inserted. */
   isCardEmpty = false;
-  /** Cards that it had before, as they were when they were taken out. */
+  /** Previous SD cards, as they were when removed. */
   readonly lostMedia: SimMedium[] = [];
   clock: SimClock;
   peer: PeerRuntime | null = null;
-  /** Why the last process ended by itself; null when it was ended from outside. */
+  /** Why the last process halted; null if it was stopped externally. */
   halted: Halted | null = null;
-  /** Every such end, oldest first. */
+  /** All halts, oldest first. */
   readonly halts: Halted[] = [];
-  /** Its memory has lied. */
+  /** Its memory was corrupted at some point. */
   isCorrupted = false;
-  /** It has lied, and no leader's tree has taken the place of its own since. */
+  /** Its tree is corrupted, and has not yet been replaced by a leader's snapshot. */
   isTreeFalse = false;
-  /** What the board says of itself. */
   readonly sensors: SimSensors;
-  /** Lost with the power. */
+  /** Cleared by a power cut. */
   readonly faults: SetFaults;
-  /** The board has lost its power, or has it back. */
+  /** Called when the board loses or regains power. */
   onPower: ((isOn: boolean) => void) | null = null;
   private readonly options: BoardOptions;
   private readonly crystal: Crystal;
@@ -114,7 +113,7 @@ export class SimBoard {
     return this.peer !== null;
   }
 
-  /** Where it hears last words. */
+  /** Also the UDP port for dying gasps. */
   get electionPort(): number {
     return this.config.servers.find(({ sid }) => sid === this.sid)?.electionPort ?? 0;
   }
@@ -123,9 +122,9 @@ export class SimBoard {
     return this.peer !== null && !this.host.frozen && this.peer.role !== 'looking';
   }
 
-  /** Power, if it was off, and a process. A process that cannot recover ends with its reason. */
+  /** Powers the board on and starts a process, which exits with a reason if recovery fails. */
   start(): void {
-    // A process that is on its way out is started again when it has gone.
+    // A process that is stopping is restarted once it has exited.
     this.startsAgain = this.isStopping;
     if (this.peer !== null) return;
     const { config } = this;
@@ -192,7 +191,7 @@ export class SimBoard {
     this.endProcess();
   }
 
-  /** What was not flushed may be gone, and nobody hears a word. */
+  /** Unflushed data may be lost, and connections are not closed. */
   cutPower(): void {
     this.options.log.note(this.sid, 'loses its power');
     this.peer = null;
@@ -206,7 +205,7 @@ export class SimBoard {
     this.medium.powerLost();
   }
 
-  /** Stopped by a signal, or busy: then the process runs, and does nothing that others see. */
+  /** Simulates SIGSTOP or, with `isBusy`, a process that runs but is unresponsive. */
   freeze(isBusy = false): void {
     if (this.peer === null) return;
     this.options.log.note(this.sid, isBusy ? 'is busy' : 'hangs');
@@ -215,7 +214,7 @@ export class SimBoard {
 
   thaw(): void {
     if (!this.host.frozen) return;
-    this.options.log.note(this.sid, 'goes on');
+    this.options.log.note(this.sid, 'resumes');
     this.host.thaw();
   }
 
@@ -233,37 +232,37 @@ export class SimBoard {
     });
   }
 
-  /** The power is going: the peer says so with its last breath. */
+  /** The power is failing: the server sends a dying gasp. */
   failStop(): void {
     if (this.peer === null || this.host.frozen) return;
-    this.options.log.note(this.sid, 'feels its power going');
+    this.options.log.note(this.sid, 'detects a power failure');
     this.peer.failStop('the power is going (simulated)');
   }
 
-  /** Asked to let another lead. */
+  /** Requests a leadership transfer. */
   handOver(): void {
     if (this.peer === null || this.host.frozen) return;
     this.peer.handOver('asked (simulated)');
   }
 
-  /** From now on the processor has this temperature. */
+  /** Sets the CPU temperature. */
   heat(celsius: number): void {
     this.options.log.note(this.sid, `is at ${celsius} °C`);
     this.sensors.celsius = celsius;
   }
 
   sag(isLow: boolean): void {
-    this.options.log.note(this.sid, isLow ? 'is short of voltage' : 'has its voltage back');
+    this.options.log.note(this.sid, isLow ? 'has low voltage' : 'has normal voltage');
     this.sensors.isVoltageLow = isLow;
   }
 
   jumpClock(byMs: number): void {
-    this.options.log.note(this.sid, `has its date set ${byMs} ms on`);
+    this.options.log.note(this.sid, `wall clock jumps by ${byMs} ms`);
     this.wallOffsetMs += byMs;
     this.clock.jump(byMs);
   }
 
-  /** A bit of a znode's Stat flips; with `apply`, as if a transaction had said so. */
+  /** Corrupts a znode's Stat. With `apply` the digest is updated too, as by a transaction. */
   corrupt(how: 'memory' | 'apply'): void {
     const tree = this.peer?.replica.tree;
     const node = tree?.get('/zookeeper');
@@ -275,15 +274,15 @@ export class SimBoard {
     if (how === 'apply') tree.digest.statChanged(node);
   }
 
-  /** The crystal runs `factor` times as fast as it should; 1 is the rate that it has by itself. */
+  /** Multiplies the crystal's base rate by `factor`. */
   driftClock(factor: number): void {
     const rate = this.options.clockRate * factor;
     if (rate === this.crystal.rate) return;
-    this.options.log.note(this.sid, `has a clock that runs ${factor} times as fast`);
+    this.options.log.note(this.sid, `clock runs ${factor} times as fast`);
     this.crystal.drift(rate);
   }
 
-  /** Whether a quorum may count on it, as far as it knows itself. */
+  /** Whether the server considers itself entitled to vote. */
   get hasVote(): boolean {
     return this.peer?.peer.history.hasVote === true && !this.hasForeignCard;
   }
@@ -299,7 +298,7 @@ export class SimBoard {
     return Buffer.from(disk.peek('/data/ensemble')).includes('state=settled');
   }
 
-  /** The board is without power afterwards, as after `returnOwnCard`. */
+  /** Leaves the board powered off, as does `returnOwnCard`. */
   insertForeignCard(image: SimDisk): void {
     this.cutPower();
     this.options.log.note(this.sid, 'gets the card of another ensemble');
@@ -318,7 +317,7 @@ export class SimBoard {
     this.ownMedium = null;
   }
 
-  /** Another card: everything is forgotten, or all that has come since `image` was taken. */
+  /** Replaces the SD card with an empty one, or with an earlier `image`. */
   changeCard(image: SimDisk | null): void {
     this.options.log.note(this.sid, `gets ${image === null ? 'an empty' : 'an earlier'} card`);
     this.lostMedia.push(this.medium);
@@ -327,13 +326,13 @@ export class SimBoard {
     if (image !== null) this.medium.disk.restore(image);
   }
 
-  /** Another board with a copy of this card, which no checker watches. It is not started yet. */
+  /** Returns a stopped board with a copy of this SD card. No checker observes it. */
   copyTo(address: string): SimBoard {
     this.options.log.note(this.sid, `is copied to ${address}`);
     const unwatched = { onStarted: () => undefined, onHalted: () => undefined, hooks: () => ({}) };
     const copy = new SimBoard({ ...this.options, ...unwatched, config: this.config, address });
     copy.medium.disk.restore(this.medium.disk.durable().clone());
-    // What the copy acknowledges counts for this id.
+    // The copy's acknowledgments count for this sid.
     this.lostMedia.push(copy.medium);
     return copy;
   }
@@ -343,14 +342,14 @@ export class SimBoard {
     this.halted = halted;
     this.halts.push(halted);
     this.options.log.note(this.sid, `halts with ${halted.exitCode}: ${halted.reason}`);
-    // What the process says after it has halted is a fault of its own: see the silence checker.
+    // Sending anything after a halt is a bug: see checkers/silence.ts.
     this.host.later(HALT_MS, () => {
       if (process === this.host.processNumber) this.endProcess();
     });
     this.restartSoon();
   }
 
-  /** As a service manager does. */
+  /** Simulates the service manager. */
   private restartSoon(): void {
     const { time } = this.options;
     const process = this.host.processNumber;
@@ -375,8 +374,8 @@ export class SimBoard {
     const { sid, prng, medium: temper, log } = this.options;
     const medium = new SimMedium(this.host, prng, temper);
     medium.disk.onRenamed = (from, to) => {
-      if (to.endsWith('.spare')) log.note(sid, 'needs a segment no longer');
-      if (from.endsWith('.spare')) log.note(sid, 'writes into a segment of before');
+      if (to.endsWith('.spare')) log.note(sid, 'purges a segment');
+      if (from.endsWith('.spare')) log.note(sid, 'recycles a segment');
     };
     return medium;
   }

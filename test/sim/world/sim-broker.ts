@@ -1,7 +1,7 @@
 /**
- * An MQTT broker of the simulation, with the product's own bridge on each board. What a board sends
- * arrives in order and late; when its process ends or the connection breaks, some of what is on the
- * way arrives still, and nobody is told. The broker never fails and forgets nothing.
+ * A simulated MQTT broker, with the real bridge on each board. Messages arrive in order after a
+ * delay. When a process exits or a connection breaks, some in-flight messages still arrive,
+ * unacknowledged. The broker never fails or loses data.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { MqttBridge } from '../../../node/mqtt/bridge.ts';
@@ -15,21 +15,21 @@ import type { SimLog } from './sim-log.ts';
 
 const DELAY_MAX_MS = 20;
 const RECONNECT_MS = 50;
-/** One PUBLISH in so many breaks the connection. */
+/** One PUBLISH in this many breaks the connection. */
 const BREAKS_ONE_IN = 1000;
-/** Without a message or a change for so long nothing is on its way, nor about to be. */
+/** After this long without a message or a change, nothing is in flight or pending. */
 const QUIET_MS = 500;
 const LIMITS = { cursorWaitMs: 200, sweepQuietMs: 200, cursorEveryChanges: 64 };
 
-/** Hears each message when the broker takes it; `by` is the sid of the board. */
+/** A message listener; `by` is the sender's sid. */
 export type BrokerEar = (topic: string, payload: string, by: number) => void;
 
 export class SimBroker {
   readonly retained = new Map<string, string>();
   onPublished: BrokerEar | null = null;
-  /** Hears each message when a bridge sends it, whether it arrives or not. */
+  /** Called when a bridge sends a message, whether or not it arrives. */
   onSent: BrokerEar | null = null;
-  /** False once everything is healed: then no connection breaks any more. */
+  /** Whether connections break at random; false once faults are healed. */
   breaks = true;
   private readonly links = new Set<SimLink>();
   private readonly bridges = new Map<number, MqttBridge>();
@@ -44,7 +44,7 @@ export class SimBroker {
     this.log = log;
   }
 
-  /** What the board's next process has to tell its bridge. */
+  /** Hooks that connect the board's next process to its bridge. */
   hooks(board: SimBoard): Pick<PeerHooks, 'onRole' | 'onChange' | 'onTreeReplaced'> {
     const numbering = new ChangeNumbering();
     const bridge = (): MqttBridge | undefined => this.bridges.get(board.sid);
@@ -82,7 +82,7 @@ export class SimBroker {
     bridge.start();
   }
 
-  /** Somebody has published all that there is. */
+  /** Whether all changes have been published. */
   get isAtRest(): boolean {
     if (this.time.nowMs < this.lastActiveMs + QUIET_MS) return false;
     const { resync = false, zxid } = JSON.parse(this.retained.get('picket/cursor') ?? '{}');
@@ -95,7 +95,7 @@ export class SimBroker {
     return link;
   }
 
-  // For its links
+  // Called by SimLink
 
   take(topic: string, payload: string, isRetained: boolean, by: number): void {
     this.lastActiveMs = this.time.nowMs;
@@ -113,11 +113,11 @@ export class SimBroker {
 class SimLink implements BrokerLink {
   isUp = false;
   private packets = 0;
-  /** Counts connections: an answer to an earlier one is for nobody. */
+  /** Numbers the connections, so that responses to an earlier one are dropped. */
   private connection = 0;
   private lastArrivalMs = 0;
   private lastAnswerMs = 0;
-  /** The last connection that has ended with something on its way that is lost. */
+  /** The last closed connection whose remaining in-flight messages are lost. */
   private cutConnection = -1;
   private readonly filters = new Set<string>();
   private readonly broker: SimBroker;
@@ -210,7 +210,7 @@ class SimLink implements BrokerLink {
     return Promise.resolve();
   }
 
-  /** The broker has taken a message that this link may have subscribed to. */
+  /** Delivers a message if this link has subscribed to it. */
   hear(topic: string, payload: string, isRetained: boolean): void {
     if (!this.isAlive) this.broker.gone(this);
     else if ([...this.filters].some((filter) => matches(filter, topic))) {
@@ -227,7 +227,7 @@ class SimLink implements BrokerLink {
     this.back(this.connection, () => this.events.onMessage(topic, bytes, isRetained));
   }
 
-  /** At the broker, in order; what is under way when the connection ends may arrive still. */
+  /** Runs `action` at the broker, in order. It may still run after the connection has closed. */
   private there(connection: number, action: () => void): void {
     this.lastArrivalMs = Math.max(this.lastArrivalMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastArrivalMs, () => {
@@ -237,7 +237,7 @@ class SimLink implements BrokerLink {
     });
   }
 
-  /** At the board, in order. */
+  /** Runs `action` at the board, in order. */
   private back(connection: number, action: () => void): void {
     this.lastAnswerMs = Math.max(this.lastAnswerMs, this.time.nowMs + this.delayMs());
     this.time.at(this.lastAnswerMs, () => {
@@ -252,7 +252,7 @@ class SimLink implements BrokerLink {
   }
 }
 
-/** Of the filters that the bridge uses: a topic, or all below one. */
+/** Supports only the filters that the bridge uses: an exact topic, or a trailing `/#`. */
 function matches(filter: string, topic: string): boolean {
   if (!filter.endsWith('/#')) return filter === topic;
   const above = filter.slice(0, -2);

@@ -1,4 +1,4 @@
-/** The lab's recording client on a machine of the simulation. */
+/** The lab's recording client on a simulated machine. */
 import {
   RecordingClient,
   type RecordingClientOptions,
@@ -9,7 +9,7 @@ import { SimHost } from './host.ts';
 
 const CLIENT_PORT = 2181;
 
-/** What a client needs of a network. */
+/** The part of the network that a client needs. */
 export interface ClientNetwork {
   add(host: SimHost): void;
   of(host: SimHost): Pick<Network, 'connect'>;

@@ -1,18 +1,18 @@
 /**
- * The clocks of one board. The monotonic one begins with the process and may run a little fast or
- * slow; the wall clock may be set to anything at any time, and nothing but dates may follow it.
+ * A board's clocks. The monotonic clock starts with the process and may drift. The wall clock may
+ * jump at any time, so only timestamps may depend on it.
  */
 import type { Cancel, Clock } from '../../../node/core/clock.ts';
 import type { Timeline } from '../../helpers/sim/virtual-time.ts';
 import type { SimHost } from './host.ts';
 
-/** 2026-01-01 UTC, so that dates look like dates. */
+/** 2026-01-01 UTC, so that timestamps look realistic. */
 const WALL_START_MS = Date.UTC(2026, 0, 1);
 
-/** Sub-millisecond remainders of floating point are no reason to wait again. */
+/** Tolerance for floating-point error when a timer fires. */
 const EARLY_MS = 1e-6;
 
-/** What a board counts time with, over all its processes. It may change its pace. */
+/** A board's oscillator, shared by all its processes. Its rate can change. */
 export class Crystal {
   private readonly time: Timeline;
   private pace: number;
@@ -25,7 +25,7 @@ export class Crystal {
     this.sinceMs = time.nowMs;
   }
 
-  /** Own seconds for each second of the simulation: 1.0002 gains 200 ppm. */
+  /** Local seconds per simulated second: 1.0002 gains 200 ppm. */
   get rate(): number {
     return this.pace;
   }
@@ -66,7 +66,7 @@ export class SimClock implements Clock {
     return WALL_START_MS + Math.floor(this.crystal.nowMs + this.wallOffsetMs);
   }
 
-  /** Somebody sets the date. */
+  /** Steps the wall clock. */
   jump(byMs: number): void {
     this.wallOffsetMs += byMs;
   }

@@ -1,15 +1,15 @@
 /**
- * What happens in a simulation, line by line with its time: the boards' own log lines and what is
- * done to them. It is the trace of a run, and its hash tells whether two runs were the same.
+ * The trace of a run: the boards' log lines and the injected faults, with timestamps. Its hash
+ * shows whether two runs were identical.
  */
 import { crc32 } from 'node:zlib';
 import type { Log } from '../../../node/core/log-sink.ts';
 import type { VirtualTime } from '../../helpers/sim/virtual-time.ts';
 
 export class SimLog {
-  /** Of every line so far. */
+  /** Hash of all lines so far. */
   hash = 0;
-  /** Hears each line as its author wrote it. */
+  /** Called with each line, without the time and sid prefix. */
   onLine: ((text: string) => void) | null = null;
   readonly lines: string[] = [];
   private readonly time: VirtualTime;
@@ -23,7 +23,7 @@ export class SimLog {
     this.echo = echo;
   }
 
-  /** Of a board, or of the world (0). */
+  /** Logs a line for a board, or for the environment (sid 0). */
   note(sid: number, text: string): void {
     const who = sid === 0 ? '-' : `${sid}`;
     const line = `${this.time.nowMs.toFixed(1).padStart(10)} ${who} ${text}`;

@@ -1,14 +1,13 @@
 /**
- * The disk of a simulated board: the disk that forgets, with time. Operations take turns and take
- * a while; a stalled disk takes longer, a full one and a failing one answer with an error, and a
- * lying one says that it has flushed.
+ * A simulated board's disk: a SimDisk with latency. Operations run one at a time. The disk can
+ * stall, fill up, fail, or lose data in a failed flush.
  */
 import type { Prng } from '../../../node/core/prng.ts';
 import { SimDisk } from '../../helpers/storage/sim-disk.ts';
 import type { SimHost } from './host.ts';
 
 export interface MediumTemper {
-  /** An operation takes from 0 to this, ms. */
+  /** Maximum latency of an operation. */
   readonly latencyMaxMs: number;
   readonly capacityBytes: number;
 }
@@ -18,7 +17,7 @@ export class SimMedium {
   private readonly host: SimHost;
   private readonly prng: Prng;
   private readonly temper: MediumTemper;
-  /** Until then nothing is answered. */
+  /** No operation completes before this time. */
   private stalledUntilMs = 0;
   private busyUntilMs = 0;
 
@@ -36,28 +35,27 @@ export class SimMedium {
     this.stalledUntilMs = this.host.time.nowMs + forMs;
   }
 
-  /** The operation after the next `count` ones fails. */
+  /** Fails the operation that follows the next `count`. */
   failAfter(count: number, code: string): void {
     this.disk.failAt(this.disk.operations + 1 + count, { type: 'error', code });
   }
 
-  /** Whether nothing more fits. */
   fill(isFull: boolean): void {
     this.disk.isFull = isFull;
   }
 
-  /** The next flush fails; its pages look clean afterwards, or are gone. */
+  /** Fails the next flush; its pages are then marked clean, or dropped. */
   failFlush(how: 'pages kept' | 'pages dropped'): void {
     this.disk.flushFault = how;
   }
 
-  /** From here on it does what it is told. */
+  /** Heals all faults. */
   calm(): void {
     this.disk.clearFaults();
     this.stalledUntilMs = 0;
   }
 
-  /** The process is gone; what it has written is not. */
+  /** The process has exited; its writes remain in the page cache. */
   processEnded(): void {
     this.disk.kill();
     this.busyUntilMs = 0;
@@ -73,13 +71,13 @@ export class SimMedium {
     const { nowMs } = this.host.time;
     const latencyMs = this.prng.below(this.temper.latencyMaxMs * 16) / 16;
     this.busyUntilMs = Math.max(nowMs, this.busyUntilMs, this.stalledUntilMs) + latencyMs;
-    // A frozen process has its disk threads frozen with it.
+    // Freezing a process also freezes its I/O threads.
     this.host.later(this.busyUntilMs - nowMs, () => this.complete());
   }
 
   private complete(): void {
     const waitMs = this.stalledUntilMs - this.host.time.nowMs;
-    // A stall that began meanwhile holds what was under way, too.
+    // A stall also delays operations that are already in flight.
     if (waitMs > 0) this.host.later(waitMs, () => this.complete());
     else this.disk.runNext();
   }

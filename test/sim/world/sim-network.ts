@@ -1,7 +1,7 @@
 /**
- * The LAN of the simulation: machines with addresses, listening ports, connections. A link can be
- * cut in one direction or both; what is sent over it then waits, as TCP's retransmissions do, and
- * arrives when it heals, in order.
+ * The simulated LAN: hosts, listening ports and connections. A link can be cut in one or both
+ * directions. Data sent over it then waits, as with TCP retransmission, and arrives in order when
+ * the link heals.
  */
 import { EventEmitter } from 'node:events';
 import type { Prng } from '../../../node/core/prng.ts';
@@ -11,16 +11,16 @@ import type { SimHost } from './host.ts';
 import { SimSocket, type Wire } from './sim-socket.ts';
 
 export interface NetworkTemper {
-  /** Delay of most pieces, ms: from 0 to this. */
+  /** Maximum delay of a normal packet. */
   readonly delayMaxMs: number;
-  /** One piece in so many is late; 0: none. */
+  /** One packet in this many is late; 0 means none. */
   readonly lateOneIn: number;
   readonly lateMaxMs: number;
 }
 
-/** As a kernel does without an answer to its SYN. */
+/** The kernel's SYN retransmission intervals. */
 const SYN_RETRY_MS = [1000, 2000, 4000, 8000];
-/** Without an answer to ARP the address does not exist. */
+/** The ARP timeout. */
 const UNREACHABLE_MS = 3000;
 const EPHEMERAL_PORT_MIN = 32_768;
 
@@ -29,10 +29,10 @@ interface DatagramEar {
   readonly hear: (bytes: Uint8Array, from: string) => void;
 }
 
-/** Nothing but last words goes by datagram. */
+/** Only dying gasps use datagrams. */
 export interface Datagram {
   readonly host: SimHost;
-  /** For the log of whoever hears it. */
+  /** The source address, for the receiver's log. */
   readonly from: string;
   readonly bytes: Uint8Array;
   readonly to: { readonly host: string; readonly port: number };
@@ -46,19 +46,19 @@ interface Waiting {
 
 export class SimNetwork {
   temper: NetworkTemper;
-  /** Hears of all that a process says to others, dials included; what only closes is not told. */
+  /** Called whenever a process sends or dials, but not when it closes a connection. */
   onSent: ((host: SimHost, process: number) => void) | null = null;
-  /** What becomes of a datagram: for each copy that is to arrive, by how much it is late. */
+  /** Returns the extra delay of each copy of a datagram to deliver. */
   delaysOf: ((datagram: Datagram) => readonly number[]) | null = null;
   private readonly time: VirtualTime;
   private readonly prng: Prng;
   private readonly hosts = new Map<string, SimHost>();
   private readonly servers = new Map<string, SimServer>();
   private readonly sockets = new Set<SimSocket>();
-  /** `from>to` of addresses. */
+  /** Cut links, as `from>to` addresses. */
   private readonly cuts = new Set<string>();
   private waiting: Waiting[] = [];
-  /** Who listens for datagrams, by address and port. */
+  /** Datagram listeners, by address and port. */
   private readonly datagrams = new Map<string, DatagramEar>();
   private nextPort = EPHEMERAL_PORT_MIN;
   private readonly wire: Wire = {
@@ -79,7 +79,7 @@ export class SimNetwork {
     this.hosts.set(host.address, host);
   }
 
-  /** TCP as the process that runs on the host now has it. */
+  /** The network as seen by the host's current process. */
   of(host: SimHost): Network {
     const process = host.processNumber;
     const isGone = (): boolean => !host.isRunning || host.processNumber !== process;
@@ -93,7 +93,7 @@ export class SimNetwork {
     };
   }
 
-  /** From now on nothing gets from one to the other. */
+  /** Cuts the link in one direction. */
   cut(from: SimHost, to: SimHost): void {
     this.cuts.add(`${from.address}>${to.address}`);
   }
@@ -112,7 +112,7 @@ export class SimNetwork {
     this.release();
   }
 
-  /** Every connection there is breaks, at both ends; says how many there were. */
+  /** Resets every connection at both ends; returns the number of sockets. */
   resetAll(): number {
     let count = 0;
     for (const socket of this.sockets) {
@@ -125,14 +125,14 @@ export class SimNetwork {
     return count;
   }
 
-  /** As behind a router that has forgotten them: see `SimSocket.silence`. New connections work. */
+  /** Silences existing connections, like a router that has lost its state. New ones work. */
   silence(hosts: readonly SimHost[], port: number | null): void {
     for (const host of hosts) {
       for (const socket of this.socketsOf(host)) socket.silence(hosts, port);
     }
   }
 
-  /** The process on the host has ended, by itself or by a signal. */
+  /** The host's process has exited or was killed. */
   processEnded(host: SimHost): void {
     for (const socket of this.socketsOf(host)) socket.orphan();
     this.closeServers(host);
@@ -144,12 +144,12 @@ export class SimNetwork {
     this.closeServers(host);
   }
 
-  /** As any process of the host may, with whatever `delaysOf` makes of it. */
+  /** Sends a datagram, subject to `delaysOf`. */
   sendDatagram(datagram: Datagram): void {
     for (const lateMs of this.delaysOf?.(datagram) ?? [0]) this.deliver(datagram, lateMs);
   }
 
-  /** Lost where the link is cut, and now and then anyway; never held back. */
+  /** Drops the datagram if the link is cut, and sometimes at random; never queues it. */
   deliver({ host, from, bytes, to }: Datagram, lateMs: number): void {
     this.time.at(this.time.nowMs + lateMs + this.delayMs(), () => {
       const target = this.hosts.get(to.host);
@@ -229,7 +229,7 @@ export class SimNetwork {
       if (!accepted.destroyed) server.onConnection(accepted);
     });
     this.time.at(this.time.nowMs + this.delayMs(), () => {
-      // The dialler may have given up, or may be gone, since its SYN left.
+      // The dialer may have given up or exited since it sent the SYN.
       if (socket.destroyed) {
         server.host.run(accepted.process, () => accepted.fail('ECONNRESET'));
         return;
@@ -248,7 +248,7 @@ export class SimNetwork {
     else action();
   }
 
-  /** What waited arrives when TCP tries again, in order. */
+  /** Delivers queued packets in order, as a TCP retransmission would. */
   private release(): void {
     const { waiting } = this;
     this.waiting = [];
@@ -285,9 +285,7 @@ class SimServer extends EventEmitter implements Server {
   readonly host: SimHost;
   readonly allowHalfOpen: boolean;
   readonly onConnection: (socket: Socket) => void;
-  /**
-   * A promise may go on in a process that has been killed; it must not take the next one's port.
-   */
+  /** A promise may continue in a killed process; it must not take the next process's port. */
   private readonly isGone: () => boolean;
   private readonly servers: Map<string, SimServer>;
   private key = '';
@@ -340,7 +338,7 @@ class SimServer extends EventEmitter implements Server {
     return { port: this.port };
   }
 
-  /** `done` runs when the connections are gone, too. */
+  /** Calls `done` once all connections have closed. */
   close(done: () => void): void {
     if (this.listening) this.servers.delete(this.key);
     this.onClosed = done;

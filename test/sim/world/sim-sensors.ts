@@ -1,4 +1,4 @@
-/** What a simulated board feels, a Raspberry Pi 4, judged by the product's own policy. */
+/** The sensors of a simulated Raspberry Pi 4, evaluated by the real fault policy. */
 import { statusOf } from '../../../firmware-host/host/senses/ups-readings.ts';
 import { boardModelOf } from '../../../firmware-host/signals/board-model.ts';
 import { FaultPolicy } from '../../../firmware-host/signals/fault-policy.ts';
@@ -13,9 +13,9 @@ export const ROOM_CELSIUS = 50;
 export class SimSensors extends SetBoard {
   celsius = ROOM_CELSIUS;
   isVoltageLow = false;
-  /** What the UPS reports, in the terms of Network UPS Tools; null: there is none. */
+  /** The UPS status in Network UPS Tools format; null if there is no UPS. */
   ups: { readonly status: string; readonly percent: number } | null = null;
-  /** The thermometer does not answer. */
+  /** The temperature sensor does not respond. */
   isHeatUnknown = false;
   private alarms = 0;
   private readonly time: VirtualTime;
@@ -26,7 +26,7 @@ export class SimSensors extends SetBoard {
     this.time = time;
   }
 
-  /** A new process remembers nothing of earlier readings. */
+  /** A new process has no earlier readings. */
   processStarted(): void {
     this.policy = newPolicy();
   }
@@ -48,7 +48,7 @@ export class SimSensors extends SetBoard {
     return this.read();
   }
 
-  /** Findings that a test has set count, too. */
+  /** Includes findings that a test has set. */
   private read(): BoardState {
     const { ups, readings, policy, time } = this;
     this.reads('heat', this.celsius, `${this.celsius} °C`);

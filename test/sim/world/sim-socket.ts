@@ -1,25 +1,25 @@
 /**
- * One end of a simulated TCP connection, with what the product's ports use of a socket. Bytes keep
- * their order in each direction and may arrive in pieces; a cut link holds them back as TCP does,
- * until it heals or somebody gives up; an end that is destroyed may take a tail of what is on the
- * way with it; a machine without power says nothing at all.
+ * One end of a simulated TCP connection, with the socket API that the product uses. Bytes stay in
+ * order in each direction and may be fragmented. A cut link holds them back until it heals or one
+ * end gives up. Destroying a socket may lose in-flight data, and a machine without power sends
+ * nothing.
  */
 import { EventEmitter } from 'node:events';
 import type { Socket } from '../../../node/net/network.ts';
 import type { SimHost } from './host.ts';
 
-/** What the kernels hold between two ends before a write has to wait. */
+/** Bytes that the kernels buffer before a write must wait. */
 export const WINDOW_BYTES = 64 * 1024;
 
 /** The part of the network that a socket needs. */
 export interface Wire {
-  /** When a piece sent now from one machine arrives at the other, at the earliest. */
+  /** The minimum latency of a packet sent now. */
   delayMs(): number;
   /** Runs `action` when the link from one machine to the other is up: now, or when it heals. */
   whenUp(from: SimHost, to: SimHost, action: () => void): void;
-  /** Where a chunk of this length is split; 0 for nowhere. */
+  /** The offset at which to split a chunk of this length; 0 for no split. */
   splitAt(length: number): number;
-  /** Whether an end that is destroyed takes what is on the way with it. */
+  /** Whether destroying a socket loses its in-flight data. */
   cutsTail(): boolean;
   /** A process on the host has handed bytes to its kernel. */
   sent(host: SimHost, process: number): void;
@@ -36,23 +36,23 @@ export class SimSocket extends EventEmitter implements Socket {
   private readonly allowHalfOpen: boolean;
   private peer: SimSocket | null = null;
   private state: 'connecting' | 'open' | 'destroyed' = 'connecting';
-  /** Written, and not taken by the kernel: the window is full or there is no connection yet. */
+  /** Writes that wait for the window or for the connection. */
   private pending: { readonly bytes: Buffer; readonly done: (() => void) | undefined }[] = [];
   private pendingBytes = 0;
-  /** On the way to the other end, or there and not read. */
+  /** Bytes sent but not yet read by the other end. */
   private inFlightBytes = 0;
-  /** Of this end's last piece: no piece overtakes another. */
+  /** Arrival time of the last packet sent, which keeps packets in order. */
   private lastArrivalMs = 0;
-  /** Arrived here and not read. */
+  /** Received but not yet read. */
   private arrived: Piece[] = [];
   private isPaused = true;
   private needsDrain = false;
   private hasEnded = false;
   private hasSentEnd = false;
   private hasSeenEnd = false;
-  /** The other end has forgotten this connection: it answers with a reset. */
+  /** The other end has lost this connection's state, and responds with a reset. */
   private isForgotten = false;
-  /** Something on the way drops the packets of this connection for good. */
+  /** The network permanently drops this connection's packets. */
   private isSilenced = false;
   private readonly onGone: () => void;
 
@@ -80,7 +80,7 @@ export class SimSocket extends EventEmitter implements Socket {
 
   override on(event: string, listener: (...args: never[]) => void): this {
     super.on(event, listener as (...args: unknown[]) => void);
-    // As with a real socket: whoever listens for data gets it.
+    // Like a real socket, it starts flowing when a data listener is added.
     if (event === 'data') this.resume();
     return this;
   }
@@ -123,16 +123,16 @@ export class SimSocket extends EventEmitter implements Socket {
   }
 
   setNoDelay(): void {
-    // Every write leaves at once here.
+    // Simulated writes are never delayed.
   }
 
   setKeepAlive(): void {
-    // A dead peer is found out by the product's own limits, which are shorter.
+    // The product's own timeouts are shorter, so they detect a dead peer first.
   }
 
-  // For the network
+  // Called by SimNetwork
 
-  /** The two ends know each other; the connection is up on this side. */
+  /** Completes the connection on this side. */
   connected(peer: SimSocket, port: number): void {
     this.peer = peer;
     this.state = 'open';
@@ -142,7 +142,7 @@ export class SimSocket extends EventEmitter implements Socket {
     if (this.arrived.length > 0) this.later(0, () => this.read());
   }
 
-  /** If it leads to one of `hosts`, and to `port` unless that is null, it goes silent both ways. */
+  /** Silences both directions if the other end is on one of `hosts`, and on `port` if given. */
   silence(hosts: readonly SimHost[], port: number | null): void {
     const { peer } = this;
     if (peer === null || !hosts.includes(peer.host)) return;
@@ -151,7 +151,7 @@ export class SimSocket extends EventEmitter implements Socket {
     peer.isSilenced = true;
   }
 
-  /** An error of the connection. */
+  /** Fails the connection with an error. */
   fail(code: string): void {
     if (this.destroyed) return;
     this.die();
@@ -159,7 +159,7 @@ export class SimSocket extends EventEmitter implements Socket {
     this.emit('close');
   }
 
-  /** The process is gone; its kernel hangs up for it. */
+  /** The process has exited; its kernel closes the connection. */
   orphan(): void {
     if (this.destroyed) return;
     this.state = 'destroyed';
@@ -167,7 +167,7 @@ export class SimSocket extends EventEmitter implements Socket {
     this.hangUp();
   }
 
-  /** The machine is gone: nobody hangs up, and nobody will answer. */
+  /** The machine has lost power; the other end is not notified. */
   vanish(): void {
     if (this.destroyed) return;
     this.state = 'destroyed';
@@ -188,7 +188,7 @@ export class SimSocket extends EventEmitter implements Socket {
     host.time.at(host.time.nowMs + delayMs, () => host.run(this.process, action));
   }
 
-  /** Gives the kernel what it takes. */
+  /** Sends pending writes while the window allows. */
   private pump(): void {
     if (this.state !== 'open') return;
     for (;;) {
@@ -232,7 +232,7 @@ export class SimSocket extends EventEmitter implements Socket {
   private reach(peer: SimSocket, piece: Piece): void {
     if (this.isSilenced) return;
     if (this.isForgotten) {
-      // The machine is back and knows nothing of this connection.
+      // The machine has rebooted and has no state for this connection.
       if (peer.host.isOn) this.wire.whenUp(peer.host, this.host, () => this.reset());
       return;
     }
@@ -281,7 +281,7 @@ export class SimSocket extends EventEmitter implements Socket {
     this.later(0, () => this.emit('close'));
   }
 
-  /** Tells the other end that this one is gone: an end behind what was sent, or a reset. */
+  /** Notifies the other end, with a FIN after the sent data or with a reset. */
   private hangUp(): void {
     const { peer, wire, host } = this;
     if (peer === null || peer.destroyed || this.hasSentEnd) return;

@@ -1,6 +1,6 @@
 /**
- * The power supervisor as `hw/protocol.md` has it: it sees the 5 V of each board fall and return,
- * and tells both hosts on its line. It may start anew, be silent, or speak late.
+ * The supervisor as specified in `hw/protocol.md`. It monitors each board's 5 V supply and reports
+ * to both connected host agents. It may reset, go silent or send late.
  */
 import { encodeFrame, FrameReader } from '../../../firmware-host/serial/frames.ts';
 import { BOARDS_MAX, decodeItems, encodeItems } from '../../../firmware-host/serial/messages.ts';
@@ -22,25 +22,25 @@ const COPIES = 3;
 const STATUS_MS = 500;
 /** Two readings of each of six boards. */
 const FALL_SEEN_MS_MAX = 2;
-/** Power counts as back when it has lasted so long. */
+/** Power must be stable for this long to count as restored. */
 const BACK_MS = 50;
 const LATE_MS_MAX = 3000;
-/** A ceramic resonator is half a percent off at most. */
+/** A ceramic resonator is accurate to half a percent. */
 const RATE_SPREAD = 0.005;
 
 export interface SupervisorWires {
   readonly time: Timeline;
   readonly prng: Prng;
-  /** Whether this board has its 5 V. */
+  /** Whether the board has power. */
   readonly hasPower: (board: number) => boolean;
-  /** To all that listen. */
+  /** Sends to all connected host agents. */
   readonly say: (bytes: Uint8Array) => void;
 }
 
 export class SimSupervisor {
   private readonly wires: SupervisorWires;
   private readonly rate: number;
-  /** 0 while it is not up. */
+  /** 0 while the supervisor is down. */
   private boot = 0;
   private startedMs = 0;
   private states: number[] = [];
@@ -67,7 +67,7 @@ export class SimSupervisor {
     tell();
   }
 
-  /** Returns what ends the trouble. */
+  /** Returns the function that heals the fault. */
   begin(trouble: SupervisorTrouble): () => void {
     switch (trouble) {
       case 'resets':
@@ -92,7 +92,7 @@ export class SimSupervisor {
     if (this.boot === 0) this.start();
   }
 
-  /** What one of the hosts says; each has a reader of its own. */
+  /** Creates the frame reader for one host agent's cable. */
   newReader(): FrameReader {
     return new FrameReader((bytes) => {
       const items = decodeItems(bytes);
@@ -135,7 +135,7 @@ export class SimSupervisor {
     else this.later(this.lateMs, () => this.wires.say(frame));
   }
 
-  /** Unless it has started anew by then. */
+  /** Schedules an action, which is dropped if the supervisor resets first. */
   private later(delayMs: number, action: () => void): void {
     const { time } = this.wires;
     const { boot } = this;

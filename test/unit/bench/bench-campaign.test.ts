@@ -1,4 +1,4 @@
-/** Rounds of the benchmark on servers that are none: what fails is noted, and the rest goes on. */
+/** Benchmark rounds on fake servers: a failure is recorded and the run continues. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { LoadClient, LoadEvents } from '../../../node/cli/bench/load-client.ts';
@@ -8,7 +8,7 @@ import { type Results, valueFor } from '../../bench/results.ts';
 import type { BenchWork, ServerKind } from '../../bench/server-kind.ts';
 import { VirtualClock } from '../../helpers/sim/virtual-time.ts';
 
-/** Answers everything after a millisecond of `clock`; `error` is the answer. */
+/** A fake client that completes every request with `error` after one millisecond. */
 function open(clock: VirtualClock, events: LoadEvents, error: string | null): LoadClient {
   clock.after(1, () => events.ready());
   return {
@@ -24,7 +24,7 @@ function open(clock: VirtualClock, events: LoadEvents, error: string | null): Lo
   };
 }
 
-/** Lets time pass, a second in each turn, until the function that it returns is called. */
+/** Advances the clock by a second per event-loop iteration, until the result is called. */
 function passing(clock: VirtualClock): () => void {
   const turn = (): void => {
     clock.time.runFor(1000);
@@ -40,7 +40,7 @@ interface FakeKind {
   running: number;
 }
 
-/** `launchError` keeps it from starting; reads fail with `readError`. */
+/** `launchError` makes the launch fail, and `readError` the reads. */
 function fake(name: string, failing: { launchError?: string; readError?: string } = {}): FakeKind {
   const works: BenchWork[] = [];
   const launch: ServerKind['launch'] = () => {
@@ -71,7 +71,7 @@ function fake(name: string, failing: { launchError?: string; readError?: string 
   return found;
 }
 
-it('a kind of server that fails costs its own figures only', async () => {
+it('a failing kind of server loses only its own figures', async () => {
   const kinds = [
     fake('Picket', { readError: 'NoNode' }),
     fake('ZooKeeper'),
@@ -88,7 +88,7 @@ it('a kind of server that fails costs its own figures only', async () => {
     onRound: (soFar) => rounds.push(structuredClone(soFar)),
   }).run();
 
-  // Nobody is the first one each time.
+  // The order rotates between rounds.
   assert.deepEqual(
     visits.filter((visit) => visit !== ''),
     [
@@ -123,7 +123,7 @@ it('a kind of server that fails costs its own figures only', async () => {
   const [first] = rounds;
   assert.ok(first !== undefined && rounds.length === 2);
 
-  // One rate for all: 30 % of what ZooKeeper took in the first round.
+  // All kinds use the same rate: 30 % of ZooKeeper's throughput in the first round.
   const zookeepers = valueFor(first, 'write-64x16', 'ZooKeeper') ?? 0;
   const rates = kinds.flatMap(({ works }) => works.flatMap(({ rate }) => rate ?? []));
   assert.deepEqual(new Set(rates), new Set([Math.round(0.3 * zookeepers)]));

@@ -1,4 +1,4 @@
-/** What the benchmark makes of its values: medians, ratios, tables, the chart, the page. */
+/** Benchmark reporting: medians, ratios, tables, the chart and the manual page. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { asSvg } from '../../bench/chart.ts';
@@ -26,27 +26,27 @@ const RESULTS: Results = {
   problems: ['etcd, watch, round 1: ended'],
 };
 
-describe('results of the benchmark', () => {
+describe('benchmark results', () => {
   it('are medians', () => {
     assert.equal(medianOf([9, 1, 5]), 5);
     assert.equal(medianOf([10, 1, 2, 4]), 3);
     assert.equal(medianOf([]), undefined);
   });
 
-  it('compare by what is better', () => {
+  it('are compared in the direction that is better', () => {
     assert.equal(advantageOf(RESULTS, 'read'), 200 / 45);
     assert.equal(advantageOf(RESULTS, 'start'), 0.5);
     assert.equal(advantageOf(RESULTS, 'watch'), undefined);
   });
 
-  it('are read again as they were written, and nothing else is', () => {
+  it('round-trip through JSON, and invalid files are rejected', () => {
     assert.deepEqual(parseResults(JSON.stringify(RESULTS)), RESULTS);
-    assert.throws(() => parseResults('{"values":{}}'), /no results of npm run bench/);
+    assert.throws(() => parseResults('{"values":{}}'), /not a result file from npm run bench/);
     const strange = { ...RESULTS, values: { speed: {} } };
-    assert.throws(() => parseResults(JSON.stringify(strange)), /no figure 'speed'/);
+    assert.throws(() => parseResults(JSON.stringify(strange)), /unknown figure 'speed'/);
   });
 
-  it('show three digits that count', () => {
+  it('show three significant digits', () => {
     assert.deepEqual([12_345.6, 123.4, 12.34, 1.234, 0.1234, 0].map(shown), [
       '12,346',
       '123',
@@ -58,57 +58,57 @@ describe('results of the benchmark', () => {
   });
 });
 
-describe('the table of the benchmark', () => {
-  it('has a column for each kind of server, and one that compares', () => {
+describe('the benchmark table', () => {
+  it('has a column for each kind of server, and a comparison column', () => {
     assert.equal(
       asMarkdown(RESULTS).split('\n').slice(0, 5).join('\n'),
       [
-        '|  | Picket 0.1.0 | ZooKeeper 3.8.0 | etcd 3.4.23 | Picket against ZooKeeper |',
+        '|  | Picket 0.1.0 | ZooKeeper 3.8.0 | etcd 3.4.23 | Picket vs. ZooKeeper |',
         '|---|--:|--:|--:|--:|',
-        '| reads, 64 × 16 | 200/s | 45/s | 10/s | 4.44 × better |',
+        '| read throughput, 64 × 16 | 200/s | 45/s | 10/s | 4.44 × better |',
         '| watch notifications, 50 watchers | – | 20,000/s | – | – |',
-        '| from the start until all three serve | 1,000 ms | 500 ms | – | 2 × worse |',
+        '| startup time until all three serve | 1,000 ms | 500 ms | – | 2 × worse |',
       ].join('\n'),
     );
-    assert.match(asText(RESULTS), /^reads, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m);
+    assert.match(asText(RESULTS), /^read throughput, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m);
     assert.match(asText(RESULTS), /^etcd, watch, round 1: ended$/m);
   });
 
-  it('compares nothing where there is nothing to compare with', () => {
+  it('omits the comparison without a baseline', () => {
     const alone = { ...RESULTS, kinds: RESULTS.kinds.slice(0, 1) };
     assert.match(asMarkdown(alone), /^\| {2}\| Picket 0\.1\.0 \|$/m);
   });
 
-  it('takes its place in the manual, again and again', () => {
+  it('updates the manual idempotently', () => {
     const empty = 'before\n<!-- npm run bench -- --docs -->\n<!-- end -->\nafter\n';
     const filled = filledIn(empty, RESULTS, 'figures.svg');
     assert.match(
       filled,
-      /^before\n[\s\S]*\n\| reads, [\s\S]*\(figures\.svg\)\n\n<!-- end -->\nafter\n$/,
+      /^before\n[\s\S]*\n\| read throughput, [\s\S]*\(figures\.svg\)\n\n<!-- end -->\nafter\n$/,
     );
     assert.equal(filledIn(filled, RESULTS, 'figures.svg'), filled);
-    assert.throws(() => filledIn('# Picket\n', RESULTS, 'figures.svg'), /speed\.md has no place/);
+    assert.throws(() => filledIn('# Picket\n', RESULTS, 'figures.svg'), /\.md lacks the markers/);
   });
 });
 
-describe('the chart of the benchmark', () => {
-  it('has bars in proportion, and the words of the table', () => {
+describe('the benchmark chart', () => {
+  it("has proportional bars and the table's labels", () => {
     const svg = asSvg(RESULTS);
     const widths = [...svg.matchAll(/<rect [^>]*width="(\d+)"/g)].map(([, width]) => Number(width));
     // reads, watch notifications, start.
     assert.deepEqual(widths, [540, 122, 27, 540, 540, 270]);
-    assert.match(svg, />reads, 64 × 16</);
+    assert.match(svg, />read throughput, 64 × 16</);
     assert.match(svg, />1,000 ms</);
     assert.match(svg, /prefers-color-scheme: dark/);
   });
 });
 
-describe('what the kernel says of processes and disks', () => {
-  it('is read from its files', () => {
+describe('process and disk statistics', () => {
+  it("are parsed from the kernel's files", () => {
     const stat = `7 (a) b) S 1 7 7 0 -1 4194560 5 0 0 0 250 50 0 0 20 0 11 0 100 0 0`;
     assert.equal(cpuSecondsOf(stat), 3);
     assert.equal(residentMbOf('Name:\tnode\nVmRSS:\t   50000 kB\nThreads:\t11\n'), 51.2);
-    assert.throws(() => residentMbOf('Name:\tnode\nState:\tZ (zombie)\n'), /has ended/);
+    assert.throws(() => residentMbOf('Name:\tnode\nState:\tZ (zombie)\n'), /has exited/);
     const disk = '  1 0 8 1  40 5 400 9  0 60 70  0 0 0 0  33 12\n';
     assert.deepEqual(trafficOf(disk), { bytes: 204_800, flushes: 33 });
   });
@@ -118,13 +118,13 @@ describe('the memory of a process under steady load', () => {
   const trend = (mbAt: (i: number) => number): ReturnType<typeof trendOf> =>
     trendOf(Array.from({ length: 200 }, (_, i) => ({ atMs: 1000 * i, mb: mbAt(i) })));
 
-  it('is flat when it grows at first, and when it only swings', () => {
+  it('is flat if it only grows at first or oscillates', () => {
     const { isFlat, meanMb } = trend((i) => Math.min(100, 50 + i) + (i % 2 === 0 ? 10 : -10));
     assert.ok(isFlat);
     assert.equal(meanMb, 100);
   });
 
-  it('is not when the last half rises by more than is allowed', () => {
+  it('is not flat if the last half rises by more than the limit', () => {
     const { isFlat, risenMb } = trend((i) => 100 + i / 10);
     assert.ok(Math.abs(risenMb - 9.9) < 1e-6, `${risenMb}`);
     assert.equal(isFlat, false);

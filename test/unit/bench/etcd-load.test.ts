@@ -1,4 +1,4 @@
-/** The load's own bit of gRPC before Node's HTTP/2, which knows nothing of it. */
+/** Tests the load generator's minimal gRPC client against Node.js's HTTP/2 server. */
 import assert from 'node:assert/strict';
 import http2 from 'node:http2';
 import { after, before, describe, it } from 'node:test';
@@ -14,7 +14,7 @@ interface Call {
 const PUT = '00000000080a036b6579120176';
 const EMPTY_MESSAGE = Buffer.from([0, 0, 0, 0, 0]);
 
-describe('the load on etcd', () => {
+describe('the etcd load client', () => {
   const calls: Call[] = [];
   let server: http2.Http2Server;
   let port = 0;
@@ -29,7 +29,7 @@ describe('the load on etcd', () => {
         const path = String(headers[':path']);
         calls.push({ path, type: String(headers['content-type']), message });
         stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
-        // A refusal has trailers and no message.
+        // An error has trailers and no message.
         const isRefused = message.includes(Buffer.from('refuse').toString('hex'));
         stream.end(isRefused ? undefined : EMPTY_MESSAGE);
       });
@@ -41,7 +41,7 @@ describe('the load on etcd', () => {
 
   after(() => server.close());
 
-  it('puts, reads and tells what was refused', async () => {
+  it('sends Put and Range, and reports errors', async () => {
     const requests: EtcdRequest[] = [
       putRequest('key', Buffer.from('v')),
       rangeRequest('key'),
@@ -75,7 +75,7 @@ describe('the load on etcd', () => {
       { path: '/etcdserverpb.KV/Put', type, message: PUT },
       { path: '/etcdserverpb.KV/Range', type, message: '00000000070a036b65793801' },
     ]);
-    // 200 bytes: a length of two bytes.
+    // A value of 200 bytes needs a two-byte length.
     assert.match(calls[3]?.message ?? '', /12c801(?:00){200}$/);
   });
 });

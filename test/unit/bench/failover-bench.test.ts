@@ -1,11 +1,11 @@
-/** What the failover bench makes of its notes. */
+/** The failover benchmark's calculations and table. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Gap, gapOf } from '../../bench/failover-gap.ts';
 import { asTable } from '../../bench/failover-table.ts';
 
 describe('the gap of a round', () => {
-  it('is the longest time without a write of anybody, and the longest wait of one', () => {
+  it('is the longest time without any write, and the longest wait of one writer', () => {
     const writers = [
       { ackedAtMs: [10, 12, 14, 40, 41], errors: 0 },
       { ackedAtMs: [11, 13, 20, 45], errors: 2 },
@@ -19,7 +19,7 @@ describe('the gap of a round', () => {
     });
   });
 
-  it('takes no notice of what was before', () => {
+  it('ignores gaps before the failure', () => {
     const writers = [{ ackedAtMs: [0, 50, 100, 101, 103], errors: 0 }];
     const { beforeMs, ...after } = gapOf(writers, 100);
     assert.deepEqual(after, { anyMs: 2, sinceMs: 1, worstMs: 2, errors: 0 });

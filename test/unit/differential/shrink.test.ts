@@ -1,18 +1,18 @@
-/** What is left of a failing run. */
+/** Shrinking a failing differential run. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shrink } from '../../differential/shrink.ts';
 
 const ITEMS = Array.from({ length: 100 }, (_, i) => i);
 
-test('only what the failure needs is left, in order', async () => {
+test('keeps only the items that the failure needs, in order', async () => {
   const needs = [3, 50, 51, 99];
   const fails = async (left: readonly number[]): Promise<boolean> =>
     needs.every((item) => left.includes(item));
   assert.deepEqual(await shrink(ITEMS, fails, 1000), needs);
 });
 
-test('it gives up after so many tries, with something that fails', async () => {
+test('stops after the given number of tries, with a run that still fails', async () => {
   let tries = 0;
   const fails = async (left: readonly number[]): Promise<boolean> => {
     tries += 1;
@@ -23,6 +23,6 @@ test('it gives up after so many tries, with something that fails', async () => {
   assert.ok(left.includes(60) && left.length < ITEMS.length);
 });
 
-test('a failure that does not come again leaves everything', async () => {
+test('keeps everything if the failure does not recur', async () => {
   assert.deepEqual(await shrink(ITEMS, async () => false, 1000), ITEMS);
 });

@@ -1,4 +1,4 @@
-/** Which transaction came of which write, also where a client has used a number twice. */
+/** Attributing transactions to writes, even if a client has reused an xid. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../node/core/request/error-code.ts';
@@ -23,7 +23,7 @@ class Bench {
   readonly told = new Told();
   readonly session = this.told.session('c1', 1);
 
-  /** The first request of another connection. */
+  /** Sends a request with xid 1, as on a new connection. */
   ask(request: Request): Operation {
     const operation = { ...this.told.ask(this.session, request), xid: 1 };
     this.told.history.operations.splice(-1, 1, operation);
@@ -35,7 +35,7 @@ class Bench {
   }
 }
 
-test('the answer tells, and where there was none what was asked', () => {
+test('attributes by the response, or by the request if there was none', () => {
   const bench = new Bench();
   const [lost, answered, late] = [bench.ask(set('1')), bench.ask(set('2')), bench.ask(set('3'))];
   for (const text of ['3', '2']) bench.told.commit(bench.session, 1, hasSet(text));
@@ -48,7 +48,7 @@ test('the answer tells, and where there was none what was asked', () => {
   assert.equal(writes.get(zxidOf(1)), late);
 });
 
-test('a failure that may be that of several writes belongs to none', () => {
+test('does not attribute a failure that matches several writes', () => {
   const bench = new Bench();
   bench.ask(set('1'));
   bench.told.commit(bench.session, 1, FAILED);
@@ -57,7 +57,7 @@ test('a failure that may be that of several writes belongs to none', () => {
   assert.deepEqual([...bench.attribution.unclear], [zxidOf(1)]);
 });
 
-test('a write that was carried out twice is seen', () => {
+test('detects a write that was applied twice', () => {
   const bench = new Bench();
   const write = bench.ask(set('1'));
   for (let i = 0; i < 2; i += 1) bench.told.commit(bench.session, 1, hasSet('1'));

@@ -1,4 +1,4 @@
-/** What may rot in the simulator is what recovery notices; and nothing else is spared. */
+/** The simulator injects bit rot exactly where recovery can detect it. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -43,7 +43,7 @@ function recover(disk: SimDisk, { config }: SimBoard) {
   return { promisedEpoch, currentEpoch, committed, snapshotZxid, bytes };
 }
 
-test('recovery refuses what has rotted, or has lost nothing by it', async () => {
+test('recovery rejects bit rot, or loses nothing to it', async () => {
   const board = await boardWithHistory();
   const sound = recover(board.medium.disk.durable(), board);
   assert.ok(sound.bytes.length > 5);
@@ -66,6 +66,6 @@ test('recovery refuses what has rotted, or has lost nothing by it', async () => 
     }
   }
   assert.ok(files.size >= 2, 'sealed and open segments');
-  // All that is not behind the end of a sealed segment.
+  // Everything except damage past the end of a sealed segment.
   assert.ok(refused.bit > 1500 && refused['zeroed sector'] > 1500, JSON.stringify(refused));
 });

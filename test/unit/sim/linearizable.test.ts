@@ -9,7 +9,7 @@ import { type Interval, linearize } from '../../sim/checkers/wing-gong.ts';
 
 const STATES_MAX = 10_000;
 
-/** `from-to name`, as it is drawn on paper; `?` for a reply that never came. */
+/** An operation from `from` to `to`; `?` means that no response arrived. */
 function op(from: number, to: number | '?', text: string): Interval<RegisterOp> {
   const [type = '', version = '-1', result = 'ok'] = text.split(' ');
   const isUnknown = to === '?';
@@ -30,26 +30,26 @@ function verdict(...history: Interval<RegisterOp>[]): string {
   return linearize(history, REGISTER, STATES_MAX);
 }
 
-test('an order that explains all answers is found, also where calls overlap', () => {
+test('finds a linearization, even if calls overlap', () => {
   assert.equal(verdict(), 'ok');
   assert.equal(verdict(op(0, 1, 'create'), op(2, 3, 'set -1 1'), op(4, 5, 'delete 1')), 'ok');
-  // The set that was asked for last took place first.
+  // The set that was invoked last took effect first.
   assert.equal(verdict(op(0, 1, 'create'), op(2, 9, 'set -1 2'), op(3, 8, 'set -1 1')), 'ok');
   assert.equal(verdict(op(0, 9, 'set -1 1'), op(1, 8, 'create')), 'ok');
 });
 
-test('two that win the same version are seen', () => {
+test('detects two sets that win the same version', () => {
   const both = [op(2, 5, 'set 0 1'), op(3, 6, 'set 0 1')];
   assert.equal(verdict(op(0, 1, 'create'), ...both), 'violated');
 });
 
-test('an answer that comes from before what had been answered is seen', () => {
+test('detects a result that ignores an earlier completed write', () => {
   assert.equal(verdict(op(0, 1, 'create'), op(2, 3, 'create -1 ok')), 'violated');
   assert.equal(verdict(op(0, 1, 'create'), op(2, 3, 'set -1 -101')), 'violated');
   assert.equal(verdict(op(0, 1, 'create'), op(2, 3, 'set -1 2'), op(4, 5, 'set -1 1')), 'violated');
 });
 
-test('a lost answer may mean either, once', () => {
+test('an operation without a response takes effect at most once', () => {
   const lost = op(2, '?', 'set -1');
   assert.equal(verdict(op(0, 1, 'create'), lost, op(3, 4, 'set -1 1')), 'ok');
   assert.equal(verdict(op(0, 1, 'create'), lost, op(3, 4, 'set -1 2')), 'ok');
@@ -57,13 +57,13 @@ test('a lost answer may mean either, once', () => {
   assert.equal(verdict(op(0, 1, 'create'), op(3, 4, 'set -1 2'), op(5, '?', 'set -1')), 'violated');
 });
 
-test('a search that is too long says so', () => {
+test('returns undecided if the search is too large', () => {
   const many = Array.from({ length: 12 }, () => op(0, 100, 'set -1'));
   const impossible = op(200, 201, 'set -1 99');
   assert.equal(linearize([op(0, 1, 'create'), ...many, impossible], REGISTER, 100), 'undecided');
 });
 
-test('each key has a history of its own, and a bad one is told with its key', () => {
+test('checks each key separately, and names the key in a violation', () => {
   const told = new Told({ workload: 'registers' });
   const [a, b] = [told.session('c1', 1), told.session('c2', 2)];
   const del = (path: string) => ({ type: OpCode.delete, path, version: -1 }) as const;

@@ -28,7 +28,7 @@ function setTo(version: number): Txn {
   return { type: OpCode.setData, path: '/a', data: DATA, version };
 }
 
-/** Of a leaf of one byte that was created by transaction `counter`. */
+/** The Stat of a one-byte leaf created by transaction `counter`. */
 function stat(counter: number, changed: Partial<Stat> = {}): Stat {
   const zxid = zxidOf(counter);
   return {
@@ -47,7 +47,7 @@ function stat(counter: number, changed: Partial<Stat> = {}): Stat {
   };
 }
 
-/** Two clients with their sessions; /a is there since transaction 3. */
+/** Two clients with sessions; transaction 3 created /a. */
 class Bench {
   readonly told = new Told();
   readonly one = this.told.session('c1', 1);
@@ -67,14 +67,14 @@ class Bench {
   }
 }
 
-test('answers that are the order of their zxids are let pass', () => {
+test('accepts responses that match the zxid order', () => {
   const bench = new Bench();
   const { told, one, two } = bench;
   const set = told.ask(two, SET, 3);
   told.commit(two, set.xid, setTo(1));
   const changed = { version: 1, mzxid: zxidOf(4) };
   told.answer(set, zxidOf(4), { stat: stat(3, changed) }, 4);
-  // A stale read, of a server that is behind.
+  // A stale read from a lagging server.
   const read = told.ask(one, { type: OpCode.getData, path: '/a', watch: false }, 5);
   told.answer(read, zxidOf(3), { data: DATA, stat: stat(3) }, 6);
   const list = told.ask(two, { type: OpCode.getChildren2, path: '/', watch: false }, 7);
@@ -84,7 +84,7 @@ test('answers that are the order of their zxids are let pass', () => {
   bench.check();
 });
 
-test('a write with another result than the order gives it is seen', () => {
+test('detects a write whose result contradicts the order', () => {
   const bench = new Bench();
   bench.told.answer(bench.first, zxidOf(3), { path: '/a', stat: stat(3, { version: 1 }) }, 2);
   assert.throws(() => bench.check(), /has version 1, not 0/);
@@ -96,7 +96,7 @@ test('a write with another result than the order gives it is seen', () => {
   assert.throws(() => other.check(), /is Ok at .*, not NodeExists/);
 });
 
-test('a read of what is not in the tree of its zxid is seen', () => {
+test('detects a read that does not match the tree at its zxid', () => {
   const early = new Bench();
   const read = early.told.ask(early.two, { type: OpCode.getData, path: '/a', watch: false }, 3);
   early.told.answer(read, zxidOf(2), { data: DATA, stat: stat(3) }, 4);
@@ -123,13 +123,13 @@ test('a read of what is not in the tree of its zxid is seen', () => {
   assert.throws(() => nowhere.check(), /not among the committed transactions/);
 });
 
-test('a transaction that nobody asked for is seen', () => {
+test('detects a transaction that no client requested', () => {
   const bench = new Bench();
   bench.told.commit(bench.two, 7, setTo(1));
   assert.throws(() => bench.check(), /nobody asked for/);
 });
 
-test('a write behind the end of its session is seen', () => {
+test('detects a write after its session was closed', () => {
   const bench = new Bench();
   const { told, two } = bench;
   told.commit(two, 0, { type: OpCode.closeSession, paths: [] });
@@ -162,14 +162,14 @@ test('a multi is all or nothing', () => {
   assert.throws(() => bench.check(), /has version 1, not 0/);
 });
 
-test('a session that is shown an older tree is seen', () => {
+test('detects a session that sees an older tree', () => {
   const bench = new Bench();
   const read = bench.told.ask(bench.one, { type: OpCode.exists, path: '/a', watch: false }, 3);
   bench.told.answer(read, zxidOf(2), ErrorCode.noNode, 4);
   assert.throws(() => bench.check(), /is shown 0x100000002 after 0x100000003/);
 });
 
-test('writes of a session that change places are seen', () => {
+test('detects reordered writes of a session', () => {
   const bench = new Bench();
   const { told, two } = bench;
   const [first, second] = [told.ask(two, SET, 3), told.ask(two, SET, 3)];
@@ -178,7 +178,7 @@ test('writes of a session that change places are seen', () => {
   assert.throws(() => bench.check(), /write 2 of .* before its 1/);
 });
 
-test('a write that comes before what was answered when it was asked for is seen', () => {
+test('detects a write ordered before one that completed earlier', () => {
   const bench = new Bench();
   const { told, one, two } = bench;
   const [late, early] = [told.ask(two, SET, 9), told.ask(one, SET, 3)];
@@ -188,7 +188,7 @@ test('a write that comes before what was answered when it was asked for is seen'
   assert.throws(() => bench.check(), /was asked for when 0x100000005 had been shown/);
 });
 
-test('a write that the list of its znode forbids is seen', () => {
+test('detects a write that the ACL forbids', () => {
   const bench = new Bench();
   const { told, one, two } = bench;
   const list = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }];

@@ -5,7 +5,7 @@ import { liveEnsemble } from '../../helpers/sim/live-ensemble.ts';
 import { Told, zxidOf } from '../../helpers/sim/told.ts';
 import { Sessions } from '../../sim/checkers/sessions.ts';
 
-test('a client may be told that its session has expired when that is committed', async () => {
+test('a client may see its session expire only after that is committed', async () => {
   const live = await liveEnsemble();
   const [record] = live.history.sessions;
   assert.ok(record !== undefined);
@@ -14,16 +14,16 @@ test('a client may be told that its session has expired when that is committed',
   record.end = { how: 'expired', atMs: live.ensemble.time.nowMs };
   live.sessions.finished();
   record.end = { how: 'expired', atMs: 1 };
-  assert.throws(() => live.sessions.finished(), /was told at 1\.0 .* committed at \d+\.\d only/);
+  assert.throws(() => live.sessions.finished(), /expire at 1\.0; .* committed only at \d+\.\d/);
 });
 
-test('a client that is told of an expiry that never happened is seen', () => {
+test('detects an expiry that was never committed', () => {
   const told = new Told();
   told.session('c1', 1).end = { how: 'expired', atMs: 5 };
-  assert.throws(() => new Sessions(told.scene).finished(), /that was committed never/);
+  assert.throws(() => new Sessions(told.scene).finished(), /that was never committed/);
 });
 
-test('an answer behind the end of a session is seen', async () => {
+test('detects a response after the session was closed', async () => {
   const live = await liveEnsemble();
   const operation = live.client.request({ type: OpCode.closeSession });
   assert.ok(operation !== null);
@@ -34,7 +34,7 @@ test('an answer behind the end of a session is seen', async () => {
   assert.throws(() => live.sessions.finished(), /was answered as of 0x100000009 after its end/);
 });
 
-test('an ephemeral whose session is gone is seen', async () => {
+test('detects an ephemeral without a session', async () => {
   const live = await liveEnsemble();
   const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
   const create = { type: OpCode.create2, path: '/e', data: null, acl, flags: 1, ttlMs: 0 } as const;
@@ -46,18 +46,18 @@ test('an ephemeral whose session is gone is seen', async () => {
   const [record] = live.history.sessions;
   assert.ok(tree?.get('/e') !== undefined && record !== undefined);
   tree.sessions.delete(record.id);
-  assert.throws(() => live.sessions.finished(), /board 2 has \/e of .*, which is no session/);
-  // The transaction that closes it has left something behind.
+  assert.throws(() => live.sessions.finished(), /board 2 has \/e of unknown session/);
+  // The closeSession has left an ephemeral behind.
   const header = { session: record.id, cxid: 0, zxid: zxidOf(9), timeMs: 0 };
   const txn = { type: OpCode.closeSession, paths: [] } as const;
   const result = { type: OpCode.closeSession, err: 0, path: null, stat: null, results: null };
   assert.throws(
     () => live.sessions.applied(board, { header, txn, result }),
-    /\/e is there after its closeSession/,
+    /\/e exists after its closeSession/,
   );
 });
 
-test('a session that stays when its client has gone is seen, and one that is lost by rest', async () => {
+test('detects an abandoned session that remains, and a live one that expires', async () => {
   const live = await liveEnsemble();
   live.sessions.resting();
   live.sessions.finished();

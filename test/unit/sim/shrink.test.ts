@@ -1,4 +1,4 @@
-/** A failing plan becomes smaller, keeps failing the same way, and survives as a file. */
+/** Shrinking a failing plan, and saving it as a file. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { shrink } from '../../sim/campaign/shrink.ts';
@@ -33,7 +33,7 @@ function verdict(rule: string | null, simulatedMs = 15_000): Verdict {
   };
 }
 
-/** Fails while the faults that begin at 2000 and 7000 ms are both there. */
+/** Fails if the plan has both the fault at 2000 ms and the one at 7000 ms. */
 const needsBoth = (plan: Plan): boolean =>
   [2000, 7000].every((due) => plan.faults.some(({ atMs }) => atMs === due));
 
@@ -47,7 +47,7 @@ function judgeBy(fails: (plan: Plan) => string | null) {
 }
 
 describe('shrinking', () => {
-  it('keeps the faults that it takes, and the smallest world for them', async () => {
+  it('keeps only the necessary faults, boards and clients', async () => {
     const { judge } = judgeBy((plan) => (needsBoth(plan) ? 'agreement' : null));
     const options = { judge, budgetMs: 1000, nowMs: () => 0 };
     const small = await shrink(PLAN, verdict('agreement'), options);
@@ -68,14 +68,14 @@ describe('shrinking', () => {
     assert.ok(small.durationMs < 15_000);
   });
 
-  it('does not take another failure for this one', async () => {
+  it('does not accept a different failure', async () => {
     const { judge } = judgeBy((plan) => (plan.faults.length < 20 ? 'progress' : 'agreement'));
     const options = { judge, budgetMs: 1000, nowMs: () => 0 };
     const small = await shrink(PLAN, verdict('agreement', 60_000), options);
     assert.equal(small.faults.length, 20);
   });
 
-  it('ends with its budget', async () => {
+  it('stops when its budget is used up', async () => {
     let nowMs = 0;
     const { tries, judge } = judgeBy(() => 'agreement');
     const options = { judge, budgetMs: 3, nowMs: () => nowMs++ };
@@ -84,19 +84,19 @@ describe('shrinking', () => {
   });
 });
 
-describe('a plan in a file', () => {
-  it('is what it was', () => {
+describe('a plan file', () => {
+  it('round-trips', () => {
     for (const seed of [1, 2, 3])
       assert.deepEqual(parsePlan(encodePlan(planOf(seed))), planOf(seed));
     assert.deepEqual(parsePlan(encodePlan(PLAN)), PLAN);
   });
 
-  it('is refused when it is of another version, or no plan', () => {
+  it('is rejected if it is invalid or has another version', () => {
     const text = encodePlan(PLAN);
     assert.throws(() => parsePlan(text.replace('"version": 1', '"version": 9')), /version 9/);
     assert.throws(() => parsePlan('{"version":1}'), /no seed/);
     assert.throws(() => parsePlan('{"version":1,"seed":1}'), /no list of faults/);
-    assert.throws(() => parsePlan('{"version":1,"seed":1,"faults":[{}]}'), /no fault/);
+    assert.throws(() => parsePlan('{"version":1,"seed":1,"faults":[{}]}'), /invalid fault/);
     assert.throws(() => parsePlan(text.replace('"clients": 4', '"clients": "4"')), /clients/);
   });
 });

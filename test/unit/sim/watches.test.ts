@@ -22,13 +22,13 @@ class Bench {
   readonly told = new Told();
   readonly session: SessionRecord = this.told.session('c1', 1);
 
-  /** A read with a watch, answered as of that transaction. */
+  /** A read with a watch, answered at transaction `counter`. */
   watch(type: 'exists' | 'getData' | 'getChildren2', path: string, counter: number, err = 0): void {
     const operation = this.told.ask(this.session, { type: OpCode[type], path, watch: true });
     this.told.answer(operation, zxidOf(counter), err === 0 ? {} : err);
   }
 
-  /** An answer as of that transaction, without a watch. */
+  /** A response at transaction `counter`, without a watch. */
   answer(counter: number): void {
     const operation = this.told.ask(this.session, { type: OpCode.sync, path: '/' });
     this.told.answer(operation, zxidOf(counter), {});
@@ -43,7 +43,7 @@ class Bench {
   }
 }
 
-test('each watch fires once, for the first change behind the answer that set it', () => {
+test('each watch fires once, for the first change after the response that set it', () => {
   const bench = new Bench();
   bench.watch('exists', '/a', 1, -101);
   bench.watch('getChildren2', '/', 1);
@@ -58,13 +58,13 @@ test('each watch fires once, for the first change behind the answer that set it'
   bench.check();
 });
 
-test('a connection that ends may take the last events with it', () => {
+test('a closing connection may lose its last events', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 2);
   bench.check();
 });
 
-test('an event that is due and missing is seen in the next answer', () => {
+test('detects a missing event at the next response', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 2);
   bench.answer(3);
@@ -74,7 +74,7 @@ test('an event that is due and missing is seen in the next answer', () => {
   );
 });
 
-test('an event behind the answer that shows its change is seen', () => {
+test('detects an event that arrives after a response that shows its change', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 2);
   bench.answer(4);
@@ -82,7 +82,7 @@ test('an event behind the answer that shows its change is seen', () => {
   assert.throws(() => bench.check(), /was not told before an answer of 0x100000004/);
 });
 
-test('an event for nobody, twice, or of another change is seen', () => {
+test('detects an unrequested, duplicate or wrong event', () => {
   const uninvited = new Bench();
   uninvited.answer(2);
   uninvited.event(CHANGED, '/a', 3);
@@ -100,7 +100,7 @@ test('an event for nobody, twice, or of another change is seen', () => {
   assert.throws(() => later.check(), /was not due/);
 });
 
-test('an event that overtakes another is seen', () => {
+test('detects events out of order', () => {
   const bench = new Bench();
   bench.watch('getChildren2', '/', 2);
   bench.watch('getData', '/a', 2);
@@ -109,7 +109,7 @@ test('an event that overtakes another is seen', () => {
   assert.throws(() => bench.check(), /event "changed" on \/a at 0x100000003 was left out/);
 });
 
-test('a read that failed has set no watch, except one that asked whether', () => {
+test('a failed read sets no watch, except for exists', () => {
   const bench = new Bench();
   bench.watch('getData', '/a', 1, -101);
   bench.event(CREATED, '/a', 2);

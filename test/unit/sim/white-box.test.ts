@@ -1,4 +1,4 @@
-/** The checkers that look into the boards, shown boards that do what they must not. */
+/** Tests the checkers that inspect boards, with boards that violate their rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OpCode } from '../../../node/core/request/op-code.ts';
@@ -11,19 +11,19 @@ import { Silence } from '../../sim/checkers/silence.ts';
 
 const TXN = new Uint8Array(8);
 
-test('primary order: what no leader has proposed, and gaps, are seen', () => {
+test('primary order: detects unproposed transactions and gaps', () => {
   const { scene, agreement } = new Told();
   const board = scene.ensemble.board(1);
   const checker = new PrimaryOrder(scene, agreement);
   const apply = (epoch: number, counter: number) => () =>
     checker.applying(board, { zxid: makeZxid(epoch, counter), txn: TXN });
   assert.throws(apply(1, 1), /applies 0x100000001, which no leader has proposed/);
-  assert.throws(apply(1, 3), /applies 0x100000003 behind 0x100000001/);
-  assert.throws(apply(2, 2), /behind/);
-  assert.throws(apply(0, 1), /behind/);
+  assert.throws(apply(1, 3), /applies 0x100000003 after 0x100000001/);
+  assert.throws(apply(2, 2), / after 0x/);
+  assert.throws(apply(0, 1), / after 0x/);
 });
 
-test('primary order: a second leader of an epoch, and another text, are seen', async () => {
+test('primary order: detects a second leader in an epoch, and altered content', async () => {
   const live = await liveEnsemble();
   const { leader } = live.ensemble;
   const reign = leader?.peer?.peer.leading;
@@ -35,11 +35,11 @@ test('primary order: a second leader of an epoch, and another text, are seen', a
   live.primaryOrder.zabStepped(leader, { type: 'propose', zxid: other.zxid, txn: first.txn });
   assert.throws(
     () => live.primaryOrder.applying(live.ensemble.board(1), other),
-    /another 0x100000002 than its leader proposed/,
+    /0x100000002, which differs from the proposal/,
   );
   assert.throws(
     () => live.primaryOrder.zabStepped(leader, { type: 'propose', ...other }),
-    /proposes another 0x100000002/,
+    /proposes 0x100000002 twice/,
   );
   leader.kill();
   await live.runUntil(() => live.ensemble.leader !== undefined);
@@ -49,7 +49,7 @@ test('primary order: a second leader of an epoch, and another text, are seen', a
   assert.throws(() => live.primaryOrder.stepped(), /leads in epoch 1, which had board/);
 });
 
-test('acknowledged is durable: a write that fewer than a quorum would recover is seen', async () => {
+test('durable when acknowledged: detects a write that no quorum would recover', async () => {
   const live = await liveEnsemble();
   const [{ zxid } = { zxid: 0 }] = live.agreement.committed;
   const told = new Told();
@@ -63,7 +63,7 @@ test('acknowledged is durable: a write that fewer than a quorum would recover is
   told.answer(write, zxidOf(2), {});
   assert.throws(
     () => checker.replied(write),
-    /0x100000002 is acknowledged and on the media of none/,
+    /0x100000002 is acknowledged, but durable only on boards: none/,
   );
   const board = live.ensemble.board(1);
   assert.equal(holdsOnMedium(board, zxid), true);
@@ -71,7 +71,7 @@ test('acknowledged is durable: a write that fewer than a quorum would recover is
   assert.equal(holdsOnMedium(board, zxid), false);
 });
 
-test('digests: a tree that differs at one zxid is seen', async () => {
+test('digests: detects a tree that differs at one zxid', async () => {
   const live = await liveEnsemble();
   live.digests.finished();
   const root = live.ensemble.board(3).peer?.replica.tree.get('/');
@@ -80,7 +80,7 @@ test('digests: a tree that differs at one zxid is seen', async () => {
   assert.throws(() => live.digests.finished(), /at 0x100000001 board \d has/);
 });
 
-test('silence: a word after the halt is seen, of that process only', () => {
+test('silence: detects a send after a halt, by that process only', () => {
   const { scene } = new Told();
   const checker = new Silence();
   const { host } = scene.ensemble.board(1);
@@ -88,5 +88,5 @@ test('silence: a word after the halt is seen, of that process only', () => {
   checker.halted({ host });
   checker.sent(scene.ensemble.board(2).host, 0);
   checker.sent(host, 1);
-  assert.throws(() => checker.sent(host, 0), /process 0 of 10\.0\.0\.1 says something after/);
+  assert.throws(() => checker.sent(host, 0), /process 0 of 10\.0\.0\.1 sends data after/);
 });
