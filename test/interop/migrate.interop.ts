@@ -97,7 +97,7 @@ async function move({ from, to, copy }: Move): Promise<void> {
     const before = await treeOf(from, 1);
     const source = (await from.leader()) ?? 1;
     const early = copy(dataOf(from, source), dataOf(to, 1));
-    await assert.rejects(early, /ended with 22:.*(?:still writes to|is using)/s, 'while it runs');
+    await assert.rejects(early, /exited with 22:.*(?:still writes to|is using)/s, 'while it runs');
     for (const { sid } of from.servers) await from.kill(sid);
     for (const { sid } of to.servers) await copy(dataOf(from, source), dataOf(to, sid));
     for (const { sid } of to.servers) await to.restart(sid, false);
