@@ -45,7 +45,10 @@ describe('host agents', () => {
   it('never kill a busy server or declare a live one dead', async () => {
     const results = [];
     for (const seed of [3, 6]) results.push(await expectClean(hostPlanOf(seed, 25_000)));
-    const expected = ['stopped server killed by its host agent', 'dying gasp from another host agent'] as const;
+    const expected = [
+      'stopped server killed by its host agent',
+      'dying gasp from another host agent',
+    ] as const;
     for (const what of expected) {
       assert.ok(
         results.some(({ sightings }) => (sightings.get(what) ?? 0) > 0),

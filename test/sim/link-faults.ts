@@ -2,8 +2,10 @@
  * Faults that close no connection: network outages that leave connections silent, leaders that
  * freeze in a chosen phase, and duplicate servers. Each sets a deadline for checkers/recovery.ts.
  */
-import type { SimEnsemble } from './ensemble.ts';
+import type { Timeline } from '../helpers/sim/virtual-time.ts';
 import type { SimBoard } from './world/sim-board.ts';
+import type { SimLog } from './world/sim-log.ts';
+import type { SimNetwork } from './world/sim-network.ts';
 
 export const PHASES = [
   'election',
@@ -51,13 +53,24 @@ const POLL_MS = 0.25;
 const PHASE_WAIT_MS = 1000;
 const QUORUM_PORT = 2888;
 
+/** The part of SimEnsemble that fault injectors use. */
+export interface FaultableEnsemble {
+  readonly time: Timeline;
+  readonly log: SimLog;
+  readonly network: SimNetwork;
+  readonly boards: readonly SimBoard[];
+  readonly leader: SimBoard | undefined;
+  board(sid: number): SimBoard;
+  configure(board: SimBoard, voters: readonly number[]): void;
+}
+
 export class LinkFaults {
   readonly deadlines: Deadline[] = [];
-  private readonly ensemble: SimEnsemble;
+  private readonly ensemble: FaultableEnsemble;
   private readonly undos = new Set<() => void>();
   private isOver = false;
 
-  constructor(ensemble: SimEnsemble) {
+  constructor(ensemble: FaultableEnsemble) {
     this.ensemble = ensemble;
   }
 

@@ -177,8 +177,7 @@ async function soak(): Promise<void> {
   const hasAllFaults = subject === '' || subject === 'cards';
   const hasHosts = subject === 'hosts';
   const never = hasAllFaults || hasHosts ? unseen(report.sightings, report.seeds, hasHosts) : [];
-  if (never.length > 0)
-    print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
+  if (never.length > 0) print(`FAILED: these expected events never occurred: ${never.join(', ')}`);
   if (failed.length + never.length > 0) process.exitCode = 1;
 }
 

@@ -3,7 +3,7 @@
  * zoo.cfg, new voters first and the leader last. A board that was offline, or that gets an old file
  * by mistake, restarts with a different voter list than the rest.
  */
-import type { SimEnsemble } from './ensemble.ts';
+import type { FaultableEnsemble } from './link-faults.ts';
 import type { SimBoard } from './world/sim-board.ts';
 
 const LOOK_MS = 50;
@@ -12,11 +12,11 @@ const VOTERS_MIN = 3;
 export class Operator {
   /** The history of voter lists; the last is current. */
   private readonly lists: (readonly number[])[];
-  private readonly ensemble: SimEnsemble;
+  private readonly ensemble: FaultableEnsemble;
   private isChanging = false;
   private isOver = false;
 
-  constructor(ensemble: SimEnsemble, voters: readonly number[]) {
+  constructor(ensemble: FaultableEnsemble, voters: readonly number[]) {
     this.ensemble = ensemble;
     this.lists = [voters];
   }

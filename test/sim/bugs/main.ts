@@ -1,4 +1,5 @@
 /** `npm run suite -- bugs [BUG...]`: injects each seeded bug and checks that it is found. */
+import { errorMessage } from '../../../node/core/system-error.ts';
 import type { Bug } from './bug.ts';
 import { BUGS } from './bugs.ts';
 import { hunt } from './hunt.ts';
@@ -20,7 +21,7 @@ async function report(bug: Bug): Promise<void> {
       line = `seed ${find.seeds} of ${bug.seedsMax}: ${find.text.split('\n')[0]}`;
     }
   } catch (error) {
-    line = `FAILED: ${error instanceof Error ? error.message : String(error)}`;
+    line = `FAILED: ${errorMessage(error)}`;
     process.exitCode = 1;
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);

@@ -54,9 +54,7 @@ export function makeMutant(bug: Bug, built = DIST): Mutant {
 export function patched(name: string, { file, from, to }: Patch, text: string): string {
   const count = text.split(from).length - 1;
   if (count !== 1) {
-    throw new Error(
-      `bug "${name}" must be updated: its text occurs ${count} times in ${file}.js`,
-    );
+    throw new Error(`bug "${name}" must be updated: its text occurs ${count} times in ${file}.js`);
   }
   return text.replace(from, () => to);
 }

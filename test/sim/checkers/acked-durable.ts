@@ -67,14 +67,14 @@ function isMajority(holders: readonly SimBoard[], list: readonly number[]): bool
 }
 
 /** Includes SD cards that have since been removed. */
-function hasHeld({ config, medium, lostMedia }: SimBoard, zxid: Zxid): boolean {
-  return [medium, ...lostMedia].some((one) => holdsOnMedium({ config, medium: one }, zxid));
+function hasHeld(board: SimBoard, zxid: Zxid): boolean {
+  return [board.medium, ...board.lostMedia].some((drive) => holdsOnMedium(board, zxid, drive));
 }
 
 /** Whether the board would recover the transaction from flushed data alone. */
-export function holdsOnMedium(board: Pick<SimBoard, 'config' | 'medium'>, zxid: Zxid): boolean {
-  const { config, medium } = board;
-  const disk = medium.disk.durable();
+export function holdsOnMedium(board: SimBoard, zxid: Zxid, drive = board.medium): boolean {
+  const { config } = board;
+  const disk = drive.disk.durable();
   try {
     const reading = readJournal({
       disk,

@@ -28,7 +28,8 @@ export class Announced implements Checker {
   announced(by: SimBoard, { sid, boot }: Run): void {
     const run = this.runs.get(boot);
     const what = `the host agent of board ${by.sid} sends a dying gasp for server ${sid}`;
-    if (run?.board.sid !== sid) throw new Violation(RULE, `${what}, which had no incarnation ${boot}`);
+    if (run?.board.sid !== sid)
+      throw new Violation(RULE, `${what}, which had no incarnation ${boot}`);
     if (run.board.host.stateOf(run.process) === null) return;
     throw new Violation(RULE, `${what}, whose process ${run.process} is alive`);
   }

@@ -151,7 +151,8 @@ export class Published implements Checker {
       const text = `${zxid} of ${path}, which was changed by ${formatZxid(mzxid)}`;
       throw new Violation(RULE, `the broker retains ${text}`);
     }
-    for (const topic of topics) throw new Violation(RULE, `the broker retains ${topic}, which was deleted`);
+    for (const topic of topics)
+      throw new Violation(RULE, `the broker retains ${topic}, which was deleted`);
   }
 }
 

@@ -111,7 +111,8 @@ export class Sessions implements Checker {
       if (end?.how !== 'expired') continue;
       const closed = this.closed.get(`${id}`);
       if (closed !== undefined && closed.atMs <= end.atMs) continue;
-      const when = closed === undefined ? 'never committed' : `committed only at ${closed.atMs.toFixed(1)}`;
+      const when =
+        closed === undefined ? 'never committed' : `committed only at ${closed.atMs.toFixed(1)}`;
       const text = `${client} saw ${id} expire at ${end.atMs.toFixed(1)}`;
       throw new Violation(RULE, `${text}; that was ${when}`);
     }
