@@ -3,6 +3,7 @@
  * turn. The order rotates, so that background load affects all kinds equally. A failure is recorded
  * and the run continues.
  */
+import { errorMessage } from '../../node/core/system-error.ts';
 import { DataDisks, disksMissing } from './data-disks.ts';
 import { FIGURES, type FigureId } from './figures.ts';
 import { residentMb } from './process-usage.ts';
@@ -142,7 +143,8 @@ export class Campaign {
       durationMs,
       warmupMs: Math.min(1000, durationMs / 4),
       rate: () => {
-        if (this.rate === undefined) throw new Error('the write throughput has not been measured yet');
+        if (this.rate === undefined)
+          throw new Error('the write throughput has not been measured yet');
         return this.rate;
       },
       record: (figure, value) => this.record(kind, figure, value),
@@ -167,7 +169,7 @@ export class Campaign {
       await run();
       return true;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       this.problem(`${name}, ${what}, round ${this.round}: ${reason}`);
       return false;
     }

@@ -2,9 +2,11 @@
  * Gives each server a separate file system on a loop device. The kernel counts all writes to the
  * device, including file system metadata and journaling.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { attempt, command, removeDisks } from '../helpers/system/system-commands.ts';
 
 /** ZooKeeper preallocates 64 MiB for each log file. */
@@ -25,7 +27,7 @@ export function disksMissing(): string | undefined {
     disks.add();
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return errorMessage(error);
   } finally {
     disks.remove();
   }

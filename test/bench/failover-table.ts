@@ -10,16 +10,7 @@ export interface Series {
   readonly gaps: readonly Gap[];
 }
 
-const HEADINGS = [
-  'failure',
-  'server',
-  'median',
-  'min',
-  'max',
-  'one writer',
-  'before',
-  'errors',
-];
+const HEADINGS = ['failure', 'server', 'median', 'min', 'max', 'one writer', 'before', 'errors'];
 
 /** Times are in milliseconds. The ratio compares the median with that of `baseline`. */
 export function asTable(all: readonly Series[], baseline: string): string {

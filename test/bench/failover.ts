@@ -24,7 +24,7 @@ const HELP = `usage: npm run suite -- bench-failover [options]
   --hosts        run a host agent for each Picket server, which kills it if it hangs
   --json FILE    also save every round
 Times are milliseconds without an acknowledged write. "one writer" is the median of the longest wait
-of a single writer; "before" is the median of the longest gap before the failure (background noise).`;
+of a single writer; "before" is the median of the longest earlier gap (background noise).`;
 
 const PICKET = 'Picket';
 const APACHE = 'ZooKeeper';

@@ -25,10 +25,7 @@ export const FIGURES = {
   memory: charted(less('memory per server after load', 'MB')),
   'failover-kill': charted(less('write outage when the leader is killed', 'ms')),
   'failover-stop': less('write outage when the leader is stopped gracefully', 'ms'),
-  'device-bytes': less(
-    'disk traffic per server for one 100-byte write, steady state',
-    'bytes',
-  ),
+  'device-bytes': less('disk traffic per server for one 100-byte write, steady state', 'bytes'),
   'device-flushes': less('disk flushes per server for one write', ''),
   'device-bytes-busy': less('disk traffic per server and write, 64 × 16', 'bytes'),
 } as const satisfies Record<string, Figure>;

@@ -3,9 +3,11 @@
  * machine. Prints a table, and optionally saves the values, draws a chart and updates
  * docs/benchmarks.md.
  */
+
 import fs from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { errorMessage } from '../../node/core/system-error.ts';
 import { REPO_DIR } from '../helpers/servers/picket.ts';
 import { Campaign, RATED, TEST_NAMES } from './campaign.ts';
 import { asSvg } from './chart.ts';
@@ -79,7 +81,8 @@ function chosenTests(): ReadonlySet<string> {
 function chosenKinds(): ServerKind[] {
   const asked = values.servers?.toLowerCase().split(',');
   const unknown = asked?.find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
+  if (unknown !== undefined)
+    throw new Error(`--servers takes a list of ${NAMES}, not '${unknown}'`);
   return KINDS.filter((kind) => {
     if (asked !== undefined && !asked.includes(kind.name.toLowerCase())) return false;
     const missing = kind.missing();
@@ -123,7 +126,7 @@ else {
   try {
     await main();
   } catch (error) {
-    say(error instanceof Error ? error.message : String(error));
+    say(errorMessage(error));
     process.exitCode = 1;
   }
 }

@@ -56,7 +56,8 @@ function print(text: string): void {
 function chosen(): CrowdName[] {
   if (positionals.length === 0) return NAMES;
   return positionals.map((name) => {
-    if (!isCrowd(name)) throw new Error(`unknown workload '${name}'; choose from ${NAMES.join(', ')}`);
+    if (!isCrowd(name))
+      throw new Error(`unknown workload '${name}'; choose from ${NAMES.join(', ')}`);
     return name;
   });
 }

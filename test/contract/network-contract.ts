@@ -128,20 +128,17 @@ function talking(check: Check): void {
     assert.ok(dialled.bytes.equals(Buffer.concat(sent.toReversed())));
   });
 
-  check(
-    'a write larger than any buffer arrives whole and in order',
-    async (on) => {
-      const dialled = await on.connect(await on.listen());
-      const large = Buffer.alloc(3_000_000);
-      for (let at = 0; at < large.length; at += 1) large[at] = at % 251;
-      dialled.socket.write(large);
-      dialled.socket.write(Buffer.from('behind it'));
-      await on.until('all of it', () => on.end(0).length === large.length + 9);
-      const arrived = on.end(0).bytes;
-      assert.ok(arrived.subarray(0, large.length).equals(large));
-      assert.equal(arrived.toString('latin1', large.length), 'behind it');
-    },
-  );
+  check('a write larger than any buffer arrives whole and in order', async (on) => {
+    const dialled = await on.connect(await on.listen());
+    const large = Buffer.alloc(3_000_000);
+    for (let at = 0; at < large.length; at += 1) large[at] = at % 251;
+    dialled.socket.write(large);
+    dialled.socket.write(Buffer.from('behind it'));
+    await on.until('all of it', () => on.end(0).length === large.length + 9);
+    const arrived = on.end(0).bytes;
+    assert.ok(arrived.subarray(0, large.length).equals(large));
+    assert.equal(arrived.toString('latin1', large.length), 'behind it');
+  });
 
   check('data is never delivered synchronously', async (on) => {
     const dialled = await on.connect(await on.listen());

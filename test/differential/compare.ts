@@ -2,6 +2,7 @@
  * Runs steps on both servers and reports the first difference: in a step's result, in the remaining
  * events, in the tree as the superuser reads it, or in the `mntr` counts.
  */
+import { errorMessage } from '../../node/core/system-error.ts';
 import { until } from '../helpers/system/processes.ts';
 import type { Field, Request } from './fields.ts';
 import { SLOTS } from './generate.ts';
@@ -129,7 +130,7 @@ async function named<T>(side: string, action: Promise<T>): Promise<T> {
   try {
     return await action;
   } catch (error) {
-    throw new Error(`${side}: ${error instanceof Error ? error.message : error}`);
+    throw new Error(`${side}: ${errorMessage(error)}`);
   }
 }
 

@@ -37,7 +37,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     name: "another session's watch",
-    reason: "in 3.8, checkWatches also matches watches of other sessions and on ancestors",
+    reason: 'in 3.8, checkWatches also matches watches of other sessions and on ancestors',
     explains: (apache, picket) =>
       apache.startsWith('checkWatches err=0 ') &&
       picket === apache.replace(' err=0 ', ' err=-121 '),

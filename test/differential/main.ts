@@ -35,7 +35,8 @@ async function main(): Promise<number> {
     const known = KNOWN_DIFFERENCES.map(
       ({ name, reason }) => `  ${session.known.get(name) ?? 0} x ${name}: ${reason}\n`,
     );
-    const silences = session.silences === 0 ? '' : `${session.silences} x ZooKeeper did not respond\n`;
+    const silences =
+      session.silences === 0 ? '' : `${session.silences} x ZooKeeper did not respond\n`;
     const done = `${session.ops} operations compared: ${session.seen}\n${silences}`;
     const header = `${done}known differences seen:\n`;
     const notAsked = NOT_ASKED.map((what) => `  ${what}\n`);

@@ -4,6 +4,7 @@
  * order, and times are reduced to zero or nonzero. Names and ids are sorted, because ZooKeeper
  * returns them in hash-table order. Undecodable bytes are shown in hex. Independent of node/jute.
  */
+import { errorMessage } from '../../node/core/system-error.ts';
 import { opName, type Part, replyOf, resultOf } from './operations.ts';
 
 /** Normalizes values that necessarily differ between servers. */
@@ -46,7 +47,7 @@ export function replyText(frame: Buffer, op: number, xidSent: number, names: Nam
     const texts = parts.map((part) => ` ${cursor.part(part)}`);
     return `${head}${texts.join('')}${cursor.rest()}`;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorMessage(error);
     return `${head} undecodable (${reason}): ${frame.toString('hex', HEADER_BYTES)}`;
   }
 }

@@ -2,6 +2,7 @@
  * Runs rounds of random steps against one pair of servers, one seed per round. A failing round is
  * shrunk on the same pair and confirmed on a fresh one.
  */
+import { errorMessage } from '../../node/core/system-error.ts';
 import { Comparison, type Difference } from './compare.ts';
 import { generate } from './generate.ts';
 import { Pair } from './pair.ts';
@@ -104,7 +105,7 @@ export class Session {
     try {
       return await comparison.run(steps);
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
+      const message = errorMessage(error);
       const logs = this.pair?.logs ?? '';
       await this.stop();
       const what = message.startsWith('Apache: ') ? APACHE_SILENT : 'a server does not respond';

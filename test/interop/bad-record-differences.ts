@@ -39,7 +39,9 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     reason:
-      'check outside a multi (13) is a write in 3.8 and unknown in 3.9; deleteContainer ' + '(20) and createSession (-10) are internal requests, which 3.8 accepts from any ' + 'client',
+      'check outside a multi (13) is a write in 3.8 and unknown in 3.9; deleteContainer ' +
+      '(20) and createSession (-10) are internal requests, which 3.8 accepts from any ' +
+      'client',
     explains: ({ place, what }, _apache, picket) =>
       place === 'unknown op codes' &&
       ['13', '20', '-10'].includes(what) &&

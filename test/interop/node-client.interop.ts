@@ -174,7 +174,11 @@ async function sessions(hosts: string, one: NodeClient): Promise<void> {
   };
   assert.equal(owner.client.getSessionTimeout(), 8_000);
   await owner.close();
-  await until('the ephemeral to be deleted', 60_000, async () => (await one.exists('/owned')) === null);
+  await until(
+    'the ephemeral to be deleted',
+    60_000,
+    async () => (await one.exists('/owned')) === null,
+  );
   const late = NodeClient.start(hosts, options);
   await late.awaitState('EXPIRED');
 }

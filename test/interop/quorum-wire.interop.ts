@@ -1,7 +1,7 @@
 /**
- * The server-to-server wire against real Apache servers, with just enough of a protocol written out
- * here: once as a follower of a ZooKeeper leader (votes, handshake, SNAP, requests, pings), once as
- * the leader of an Apache follower, which loads the tree we stream and shows it to a client.
+ * Tests the server-to-server wire format against real ZooKeeper servers, with a minimal protocol
+ * implementation. One test follows a ZooKeeper leader (votes, handshake, SNAP, requests, pings);
+ * the other leads a ZooKeeper follower, which loads our snapshot and serves it to a client.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -310,80 +310,83 @@ class Client {
   }
 }
 
-test('a ZooKeeper follower elects us, loads our tree and serves it', { skip, timeout: 120_000 }, () =>
-  withWire(
-    1,
-    [],
-    () => new RecordingImage(),
-    async (wire, ensemble) => {
-      const base = makeZxid(4, 9);
-      const epoch = 6;
-      let state: PeerState = PeerState.looking;
-      wire.onVote = (from, { electionEpoch }) => {
-        wire.election.send(from, { ...looking(2, base, electionEpoch, 4), state });
-      };
-      await until('its vote for us', PATIENCE_MS, () => wire.votes.get(1)?.leader === 2);
-      state = PeerState.leading;
-      wire.quorum.accepting = true;
-      const info = await wire.next('learnerInfo');
-      assert.deepEqual([info.sid, info.isObserver, info.protocolVersion], [1, false, PROTOCOL]);
-      wire.send({ type: 'leaderInfo', epoch, protocolVersion: PROTOCOL });
-      const ack = await wire.next('ackEpoch');
-      assert.deepEqual([ack.currentEpoch, ack.lastZxid], [0, 0]);
+test(
+  'a ZooKeeper follower elects us, loads our tree and serves it',
+  { skip, timeout: 120_000 },
+  () =>
+    withWire(
+      1,
+      [],
+      () => new RecordingImage(),
+      async (wire, ensemble) => {
+        const base = makeZxid(4, 9);
+        const epoch = 6;
+        let state: PeerState = PeerState.looking;
+        wire.onVote = (from, { electionEpoch }) => {
+          wire.election.send(from, { ...looking(2, base, electionEpoch, 4), state });
+        };
+        await until('its vote for us', PATIENCE_MS, () => wire.votes.get(1)?.leader === 2);
+        state = PeerState.leading;
+        wire.quorum.accepting = true;
+        const info = await wire.next('learnerInfo');
+        assert.deepEqual([info.sid, info.isObserver, info.protocolVersion], [1, false, PROTOCOL]);
+        wire.send({ type: 'leaderInfo', epoch, protocolVersion: PROTOCOL });
+        const ack = await wire.next('ackEpoch');
+        assert.deepEqual([ack.currentEpoch, ack.lastZxid], [0, 0]);
 
-      const nodes = [
-        znode('/', { data: null, cversion: 5 }),
-        znode('/zookeeper', { data: null }),
-        znode('/zookeeper/quota', { data: null }),
-        znode('/a', { acl: READ_ACL, data: new Uint8Array(0) }),
-        znode('/a/ü', { ephemeralOwner: SESSION }),
-        ...Array.from({ length: 5000 }, (_, i) => znode(`/a/n${i}`)),
-      ];
-      const source = sourceOf(nodes, base);
-      wire.quorum.sendSnapshot(wire.link, base, source);
-      wire.send({ type: 'newLeader', epoch, config: '' });
-      assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 0));
-      wire.send({ type: 'upToDate' });
-      await wire.next('ack');
-      await ensemble.serving([1]);
-      assert.equal(await ensemble.mode(1), 'follower');
-      assert.match(await ensemble.fourLetterWord(1, 'srvr'), /Zxid: 0x400000009/);
-      assert.match(await ensemble.fourLetterWord(1, 'dump'), /\/a\/ü/);
-      wire.send({ type: 'ping', zxid: base, sessions: [] });
-      assert.equal((await wire.next('ping')).zxid, base);
+        const nodes = [
+          znode('/', { data: null, cversion: 5 }),
+          znode('/zookeeper', { data: null }),
+          znode('/zookeeper/quota', { data: null }),
+          znode('/a', { acl: READ_ACL, data: new Uint8Array(0) }),
+          znode('/a/ü', { ephemeralOwner: SESSION }),
+          ...Array.from({ length: 5000 }, (_, i) => znode(`/a/n${i}`)),
+        ];
+        const source = sourceOf(nodes, base);
+        wire.quorum.sendSnapshot(wire.link, base, source);
+        wire.send({ type: 'newLeader', epoch, config: '' });
+        assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 0));
+        wire.send({ type: 'upToDate' });
+        await wire.next('ack');
+        await ensemble.serving([1]);
+        assert.equal(await ensemble.mode(1), 'follower');
+        assert.match(await ensemble.fourLetterWord(1, 'srvr'), /Zxid: 0x400000009/);
+        assert.match(await ensemble.fourLetterWord(1, 'dump'), /\/a\/ü/);
+        wire.send({ type: 'ping', zxid: base, sessions: [] });
+        assert.equal((await wire.next('ping')).zxid, base);
 
-      // A client's session is a transaction: the leader proposes and commits it.
-      const client = new Client(await RawSocket.connect(ensemble.server(1).clientPort));
-      wire.onMessage = (message) => {
-        if (message.type !== 'request') return;
-        const { session, cxid } = message;
-        const zxid = makeZxid(epoch, 1);
-        const header = { session, cxid, zxid, timeMs: 1 };
-        const open = { type: OpCode.createSession, timeoutMs: 30_000 };
-        const txn = encodeTxn(new JuteWriter(), header, open);
-        wire.send({ type: 'proposal', zxid, txn });
-        wire.send({ type: 'commit', zxid });
-      };
-      await connectClient(client);
-      const acl = decodeGetAclReply(await client.read(OpCode.getAcl, '/a'));
-      // A client without ADMIN is not shown the digest's hash.
-      assert.deepEqual(
-        acl.acl.map(({ perms }) => perms),
-        READ_ACL.map(({ perms }) => perms),
-      );
-      const data = decodeGetDataReply(await client.read(OpCode.getData, '/a/n77'));
-      assert.equal(data.data?.toString(), 'data of /a/n77');
-      assert.equal(data.stat.mzxid, znode('/').mzxid);
-      const children = decodeGetChildrenReply(await client.read(OpCode.getChildren, '/a'));
-      assert.equal(children.length, 5001);
-      assert.ok(children.includes('ü'));
-      assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 1));
-      // The ping response now lists the session.
-      wire.send({ type: 'ping', zxid: base, sessions: [] });
-      const touched = await wire.next('ping');
-      assert.ok(touched.sessions.some(({ timeoutMs }) => timeoutMs > 0));
-    },
-  ),
+        // A client's session is a transaction: the leader proposes and commits it.
+        const client = new Client(await RawSocket.connect(ensemble.server(1).clientPort));
+        wire.onMessage = (message) => {
+          if (message.type !== 'request') return;
+          const { session, cxid } = message;
+          const zxid = makeZxid(epoch, 1);
+          const header = { session, cxid, zxid, timeMs: 1 };
+          const open = { type: OpCode.createSession, timeoutMs: 30_000 };
+          const txn = encodeTxn(new JuteWriter(), header, open);
+          wire.send({ type: 'proposal', zxid, txn });
+          wire.send({ type: 'commit', zxid });
+        };
+        await connectClient(client);
+        const acl = decodeGetAclReply(await client.read(OpCode.getAcl, '/a'));
+        // A client without ADMIN is not shown the digest's hash.
+        assert.deepEqual(
+          acl.acl.map(({ perms }) => perms),
+          READ_ACL.map(({ perms }) => perms),
+        );
+        const data = decodeGetDataReply(await client.read(OpCode.getData, '/a/n77'));
+        assert.equal(data.data?.toString(), 'data of /a/n77');
+        assert.equal(data.stat.mzxid, znode('/').mzxid);
+        const children = decodeGetChildrenReply(await client.read(OpCode.getChildren, '/a'));
+        assert.equal(children.length, 5001);
+        assert.ok(children.includes('ü'));
+        assert.equal((await wire.next('ack')).zxid, makeZxid(epoch, 1));
+        // The ping response now lists the session.
+        wire.send({ type: 'ping', zxid: base, sessions: [] });
+        const touched = await wire.next('ping');
+        assert.ok(touched.sessions.some(({ timeoutMs }) => timeoutMs > 0));
+      },
+    ),
 );
 
 async function connectClient(client: Client): Promise<void> {

@@ -24,7 +24,7 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    why: "Java class names mean nothing to a user",
+    why: 'Java class names mean nothing to a user',
     pattern: /org\.apache\.commons\.cli\.\w+Exception: /g,
     replacement: '',
   },

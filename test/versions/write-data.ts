@@ -169,7 +169,9 @@ try {
   const owner = await clientOf(ensemble, [SID, ...OTHERS], DAY_MS);
   await writeAllKinds(ensemble, owner);
   await loseWrite(owner);
-  await until('the session to resume', WAIT_MS, () => owner.exists('/ephemeral').catch(() => false));
+  await until('the session to resume', WAIT_MS, () =>
+    owner.exists('/ephemeral').catch(() => false),
+  );
   await keep(ensemble, 'after-stop', 'SIGTERM', owner);
   await ensemble.restart(SID);
   await owner.setData('/long', 'written after the stop');

@@ -1,8 +1,7 @@
 /**
- * Real Apache ZooKeeper servers (Debian's `zookeeper` package) on loopback, for the interop tests:
- * the oracle that our client, our peers and our command line are compared with. Every server has
- * its own directory under one temporary directory; `stop` ends all of them and removes it. Servers
- * are named by their sid, 1..n. A test asks `apacheMissing()` first and skips with its text.
+ * An ensemble of real Apache ZooKeeper servers (Debian's `zookeeper` package) on loopback: the
+ * reference that the interop tests compare Picket with. Tests should first call `apacheMissing()`,
+ * and skip with its message.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
@@ -11,54 +10,22 @@ import os from 'node:os';
 import path from 'node:path';
 import { apacheMissing, JARS, SMALL_JVM } from '../../../node/lab/boards/local/apache-server.ts';
 import { fourLetter } from '../admin/four-letter.ts';
-import { type ServerLine, serverLines } from '../servers/ensemble.ts';
+import {
+  type EnsembleServer,
+  ProcessEnsemble,
+  type ProcessEnsembleOptions,
+} from '../servers/ensemble.ts';
 
 export { apacheMissing };
 
-const POLL_MS = 50;
-const SERVING_TIMEOUT_MS = 60_000;
-
-/** A member of the same ensemble that this helper does not run (a Picket peer, for example). */
-export interface ForeignMember {
-  readonly sid: number;
-  readonly quorumPort: number;
-  readonly electionPort: number;
-  readonly observer?: boolean;
-}
-
-export interface ApacheOptions {
-  /** How many of the n servers, the last ones, are observers. */
-  readonly observers?: number;
-  /** Other members, each a `server.N` line in every configuration. */
-  readonly foreign?: readonly ForeignMember[];
-  readonly tickTimeMs?: number;
-  readonly initLimit?: number;
-  readonly syncLimit?: number;
-  /** True: the `server.N` lines end in `;host:clientPort`, so that clients can learn of them. */
-  readonly clientAddresses?: boolean;
-  /** Further lines of zoo.cfg. */
-  readonly config?: readonly string[];
+export interface ApacheOptions extends ProcessEnsembleOptions {
   /** Added to the class path. */
   readonly jars?: readonly string[];
   readonly jvmFlags?: readonly string[];
-  /** Where the AdminServers listen, in the order of sids; they need the servlet API in `jars`. */
+  /** AdminServer ports in sid order; the AdminServer needs the servlet API in `jars`. */
   readonly adminPorts?: readonly number[];
-  /** Heap, collector and compiler, in place of small ones that start fast. */
+  /** Heap, garbage collector and compiler flags; the default is a small JVM that starts fast. */
   readonly jvmSize?: readonly string[];
-  /** Where each server keeps its data, in the order of sids, in place of `data` in its own. */
-  readonly dataDirs?: readonly string[];
-  /** False: return at once, before the servers serve (they may need foreign members). */
-  readonly wait?: boolean;
-}
-
-export interface ApacheServer {
-  readonly sid: number;
-  readonly observer: boolean;
-  readonly clientPort: number;
-  readonly quorumPort: number;
-  readonly electionPort: number;
-  /** Holds zoo.cfg, data/ and server.log. */
-  readonly dir: string;
 }
 
 /** The class path of Debian's ZooKeeper, for tests that run a Java client themselves. */
@@ -66,20 +33,18 @@ export function apacheClassPath(): string {
   return JARS.join(path.delimiter);
 }
 
-export class ApacheEnsemble {
-  readonly servers: readonly ApacheServer[];
-  private readonly dir: string;
-  private readonly options: ApacheOptions;
-  private readonly running = new Map<number, ChildProcess>();
-  private readonly endAll = (): void => {
+export class ApacheEnsemble extends ProcessEnsemble<ApacheOptions> {
+  protected readonly servingTimeoutMs = 60_000;
+  protected readonly logFiles = ['console.log', 'server.log'];
+  private readonly atExit = (): void => {
     for (const child of this.running.values()) child.kill('SIGKILL');
   };
 
-  /** Starts servers 1..n (one alone is a standalone server) and waits until each serves. */
+  /** Starts servers 1..n and waits until all serve. A single member is standalone. */
   static async start(n: number, options: ApacheOptions = {}): Promise<ApacheEnsemble> {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'picket-apache-'));
     const ports = await freePorts(3 * n);
-    const servers: ApacheServer[] = [];
+    const servers: EnsembleServer[] = [];
     for (let sid = 1; sid <= n; sid += 1) {
       const [clientPort, quorumPort, electionPort] = ports.splice(0, 3);
       if (clientPort === undefined || quorumPort === undefined || electionPort === undefined) {
@@ -90,122 +55,21 @@ export class ApacheEnsemble {
       servers.push({ sid, observer, clientPort, quorumPort, electionPort, dir: home });
     }
     const ensemble = new ApacheEnsemble(dir, servers, options);
-    try {
-      for (const server of servers) ensemble.launch(server);
-      if (options.wait ?? true) await ensemble.serving();
-    } catch (error) {
-      await ensemble.stop();
-      throw error;
-    }
-    return ensemble;
+    process.on('exit', ensemble.atExit);
+    return await ensemble.startAll();
   }
 
-  private constructor(dir: string, servers: readonly ApacheServer[], options: ApacheOptions) {
-    this.dir = dir;
-    this.servers = servers;
-    this.options = options;
-    for (const server of servers) this.writeFiles(server);
-    process.on('exit', this.endAll);
-  }
-
-  get clientPorts(): number[] {
-    return this.servers.map((server) => server.clientPort);
-  }
-
-  /** `127.0.0.1:port,...` in the order of sids. */
-  get connectString(): string {
-    return this.clientPorts.map((port) => `127.0.0.1:${port}`).join(',');
-  }
-
-  server(sid: number): ApacheServer {
-    const server = this.servers[sid - 1];
-    if (server === undefined) throw new Error(`there is no server ${sid}`);
-    return server;
-  }
-
-  /** The process id of a running server. */
-  pid(sid: number): number | undefined {
-    return this.running.get(sid)?.pid;
-  }
-
-  /** Sends a signal; resolves when the process has ended (SIGSTOP and SIGCONT: at once). */
-  async kill(sid: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    const child = this.running.get(sid);
-    if (child === undefined) return;
-    if (signal === 'SIGSTOP' || signal === 'SIGCONT') {
-      child.kill(signal);
-      return;
-    }
-    const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-    child.kill(signal);
-    await ended;
-  }
-
-  /** Starts an ended server again on its data and ports, and waits until it serves. */
-  async restart(sid: number, wait = true): Promise<void> {
-    if (this.running.has(sid)) throw new Error(`server ${sid} runs already`);
-    this.launch(this.server(sid));
-    if (wait) await this.serving([sid]);
-  }
-
-  /** The answer to a four-letter word, or '' when the server is not there. */
+  /** The response to a four-letter word, or '' if the server is down. */
   fourLetterWord(sid: number, word: string): Promise<string> {
     return fourLetter(this.server(sid).clientPort, word);
   }
 
-  /** `standalone`, `leader`, `follower`, `observer`, or undefined while it does not serve. */
-  async mode(sid: number): Promise<string | undefined> {
-    return /^Mode: (\S+)/m.exec(await this.fourLetterWord(sid, 'srvr'))?.[1];
+  override async stop(): Promise<void> {
+    await super.stop();
+    process.off('exit', this.atExit);
   }
 
-  /** The sid of the server that leads (or stands alone), or undefined. */
-  async leader(): Promise<number | undefined> {
-    for (const { sid } of this.servers) {
-      const mode = await this.mode(sid);
-      if (mode === 'leader' || mode === 'standalone') return sid;
-    }
-    return undefined;
-  }
-
-  /** Resolves when each of `sids` (default: all) serves; rejects when a process has ended. */
-  async serving(sids = this.servers.map((server) => server.sid)): Promise<void> {
-    const deadlineMs = Date.now() + SERVING_TIMEOUT_MS;
-    for (const sid of sids) {
-      while ((await this.mode(sid)) === undefined) {
-        const ended = !this.running.has(sid);
-        if (ended || Date.now() > deadlineMs) {
-          throw new Error(
-            `server ${sid} ${ended ? 'has ended' : 'does not serve'}:\n${this.log(sid)}`,
-          );
-        }
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-      }
-    }
-  }
-
-  /** The last lines of what a server wrote. */
-  log(sid: number, lines = 40): string {
-    const { dir } = this.server(sid);
-    return ['console.log', 'server.log']
-      .map((name) => path.join(dir, name))
-      .filter((file) => fs.existsSync(file))
-      .flatMap((file) => fs.readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines))
-      .join('\n');
-  }
-
-  /** Ends every server and removes the directory. */
-  async stop(): Promise<void> {
-    await Promise.all([...this.running.keys()].map((sid) => this.kill(sid, 'SIGKILL')));
-    process.off('exit', this.endAll);
-    fs.rmSync(this.dir, { recursive: true, force: true });
-  }
-
-  private writeFiles(server: ApacheServer): void {
-    const data = this.dataDir(server);
-    fs.mkdirSync(server.dir, { recursive: true });
-    fs.mkdirSync(data, { recursive: true });
-    fs.writeFileSync(path.join(data, 'myid'), `${server.sid}\n`);
-    fs.writeFileSync(path.join(server.dir, 'zoo.cfg'), this.zooCfg(server));
+  protected prepareServer(server: EnsembleServer): readonly string[] {
     fs.writeFileSync(
       path.join(server.dir, 'log4j.properties'),
       [
@@ -217,37 +81,12 @@ export class ApacheEnsemble {
         '',
       ].join('\n'),
     );
+    const port = this.options.adminPorts?.[server.sid - 1];
+    if (port === undefined) return [];
+    return ['admin.enableServer=true', 'admin.serverAddress=127.0.0.1', `admin.serverPort=${port}`];
   }
 
-  private dataDir(server: ApacheServer): string {
-    return this.options.dataDirs?.[server.sid - 1] ?? path.join(server.dir, 'data');
-  }
-
-  private zooCfg(server: ApacheServer): string {
-    const members: ServerLine[] = [...this.servers, ...(this.options.foreign ?? [])];
-    const lines = [
-      `tickTime=${this.options.tickTimeMs ?? 500}`,
-      `initLimit=${this.options.initLimit ?? 20}`,
-      `syncLimit=${this.options.syncLimit ?? 10}`,
-      `dataDir=${this.dataDir(server)}`,
-      `clientPort=${server.clientPort}`,
-      'clientPortAddress=127.0.0.1',
-      'maxClientCnxns=0',
-      'admin.enableServer=false',
-      '4lw.commands.whitelist=*',
-      ...(server.observer ? ['peerType=observer'] : []),
-      ...(this.options.config ?? []),
-    ];
-    const adminPort = this.options.adminPorts?.[server.sid - 1];
-    if (adminPort !== undefined) {
-      lines.push('admin.enableServer=true', 'admin.serverAddress=127.0.0.1');
-      lines.push(`admin.serverPort=${adminPort}`);
-    }
-    if (members.length > 1) lines.push(...serverLines(members, this.options.clientAddresses));
-    return `${lines.join('\n')}\n`;
-  }
-
-  private launch(server: ApacheServer): void {
+  protected spawnServer(server: EnsembleServer): ChildProcess {
     const console = fs.openSync(path.join(server.dir, 'console.log'), 'a');
     const child = spawn(
       'java',
@@ -264,16 +103,13 @@ export class ApacheEnsemble {
       { stdio: ['ignore', console, console] },
     );
     fs.closeSync(console);
-    this.running.set(server.sid, child);
-    child.once('exit', () => {
-      if (this.running.get(server.sid) === child) this.running.delete(server.sid);
-    });
+    return child;
   }
 }
 
 /**
- * Ports that were free a moment ago, all different. Another process may take one before it is
- * used, which shows as a server that cannot bind; only listening on port 0 has no such gap.
+ * Distinct ports that were free a moment ago. Another process may take one before it is used, in
+ * which case the server fails to bind; only listening on port 0 avoids that race.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const servers = await Promise.all(

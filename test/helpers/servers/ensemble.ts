@@ -1,8 +1,12 @@
 /**
- * What a test may do to an ensemble, whoever its servers are. ApacheEnsemble, PicketEnsemble and
- * MixedEnsemble all fit it, so one scenario runs against the original, against ours, and against
- * both in one. Servers are named by their sid, 1..n.
+ * The interface of a test ensemble, and the base class for ensembles of local processes.
+ * ApacheEnsemble, PicketEnsemble and MixedEnsemble all implement the interface, so the same
+ * scenario runs on ZooKeeper, on Picket and on both. Servers are identified by sid.
  */
+import type { ChildProcess } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { errorMessage } from '../../../node/core/system-error.ts';
 import { serverReport } from '../admin/four-letter.ts';
 import { until } from '../system/processes.ts';
 
@@ -12,33 +16,31 @@ export interface EnsembleServer {
   readonly clientPort: number;
   readonly quorumPort: number;
   readonly electionPort: number;
-  /** Holds zoo.cfg, data/ and what the server wrote. */
+  /** Contains zoo.cfg, data/ and the logs. */
   readonly dir: string;
 }
 
 export interface Ensemble {
   readonly servers: readonly EnsembleServer[];
-  /** `127.0.0.1:port,...` in the order of sids. */
+  /** `127.0.0.1:port,...` in sid order. */
   readonly connectString: string;
   server(sid: number): EnsembleServer;
   pid(sid: number): number | undefined;
-  /** Sends a signal; resolves when the process has ended (SIGSTOP and SIGCONT: at once). */
+  /** Sends a signal and waits for the exit, unless the signal is not fatal. */
   kill(sid: number, signal?: NodeJS.Signals): Promise<void>;
-  /**
-   * Starts an ended server again on its data and ports; waits until it serves unless told not to.
-   */
+  /** Restarts a stopped server with its data and ports; by default waits until it serves. */
   restart(sid: number, wait?: boolean): Promise<void>;
-  /** leader, follower, observer, standalone; undefined while it does not serve. */
+  /** leader, follower, observer or standalone; undefined while it is not serving. */
   mode(sid: number): Promise<string | undefined>;
   leader(): Promise<number | undefined>;
   /** Resolves when each of `sids` (default: all) serves. */
   serving(sids?: number[]): Promise<void>;
-  /** The last lines of what a server wrote. */
+  /** The last lines of a server's log. */
   log(sid: number, lines?: number): string;
   stop(): Promise<void>;
 }
 
-/** What a `server.N` line says; the client port only where clients are to learn of it. */
+/** The fields of a `server.N` line. */
 export interface ServerLine {
   readonly sid: number;
   readonly quorumPort: number;
@@ -54,6 +56,177 @@ export function serverLines(members: readonly ServerLine[], clientAddresses = fa
     const client = clientAddresses && clientPort !== undefined ? `;127.0.0.1:${clientPort}` : '';
     return `server.${sid}=127.0.0.1:${quorumPort}:${electionPort}${role}${client}`;
   });
+}
+
+export interface ProcessEnsembleOptions {
+  /** Number of observers; they have the highest sids. */
+  readonly observers?: number;
+  /** Members that another helper runs; each gets a `server.N` line in every zoo.cfg. */
+  readonly foreign?: readonly ServerLine[];
+  readonly tickTimeMs?: number;
+  readonly initLimit?: number;
+  readonly syncLimit?: number;
+  /** Appends `;host:clientPort` to the `server.N` lines, so that clients can discover servers. */
+  readonly clientAddresses?: boolean;
+  /** Extra zoo.cfg lines. */
+  readonly config?: readonly string[];
+  /** Data directories in sid order; the default is `data` in each server's directory. */
+  readonly dataDirs?: readonly string[];
+  /** If false, `start` returns before the servers are serving. */
+  readonly wait?: boolean;
+}
+
+const NON_FATAL_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGSTOP', 'SIGCONT', 'SIGUSR2']);
+
+/** Server processes on loopback, each in a subdirectory of one temporary directory. */
+export abstract class ProcessEnsemble<Options extends ProcessEnsembleOptions> implements Ensemble {
+  readonly servers: readonly EnsembleServer[];
+  protected readonly options: Options;
+  protected readonly running = new Map<number, ChildProcess>();
+  protected abstract readonly servingTimeoutMs: number;
+  /** File names in a server's directory. */
+  protected abstract readonly logFiles: readonly string[];
+  private readonly dir: string;
+  private readonly exitCodes = new Map<number, number | null>();
+
+  protected constructor(dir: string, servers: readonly EnsembleServer[], options: Options) {
+    this.dir = dir;
+    this.servers = servers;
+    this.options = options;
+  }
+
+  get clientPorts(): number[] {
+    return this.servers.map((server) => server.clientPort);
+  }
+
+  get connectString(): string {
+    return this.clientPorts.map((port) => `127.0.0.1:${port}`).join(',');
+  }
+
+  server(sid: number): EnsembleServer {
+    const server = this.servers.find((candidate) => candidate.sid === sid);
+    if (server === undefined) throw new Error(`there is no server ${sid}`);
+    return server;
+  }
+
+  pid(sid: number): number | undefined {
+    return this.running.get(sid)?.pid;
+  }
+
+  async kill(sid: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const child = this.running.get(sid);
+    if (child === undefined) return;
+    if (NON_FATAL_SIGNALS.has(signal)) {
+      child.kill(signal);
+      return;
+    }
+    const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+    child.kill(signal);
+    await ended;
+  }
+
+  /** The exit code of the last process; null if a signal terminated it. */
+  exitCode(sid: number): number | null | undefined {
+    return this.exitCodes.get(sid);
+  }
+
+  async restart(sid: number, wait = true): Promise<void> {
+    if (this.running.has(sid)) throw new Error(`server ${sid} is already running`);
+    this.launch(this.server(sid));
+    if (wait) await this.serving([sid]);
+  }
+
+  async mode(sid: number): Promise<string | undefined> {
+    return (await serverReport(this.server(sid).clientPort))?.mode;
+  }
+
+  async leader(): Promise<number | undefined> {
+    for (const { sid } of this.servers) {
+      const mode = await this.mode(sid);
+      if (mode === 'leader' || mode === 'standalone') return sid;
+    }
+    return undefined;
+  }
+
+  async serving(sids = this.servers.map((server) => server.sid)): Promise<void> {
+    for (const sid of sids) {
+      try {
+        await until(`server ${sid} to serve`, this.servingTimeoutMs, async () => {
+          if (!this.running.has(sid)) throw new Error(`server ${sid} has exited`);
+          return await this.mode(sid);
+        });
+      } catch (error) {
+        throw new Error(`${errorMessage(error)}; its log:\n${this.log(sid)}`);
+      }
+    }
+  }
+
+  log(sid: number, lines = 40): string {
+    const { dir } = this.server(sid);
+    return this.logFiles
+      .map((name) => path.join(dir, name))
+      .filter((file) => fs.existsSync(file))
+      .flatMap((file) => fs.readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines))
+      .join('\n');
+  }
+
+  /** Kills every server and removes the directory. */
+  async stop(): Promise<void> {
+    await Promise.all([...this.running.keys()].map((sid) => this.kill(sid, 'SIGKILL')));
+    fs.rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  /** Writes the files that only this kind of server needs; returns its extra zoo.cfg lines. */
+  protected abstract prepareServer(server: EnsembleServer, dataDir: string): readonly string[];
+
+  protected abstract spawnServer(server: EnsembleServer): ChildProcess;
+
+  /** Configures and starts all servers; cleans up if that fails. */
+  protected async startAll(): Promise<this> {
+    try {
+      for (const server of this.servers) this.writeFiles(server);
+      for (const server of this.servers) this.launch(server);
+      if (this.options.wait ?? true) await this.serving();
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+    return this;
+  }
+
+  private writeFiles(server: EnsembleServer): void {
+    const { options, servers } = this;
+    const dataDir = options.dataDirs?.[servers.indexOf(server)] ?? path.join(server.dir, 'data');
+    fs.mkdirSync(server.dir, { recursive: true });
+    fs.mkdirSync(dataDir, { recursive: true });
+    fs.writeFileSync(path.join(dataDir, 'myid'), `${server.sid}\n`);
+    const members = [...servers, ...(options.foreign ?? [])].sort((a, b) => a.sid - b.sid);
+    const lines = [
+      `tickTime=${options.tickTimeMs ?? 500}`,
+      `initLimit=${options.initLimit ?? 20}`,
+      `syncLimit=${options.syncLimit ?? 10}`,
+      `dataDir=${dataDir}`,
+      `clientPort=${server.clientPort}`,
+      'clientPortAddress=127.0.0.1',
+      'maxClientCnxns=0',
+      'admin.enableServer=false',
+      '4lw.commands.whitelist=*',
+      ...(server.observer ? ['peerType=observer'] : []),
+      ...(options.config ?? []),
+      ...this.prepareServer(server, dataDir),
+      ...(members.length > 1 ? serverLines(members, options.clientAddresses) : []),
+    ];
+    fs.writeFileSync(path.join(server.dir, 'zoo.cfg'), `${lines.join('\n')}\n`);
+  }
+
+  private launch(server: EnsembleServer): void {
+    const child = this.spawnServer(server);
+    this.running.set(server.sid, child);
+    child.once('exit', (code) => {
+      this.exitCodes.set(server.sid, code);
+      if (this.running.get(server.sid) === child) this.running.delete(server.sid);
+    });
+  }
 }
 
 const LEADER_TIMEOUT_MS = 30_000;
@@ -76,7 +249,7 @@ export function awaitLeader(ensemble: Ensemble, except?: number): Promise<number
   });
 }
 
-/** Waits until all `sids` (default: every server) serve and report one and the same zxid. */
+/** Waits until all `sids` (default: every server) serve and report the same zxid. */
 export async function awaitEqualZxids(ensemble: Ensemble, sids?: readonly number[]): Promise<void> {
   const asked = sids ?? ensemble.servers.map((server) => server.sid);
   await until(`servers ${asked.join(', ')} to reach one zxid`, CATCH_UP_TIMEOUT_MS, async () => {
@@ -87,7 +260,7 @@ export async function awaitEqualZxids(ensemble: Ensemble, sids?: readonly number
   });
 }
 
-/** The tails of all logs, for the message of a failure. */
+/** The tails of all logs, for a failure message. */
 export function logsOf(ensemble: Ensemble, lines = 60): string {
   return ensemble.servers
     .map((server) => `--- server ${server.sid}:\n${ensemble.log(server.sid, lines)}`)

@@ -1,26 +1,18 @@
-/**
- * Picket peers as real processes on loopback: `picket server zoo.cfg` for each, in a directory of
- * its own under one temporary directory. Same shape as ApacheEnsemble, so that a scenario validated
- * against the original runs here unchanged. `stop` ends what was started here and removes the
- * directory.
- */
-
+/** An ensemble of real `picket server` processes on loopback. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { serverReport } from '../admin/four-letter.ts';
 import { FORGETS_FAULTS } from '../boards/forgets-faults.ts';
-import { claimPorts, endWithUs, SOURCE_MAPS, until } from '../system/processes.ts';
-import { type Ensemble, type EnsembleServer, type ServerLine, serverLines } from './ensemble.ts';
+import { claimPorts, endWithUs, SOURCE_MAPS } from '../system/processes.ts';
+import { type EnsembleServer, ProcessEnsemble, type ProcessEnsembleOptions } from './ensemble.ts';
 
 /** The repository root, resolved from the compiled file in dist. */
 export const REPO_DIR = path.resolve(import.meta.dirname, '../../../..');
 
 const MAIN = path.join(REPO_DIR, 'dist/node/cli/main.js');
-const SERVING_TIMEOUT_MS = 30_000;
 
-/** A `server.N` line's facts. */
+/** A member's sid and server-to-server ports. */
 export interface Member {
   readonly sid: number;
   readonly quorumPort: number;
@@ -28,40 +20,25 @@ export interface Member {
   readonly observer?: boolean;
 }
 
-export interface PicketOptions {
-  /** Sid of the first peer; the others follow. 1 unless given. */
+export interface PicketOptions extends ProcessEnsembleOptions {
+  /** The sid of the first server (default 1); the others follow. */
   readonly firstSid?: number;
-  /** How many of the peers, the last ones, are observers. */
-  readonly observers?: number;
-  /** Members run by someone else, each a `server.N` line in every configuration. */
-  readonly foreign?: readonly Member[];
-  /** Where given, the peers' own members (ports known beforehand to foreign ones). */
+  /** Preassigned sids and ports, for when foreign members must know them in advance. */
   readonly members?: readonly Member[];
-  readonly tickTimeMs?: number;
-  readonly initLimit?: number;
-  readonly syncLimit?: number;
-  /** True: the `server.N` lines end in `;host:clientPort`, so that clients can learn of them. */
-  readonly clientAddresses?: boolean;
-  /** Further lines of zoo.cfg. */
-  readonly config?: readonly string[];
-  /** Further lines for one peer. */
+  /** Extra zoo.cfg lines for one server. */
   readonly configOf?: (sid: number) => readonly string[];
-  /** Added to each peer's environment. */
+  /** Added to each server's environment. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Arguments of node before the program, in place of SOURCE_MAPS. */
+  /** Node.js flags; the default is SOURCE_MAPS. */
   readonly nodeFlags?: readonly string[];
-  /** Where each peer keeps its data, in the order of sids, in place of `data` in its own. */
-  readonly dataDirs?: readonly string[];
-  /** They have the file `initialize`, so a majority may begin without the others. */
+  /** Creates the `initialize` file, so that a majority can start without the others. */
   readonly areVouchedFor?: boolean;
-  /** What starts each peer's command, such as `unshare` with its options. */
+  /** A command prefix for each server, such as `unshare` with its options. */
   readonly within?: (sid: number) => readonly string[];
-  /** `ulimit -n` of the peers. */
+  /** `ulimit -n` for the servers. */
   readonly openFilesMax?: number;
-  /** The program of another build, in place of this one's: for all peers, or for some. */
+  /** The main program of another build, for all servers or by sid. */
   readonly main?: string | ReadonlyMap<number, string>;
-  /** False: return at once, before the peers serve. */
-  readonly wait?: boolean;
 }
 
 /** Why Picket cannot run, or undefined. */
@@ -84,17 +61,11 @@ export async function claimMembers(
   }));
 }
 
-/** Signals that end no peer. */
-const SURVIVED: ReadonlySet<NodeJS.Signals> = new Set(['SIGSTOP', 'SIGCONT', 'SIGUSR2']);
+export class PicketEnsemble extends ProcessEnsemble<PicketOptions> {
+  protected readonly servingTimeoutMs = 30_000;
+  protected readonly logFiles = ['peer.log'];
 
-export class PicketEnsemble implements Ensemble {
-  readonly servers: readonly EnsembleServer[];
-  private readonly dir: string;
-  private readonly options: PicketOptions;
-  private readonly running = new Map<number, ChildProcess>();
-  private readonly exitCodes = new Map<number, number | null>();
-
-  /** Starts `n` peers (one alone and no foreign member: standalone) and waits until each serves. */
+  /** Starts `n` servers and waits until all serve. A single member is standalone. */
   static async start(n: number, options: PicketOptions = {}): Promise<PicketEnsemble> {
     const members =
       options.members ?? (await claimMembers(n, options.firstSid ?? 1, options.observers ?? 0));
@@ -106,137 +77,15 @@ export class PicketEnsemble implements Ensemble {
       clientPort: clientPorts[i] ?? 0,
       dir: path.join(dir, String(member.sid)),
     }));
-    const ensemble = new PicketEnsemble(dir, servers, options);
-    try {
-      for (const server of servers) ensemble.launch(server);
-      if (options.wait ?? true) await ensemble.serving();
-    } catch (error) {
-      await ensemble.stop();
-      throw error;
-    }
-    return ensemble;
+    return await new PicketEnsemble(dir, servers, options).startAll();
   }
 
-  private constructor(dir: string, servers: readonly EnsembleServer[], options: PicketOptions) {
-    this.dir = dir;
-    this.servers = servers;
-    this.options = options;
-    for (const server of servers) this.writeFiles(server);
+  protected prepareServer({ sid }: EnsembleServer, dataDir: string): readonly string[] {
+    if (this.options.areVouchedFor === true) fs.writeFileSync(path.join(dataDir, 'initialize'), '');
+    return this.options.configOf?.(sid) ?? [];
   }
 
-  get clientPorts(): number[] {
-    return this.servers.map((server) => server.clientPort);
-  }
-
-  get connectString(): string {
-    return this.clientPorts.map((port) => `127.0.0.1:${port}`).join(',');
-  }
-
-  server(sid: number): EnsembleServer {
-    const server = this.servers.find((candidate) => candidate.sid === sid);
-    if (server === undefined) throw new Error(`there is no peer ${sid}`);
-    return server;
-  }
-
-  pid(sid: number): number | undefined {
-    return this.running.get(sid)?.pid;
-  }
-
-  async kill(sid: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    const child = this.running.get(sid);
-    if (child === undefined) return;
-    if (SURVIVED.has(signal)) {
-      child.kill(signal);
-      return;
-    }
-    const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-    child.kill(signal);
-    await ended;
-  }
-
-  /** Of the process that ran last; null when a signal ended it. */
-  exitCode(sid: number): number | null | undefined {
-    return this.exitCodes.get(sid);
-  }
-
-  async restart(sid: number, wait = true): Promise<void> {
-    if (this.running.has(sid)) throw new Error(`peer ${sid} runs already`);
-    this.launch(this.server(sid));
-    if (wait) await this.serving([sid]);
-  }
-
-  async mode(sid: number): Promise<string | undefined> {
-    return (await serverReport(this.server(sid).clientPort))?.mode;
-  }
-
-  async leader(): Promise<number | undefined> {
-    for (const { sid } of this.servers) {
-      const mode = await this.mode(sid);
-      if (mode === 'leader' || mode === 'standalone') return sid;
-    }
-    return undefined;
-  }
-
-  async serving(sids = this.servers.map((server) => server.sid)): Promise<void> {
-    for (const sid of sids) {
-      try {
-        await until(`peer ${sid} to serve`, SERVING_TIMEOUT_MS, async () => {
-          if (!this.running.has(sid)) throw new Error(`peer ${sid} has ended`);
-          return await this.mode(sid);
-        });
-      } catch (error) {
-        const message = error instanceof Error ? error.message : String(error);
-        throw new Error(`${message}; it wrote:\n${this.log(sid)}`);
-      }
-    }
-  }
-
-  log(sid: number, lines = 40): string {
-    const file = path.join(this.server(sid).dir, 'peer.log');
-    if (!fs.existsSync(file)) return '';
-    return fs.readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all([...this.running.keys()].map((sid) => this.kill(sid, 'SIGKILL')));
-    fs.rmSync(this.dir, { recursive: true, force: true });
-  }
-
-  private writeFiles(server: EnsembleServer): void {
-    const data = this.dataDir(server);
-    fs.mkdirSync(server.dir, { recursive: true });
-    fs.mkdirSync(data, { recursive: true });
-    fs.writeFileSync(path.join(data, 'myid'), `${server.sid}\n`);
-    if (this.options.areVouchedFor === true) fs.writeFileSync(path.join(data, 'initialize'), '');
-    fs.writeFileSync(path.join(server.dir, 'zoo.cfg'), this.zooCfg(server));
-  }
-
-  private dataDir(server: EnsembleServer): string {
-    return this.options.dataDirs?.[this.servers.indexOf(server)] ?? path.join(server.dir, 'data');
-  }
-
-  private zooCfg(server: EnsembleServer): string {
-    const members: ServerLine[] = [...this.servers, ...(this.options.foreign ?? [])];
-    members.sort((a, b) => a.sid - b.sid);
-    const lines = [
-      `tickTime=${this.options.tickTimeMs ?? 500}`,
-      `initLimit=${this.options.initLimit ?? 20}`,
-      `syncLimit=${this.options.syncLimit ?? 10}`,
-      `dataDir=${this.dataDir(server)}`,
-      `clientPort=${server.clientPort}`,
-      'clientPortAddress=127.0.0.1',
-      'maxClientCnxns=0',
-      'admin.enableServer=false',
-      '4lw.commands.whitelist=*',
-      ...(server.observer ? ['peerType=observer'] : []),
-      ...(this.options.config ?? []),
-      ...(this.options.configOf?.(server.sid) ?? []),
-    ];
-    if (members.length > 1) lines.push(...serverLines(members, this.options.clientAddresses));
-    return `${lines.join('\n')}\n`;
-  }
-
-  private launch(server: EnsembleServer): void {
+  protected spawnServer(server: EnsembleServer): ChildProcess {
     const log = fs.openSync(path.join(server.dir, 'peer.log'), 'a');
     const flags = this.options.nodeFlags ?? SOURCE_MAPS;
     const { main: other = MAIN } = this.options;
@@ -250,11 +99,7 @@ export class PicketEnsemble implements Ensemble {
     });
     fs.closeSync(log);
     endWithUs(child);
-    this.running.set(server.sid, child);
-    child.once('exit', (code) => {
-      this.exitCodes.set(server.sid, code);
-      if (this.running.get(server.sid) === child) this.running.delete(server.sid);
-    });
+    return child;
   }
 
   private withinUlimit(command: readonly string[]): readonly string[] {

@@ -70,7 +70,10 @@ describe('the benchmark table', () => {
         '| startup time until all three serve | 1,000 ms | 500 ms | – | 2 × worse |',
       ].join('\n'),
     );
-    assert.match(asText(RESULTS), /^read throughput, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m);
+    assert.match(
+      asText(RESULTS),
+      /^read throughput, 64 × 16 +200\/s +45\/s +10\/s +4\.44 × better$/m,
+    );
     assert.match(asText(RESULTS), /^etcd, watch, round 1: ended$/m);
   });
 
