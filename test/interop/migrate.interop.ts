@@ -99,7 +99,7 @@ async function move({ from, to, copy }: Move): Promise<void> {
     const early = copy(dataOf(from, source), dataOf(to, 1));
     await assert.rejects(
       early,
-      /ended with 22:.*(?:is still writing to|is using)/s,
+      /exited with 22:.*(?:is still writing to|is using)/s,
       'while it runs',
     );
     for (const { sid } of from.servers) await from.kill(sid);
